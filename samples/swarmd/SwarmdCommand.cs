@@ -437,11 +437,12 @@ internal static partial class SwarmdCommand
         }
 
         // A library must not end the process. This program does, so that its service manager restarts it. Its tasks continue meanwhile.
-var mailboxes = new ThreadPoolMailboxFactory();
-mailboxes.UnhandledException += static (_, e) => Environment.FailFast($"unexpected error in the part '{e.MailboxName}'", e.Exception);
-host.Services.AddSingleton<IMailboxFactory>(mailboxes);
+        var mailboxes = new ThreadPoolMailboxFactory();
+        mailboxes.UnhandledException += static (_, e) =>
+            Environment.FailFast($"unexpected error in the part '{e.MailboxName}'", e.Exception);
+        host.Services.AddSingleton<IMailboxFactory>(mailboxes);
 
-using IHost built = host.Build();
+        using IHost built = host.Build();
         if (!isShort && parsed.GetValue(Check))
         {
             // Reading the options validates them.

@@ -19,7 +19,7 @@ public interface IAgentObserver
 
     /// <summary>The session failed, or the agent could not open one. The agent tries again automatically.</summary>
     /// <param name="error">The error. Its message has one line.</param>
-void OnSessionLost(SwarmException error) { }
+    void OnSessionLost(SwarmException error) { }
 
     /// <summary>
     /// The manager sent a changed node object. It contains the role, the certificate status, the availability and the labels.

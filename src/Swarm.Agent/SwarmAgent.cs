@@ -130,7 +130,8 @@ public sealed class SwarmAgent : IAsyncDisposable
         _writer = new StateWriter(store, _mailbox, options.RetryDelay, _logger);
         _tasks = new TaskSet(options, executors, _dependencies, _writer, _mailbox, executorMailboxes, _logger)
         {
-            IsExecutorReady = (executor, task) => _executors.IsReady(executor) && (_networks.IsReady || !TaskManagerMachine.HasNetworks(task)),
+            IsExecutorReady = (executor, task) =>
+                _executors.IsReady(executor) && (_networks.IsReady || !TaskManagerMachine.HasNetworks(task)),
             Ended = _volumes.Continue,
         };
         _reporter = new StatusReporter(options, _mailbox, _logger);
@@ -377,7 +378,8 @@ public sealed class SwarmAgent : IAsyncDisposable
             agent._logs.SessionLost();
         }
 
-        public void OnLost(SessionOutput.Lost lost) => agent._observer.OnSessionLost(new SwarmException(CodeOf(lost.Status), lost.Reason) { Reason = lost.ErrorReason });
+        public void OnLost(SessionOutput.Lost lost) =>
+            agent._observer.OnSessionLost(new SwarmException(CodeOf(lost.Status), lost.Reason) { Reason = lost.ErrorReason });
 
         public void OnChanged(SessionOutput output)
         {

@@ -272,6 +272,10 @@ internal static partial class HostingLog
     [LoggerMessage(EventId = 39, Level = LogLevel.Error, Message = "the step {Step} of this node failed with an unexpected error")]
     public static partial void StepFailed(ILogger logger, string step, Exception error);
 
-[LoggerMessage(EventId = 95, Level = LogLevel.Critical, Message = "unexpected error in the part '{Part}' of this node. The node stops its work. Restart the application")]
-public static partial void UnhandledException(ILogger logger, string part, Exception error);
+    [LoggerMessage(
+        EventId = 95,
+        Level = LogLevel.Critical,
+        Message = "unexpected error in the part '{Part}' of this node. The node stops its work. Restart the application"
+    )]
+    public static partial void UnhandledException(ILogger logger, string part, Exception error);
 }

@@ -25,13 +25,13 @@ internal static class NodeConfiguration
         [nameof(SwarmNodeOptions.DataPathPort)] = static (options, key) => options.DataPathPort = ReadNumber(key),
         [nameof(SwarmNodeOptions.ExternalAuthorities)] = static (options, key) =>
             options.ExternalAuthorities = [.. ReadEntries(key).Select(static text => ExternalCaText.Parse(text, File.ReadAllText))],
-        
+
         [nameof(SwarmNodeOptions.ForceNewCluster)] = static (options, key) => options.ForceNewCluster = ReadSwitch(key),
         [nameof(SwarmNodeOptions.GenericResources)] = static (options, key) => options.GenericResources = ReadList(key),
         [nameof(SwarmNodeOptions.Hostname)] = static (options, key) => options.Hostname = ReadText(key),
         [nameof(SwarmNodeOptions.IsClusterOptional)] = static (options, key) => options.IsClusterOptional = ReadSwitch(key),
         [nameof(SwarmNodeOptions.JoinAddress)] = static (options, key) => options.JoinAddress = ReadText(key),
-        
+
         [nameof(SwarmNodeOptions.JoinToken)] = static (options, key) => options.JoinToken = ReadText(key),
         [nameof(SwarmNodeOptions.LeaseDuration)] = static (options, key) => options.LeaseDuration = ReadTime(key),
         [nameof(SwarmNodeOptions.Listen)] = static (options, key) => options.Listen = ReadText(key),

@@ -29,7 +29,7 @@ internal sealed class NodeContext
         JoinAddresses = options.JoinAddresses;
         JoinToken = options.JoinToken;
         UnlockKey = options.UnlockKey;
-        
+
         ForcesNewCluster = options.ForceNewCluster;
         dependencies.Manager.ExternalAuthority ??= new CfsslAuthority(() => Credentials.Current);
         Peers = dependencies.Peers is { } peers ? new PeerFormation(this, peers) : null;
@@ -60,8 +60,6 @@ internal sealed class NodeContext
 
     /// <summary>Gets the credentials of the node in its current cluster. Thread-safe.</summary>
     public NodeCredentialsSource Credentials => _credentials;
-
-    
 
     /// <summary>Gets the object that finds the cluster of the node's peers. Null without peers, and after the node has left them.</summary>
     public PeerFormation? Peers { get; private set; }
@@ -111,7 +109,6 @@ internal sealed class NodeContext
     {
         int next = 0;
         NodeCredentials joined = await Enroller.JoinAsync(() => managers[next++ % managers.Count], join, cancellationToken);
-        
 
         Dependencies.Identity.SaveManagers(managers);
         Dependencies.Identity.Save(joined);
@@ -166,7 +163,7 @@ internal sealed class NodeContext
         _waitReason = "";
         _options = _configured;
         ForcesNewCluster = false;
-        
+
         JoinAddresses = [];
         JoinToken = "";
         UnlockKey = "";

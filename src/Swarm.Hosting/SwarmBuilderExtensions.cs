@@ -41,8 +41,6 @@ public static class SwarmBuilderExtensions
         return builder;
     }
 
-    
-
     /// <summary>
     /// Adds a controller, which writes the difference between the desired state and the current state to the store. The leader creates a
     /// new instance for each leadership term. Add it on all nodes that can become managers.

@@ -32,16 +32,16 @@ public sealed class SwarmNode : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(dependencies);
         options.Validate();
-        
+
         dependencies.Peers =
             options.Peers.Count > 0 ? new PeerList(options.Peers, dependencies.Network, dependencies.Mailboxes.Time) : null;
         _context = new NodeContext(options, dependencies);
         _telemetry = new NodeTelemetry(_context);
         _life = new NodeLife(_context, _telemetry);
-if (dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
-{
-mailboxes.UnhandledException += OnUnhandledException;
-}
+        if (dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
+        {
+            mailboxes.UnhandledException += OnUnhandledException;
+        }
     }
 
     /// <summary>Gets the id of the node. Empty until it is known.</summary>
@@ -333,33 +333,37 @@ mailboxes.UnhandledException += OnUnhandledException;
     {
         await StopAsync();
         if (_context.Dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
-{
-mailboxes.UnhandledException -= OnUnhandledException;
-}
+        {
+            mailboxes.UnhandledException -= OnUnhandledException;
+        }
 
-_life.Dispose();
+        _life.Dispose();
         _telemetry.Dispose();
     }
 
     /// <summary>Treats the failure of a task like an unhandled exception in a part of the node.</summary>
-internal void Observe(Task task) => _context.Mailbox.Observe(task);
+    internal void Observe(Task task) => _context.Mailbox.Observe(task);
 
-/// <summary>Creates a connection to a manager of the cluster, with the certificate of this node.</summary>
+    /// <summary>Creates a connection to a manager of the cluster, with the certificate of this node.</summary>
     /// <param name="attempt">The number of failed attempts. With several managers, another number selects another manager.</param>
     /// <exception cref="SwarmException">Unavailable: the node does not belong to a cluster now.</exception>
     internal Task<IRpcConnection> ConnectToManagerAsync(int attempt) => _context.Mailbox.InvokeAsync(() => _life.ConnectToManager(attempt));
 
     // The state of the part is unknown now. A node that stops is safer than a leader that works wrongly: the other nodes replace it.
-private void OnUnhandledException(object? sender, MailboxExceptionEventArgs e)
-{
-HostingLog.UnhandledException(_context.Logger, e.MailboxName, e.Exception);
-if (_telemetry.TrySetUnhandledError($"unexpected error in the part '{e.MailboxName}' of this node: {e.Exception.Message.TrimEnd('.')}. The log has the details. Restart the application"))
-{
-_context.Mailbox.Post(() => _life.OnFault(e.Exception));
-}
-}
+    private void OnUnhandledException(object? sender, MailboxExceptionEventArgs e)
+    {
+        HostingLog.UnhandledException(_context.Logger, e.MailboxName, e.Exception);
+        if (
+            _telemetry.TrySetUnhandledError(
+                $"unexpected error in the part '{e.MailboxName}' of this node: {e.Exception.Message.TrimEnd('.')}. The log has the details. Restart the application"
+            )
+        )
+        {
+            _context.Mailbox.Post(() => _life.OnFault(e.Exception));
+        }
+    }
 
-private Task EnterAsync(SwarmNodeState required, EntryKind kind, Action prepare, CancellationToken cancellationToken) =>
+    private Task EnterAsync(SwarmNodeState required, EntryKind kind, Action prepare, CancellationToken cancellationToken) =>
         _context.Mailbox.RunAsync(async () =>
         {
             if (!_isStarted || _stopped is not null)

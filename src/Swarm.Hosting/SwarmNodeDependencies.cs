@@ -45,7 +45,7 @@ public sealed class SwarmNodeDependencies
     public ulong Seed { get; init; } = unchecked((ulong)TimeProvider.System.GetTimestamp());
 
     /// <summary>Gets the directory in which the node stores the cluster state while it is a manager.</summary>
-public required ManagerStateDirectory ManagerState { get; init; }
+    public required ManagerStateDirectory ManagerState { get; init; }
 
     /// <summary>Gets the options for consensus between managers. </summary>
     public ManagerConsensusOptions Consensus { get; init; } = new();
@@ -62,11 +62,9 @@ public required ManagerStateDirectory ManagerState { get; init; }
     /// </summary>
     public IManagerDiscovery? Discovery
     {
-        get => field ??  Peers;
+        get => field ?? Peers;
         init;
     }
-
-    
 
     /// <summary>Gets or sets the list <see cref="SwarmNodeOptions.Peers"/>. The node sets it.</summary>
     internal PeerList? Peers { get; set; }

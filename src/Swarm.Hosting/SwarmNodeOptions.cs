@@ -81,8 +81,6 @@ public sealed class SwarmNodeOptions
     /// <value>Default: empty.</value>
     public string JoinToken { get; set; } = "";
 
-    
-
     /// <summary>Gets or sets how long a node waits at its first start for its <see cref="Peers"/> or its <see cref="JoinAddress"/>.</summary>
     /// <value>Default: no limit. Must be greater than zero, or <see cref="Timeout.InfiniteTimeSpan"/>.</value>
     public TimeSpan ClusterTimeout { get; set; } = Timeout.InfiniteTimeSpan;
@@ -254,8 +252,6 @@ public sealed class SwarmNodeOptions
     /// <value>Default: 60 s.</value>
     public TimeSpan StartTimeout { get; set; } = TimeSpan.FromSeconds(60);
 
-    
-
     /// <summary>Gets whether <see cref="Listen"/> has a fixed port.</summary>
     internal bool HasListenPort => !Listen.EndsWith(":0", StringComparison.Ordinal);
 
@@ -286,7 +282,7 @@ public sealed class SwarmNodeOptions
     {
         Require(StateDirectory.Length > 0, "the state directory is missing. Set --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory).");
         Require(
-            !IsClusterOptional || ( JoinAddress.Length == 0 && JoinToken.Length == 0),
+            !IsClusterOptional || (JoinAddress.Length == 0 && JoinToken.Length == 0),
             "SwarmNodeOptions.IsClusterOptional has no effect together with JoinAddress or JoinToken. "
                 + "Call SwarmNode.JoinAsync instead."
         );
@@ -299,7 +295,7 @@ public sealed class SwarmNodeOptions
         {
             PeerList.Validate(Peers);
             Require(
-                !IsClusterOptional &&  JoinAddress.Length == 0 && JoinToken.Length == 0,
+                !IsClusterOptional && JoinAddress.Length == 0 && JoinToken.Length == 0,
                 "SwarmNodeOptions.Peers replaces JoinAddress, JoinToken and IsClusterOptional. Remove these options."
             );
             Require(
@@ -317,7 +313,7 @@ public sealed class SwarmNodeOptions
             }
 
             Require(
-                 JoinToken.Length > 0,
+                JoinToken.Length > 0,
                 $"the join token for {JoinAddress} is missing. Run 'swarmctl cluster inspect default' on a manager, "
                     + "then set --join-token TOKEN (in C#: SwarmNodeOptions.JoinToken)."
             );
@@ -326,7 +322,7 @@ public sealed class SwarmNodeOptions
         if (JoinToken.Length > 0)
         {
             Require(
-                 JoinAddress.Length > 0,
+                JoinAddress.Length > 0,
                 "there is a join token, but no address of a manager to join. "
                     + "Set --join-addr HOST:PORT (in C#: SwarmNodeOptions.JoinAddress)."
             );
@@ -334,7 +330,7 @@ public sealed class SwarmNodeOptions
         }
 
         RequireAddress(Listen, nameof(Listen), "--listen-remote-api");
-        
+
         if (Advertise.Length > 0)
         {
             RequireAddress(Advertise, nameof(Advertise), "--advertise-remote-api");

@@ -77,14 +77,15 @@ public sealed record SwarmNodeStatus(
     internal string DeclarationProblem { get; init; } = "";
 
     /// <summary>Gets the first exception that a background part has not handled. Empty if there was none. It stays until the application ends.</summary>
-internal string UnhandledError { get; init; } = "";
+    internal string UnhandledError { get; init; } = "";
 
-/// <summary>Gets the address at which the other nodes reach this node, if it is a manager.</summary>
+    /// <summary>Gets the address at which the other nodes reach this node, if it is a manager.</summary>
     internal string OwnAddress { get; init; } = "";
 
     /// <summary>
     /// Gets whether the node is ready to run tasks and to accept requests. A ready node is running and has a session. On a manager, the
     /// cluster must also have a leader.
     /// </summary>
-    public bool IsReady => UnhandledError.Length == 0 && Phase == SwarmNodePhase.Running && SessionManager.Length > 0 && (HasLeader || !HasManager);
+    public bool IsReady =>
+        UnhandledError.Length == 0 && Phase == SwarmNodePhase.Running && SessionManager.Length > 0 && (HasLeader || !HasManager);
 }

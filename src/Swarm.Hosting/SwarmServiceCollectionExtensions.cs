@@ -131,7 +131,7 @@ public static class SwarmServiceCollectionExtensions
             Consensus = services.GetService<ManagerConsensusOptions>()
                 ?? services.GetRequiredService<IOptions<ManagerConsensusOptions>>().Value,
             Discovery = services.GetService<IManagerDiscovery>(),
-            
+
             Meters = services.GetService<IMeterFactory>(),
             Network = services.GetService<MachineNetwork>() ?? new MachineNetwork(),
             Agent = new SwarmAgentOptions

@@ -74,12 +74,19 @@ public sealed class SwarmManager : IAsyncDisposable
         loggers ??= NullLoggerFactory.Instance;
         _mailbox = mailboxes.Create("manager");
         _issuer = issuer;
-Consensus = consensus;
+        Consensus = consensus;
         var random = new SeededRandom(seed);
         var admission = new ServiceAdmission(options.EnabledFeatures, ManagerStatuses);
         Func<IController>[] controllers = GetControllers(options, new OrchestrationOptions { Admission = admission });
         ILogger storeLogger = loggers.CreateLogger<StoreWriter>();
-        Writer = new StoreWriter(options.Store, consensus.Proposer, controllers, mailboxes.Create("store"), random.NextUInt64(), storeLogger);
+        Writer = new StoreWriter(
+            options.Store,
+            consensus.Proposer,
+            controllers,
+            mailboxes.Create("store"),
+            random.NextUInt64(),
+            storeLogger
+        );
         SecondCluster = new SecondClusterGuard(Writer, _mailbox.Time, loggers.CreateLogger<SwarmManager>());
 
         var context = new ManagerContext(
@@ -135,9 +142,9 @@ Consensus = consensus;
     public StoreWriter Writer { get; }
 
     /// <summary>Gets the replicated log of this manager.</summary>
-public ManagerConsensus Consensus { get; }
+    public ManagerConsensus Consensus { get; }
 
-/// <summary>Adds and removes managers while this manager is the leader.</summary>
+    /// <summary>Adds and removes managers while this manager is the leader.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IManagerMembership Membership => _group.Membership;
@@ -336,7 +343,7 @@ public ManagerConsensus Consensus { get; }
     {
         SwarmManagerOptions options = manager.Options;
         ILogger logger = manager.CreateLogger<SwarmManager>();
-        if (options.Managers is { } count )
+        if (options.Managers is { } count)
         {
             Mailbox mailbox = manager.CreateMailbox("manager-keeper");
             manager.Parts.Add(

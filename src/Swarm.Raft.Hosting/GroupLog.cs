@@ -64,6 +64,10 @@ internal static partial class GroupLog
     [LoggerMessage(EventId = 809, Level = LogLevel.Critical, Message = "{Problem}")]
     public static partial void MajorityLost(ILogger logger, string problem);
 
-[LoggerMessage(EventId = 811, Level = LogLevel.Error, Message = "Raft group {Group}: unexpected error while this member published its new address")]
-public static partial void AddressNotPublished(ILogger logger, string group, Exception error);
+    [LoggerMessage(
+        EventId = 811,
+        Level = LogLevel.Error,
+        Message = "Raft group {Group}: unexpected error while this member published its new address"
+    )]
+    public static partial void AddressNotPublished(ILogger logger, string group, Exception error);
 }

@@ -235,10 +235,10 @@ public sealed partial class RaftGroup
         {
             // The next leader receives the address.
         }
-catch (Exception e)
-{
-GroupLog.AddressNotPublished(_logger, Name, e);
-}
+        catch (Exception e)
+        {
+            GroupLog.AddressNotPublished(_logger, Name, e);
+        }
 
         Volatile.Write(ref _publishing, 0);
     }

@@ -37,7 +37,7 @@ public sealed class StoreWriter : IAsyncDisposable
     private StoreView _committed;
     private WriterCounters _counters;
     private ulong _term;
-    
+
     private bool _turnPosted;
     private bool _stopped;
     private int _started;
@@ -250,8 +250,6 @@ public sealed class StoreWriter : IAsyncDisposable
         return command.Result;
     }
 
-    
-
     // Runs after each input. The turn is posted instead of called, so that it includes all inputs that are already in the mailbox.
     private void Pump()
     {
@@ -311,8 +309,6 @@ public sealed class StoreWriter : IAsyncDisposable
 
         return _clock.Stamp;
     }
-
-    
 
     private void Flush()
     {

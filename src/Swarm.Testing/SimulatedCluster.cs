@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Raft.Storage;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent;
@@ -10,6 +9,7 @@ using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
 using Swarm.Manager;
+using Swarm.Raft.Storage;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
@@ -35,7 +35,7 @@ public sealed class SimulatedCluster
     private readonly CertificateIssuer _issuer;
     private readonly Mailbox _operator;
     private readonly Mailbox _supervisor;
-private SwarmManager _manager = null!;
+    private SwarmManager _manager = null!;
 
     /// <summary>Creates a cluster. <see cref="Start"/> starts its nodes.</summary>
     /// <param name="options">The options; null for the defaults.</param>
@@ -111,46 +111,46 @@ private SwarmManager _manager = null!;
     {
         var node = new SimulatedClusterNode(_nodes.Count, _seeds.NextUInt64());
         _nodes.Add(node);
-StartWorker(node);
+        StartWorker(node);
         return node;
     }
 
     /// <summary>Cuts the power of a node. Its in-process tasks end. A manager can lose the entries that it has not committed yet.</summary>
-/// <param name="node">A running node.</param>
-/// <exception cref="InvalidOperationException">The node does not run.</exception>
-public void Crash(SimulatedClusterNode node)
-{
-ArgumentNullException.ThrowIfNull(node);
-if (!node.IsUp)
-{
-throw new InvalidOperationException($"{node.Name} cannot crash, because it does not run.");
-}
+    /// <param name="node">A running node.</param>
+    /// <exception cref="InvalidOperationException">The node does not run.</exception>
+    public void Crash(SimulatedClusterNode node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        if (!node.IsUp)
+        {
+            throw new InvalidOperationException($"{node.Name} cannot crash, because it does not run.");
+        }
 
-if (node == Manager)
-{
-CountInterruptedWrites();
-}
+        if (node == Manager)
+        {
+            CountInterruptedWrites();
+        }
 
-node.Host!.Crash();
-node.Disk.CutPower();
-_rpcNetwork.Crash(node.Name);
-Workload.Crash(node.Name);
-}
+        node.Host!.Crash();
+        node.Disk.CutPower();
+        _rpcNetwork.Crash(node.Name);
+        Workload.Crash(node.Name);
+    }
 
-/// <summary>Starts a crashed node again, with the content of its disk. For the manager, runs the simulation until it leads.</summary>
-/// <param name="node">A crashed node.</param>
-public void Restart(SimulatedClusterNode node)
-{
-ArgumentNullException.ThrowIfNull(node);
-if (node == Manager)
-{
-StartManager();
-}
-else
-{
-StartWorker(node);
-}
-}
+    /// <summary>Starts a crashed node again, with the content of its disk. For the manager, runs the simulation until it leads.</summary>
+    /// <param name="node">A crashed node.</param>
+    public void Restart(SimulatedClusterNode node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        if (node == Manager)
+        {
+            StartManager();
+        }
+        else
+        {
+            StartWorker(node);
+        }
+    }
 
     /// <summary>Starts a call and runs the simulation until the call is complete.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
@@ -164,19 +164,19 @@ StartWorker(node);
 
     /// <summary>
     /// Schedules that the manager loses its leadership. Shortly after that, it becomes the leader again. Entries in flight can be
-/// committed after their callers have received <see cref="SwarmErrorCode.OutcomeUnknown"/>.
-/// </summary>
-/// <param name="after">The simulated time until the manager loses its leadership.</param>
-public void LoseLeadership(TimeSpan after) =>
-_supervisor.Post(async () =>
-{
-await Task.Delay(after, _supervisor.Time);
-CountInterruptedWrites();
-_manager.Consensus.StepDown();
-});
+    /// committed after their callers have received <see cref="SwarmErrorCode.OutcomeUnknown"/>.
+    /// </summary>
+    /// <param name="after">The simulated time until the manager loses its leadership.</param>
+    public void LoseLeadership(TimeSpan after) =>
+        _supervisor.Post(async () =>
+        {
+            await Task.Delay(after, _supervisor.Time);
+            CountInterruptedWrites();
+            _manager.Consensus.StepDown();
+        });
 
-/// <summary>Gets how often the manager crashed or lost its leadership while it was writing.</summary>
-public int InterruptedWrites { get; private set; }
+    /// <summary>Gets how often the manager crashed or lost its leadership while it was writing.</summary>
+    public int InterruptedWrites { get; private set; }
 
     /// <summary>
     /// Checks whether the cluster is converged. Then each service has all its tasks running, the manager knows them as RUNNING, and no
@@ -214,45 +214,49 @@ public int InterruptedWrites { get; private set; }
     }
 
     private void CountInterruptedWrites()
-{
-if (!Counters.IsIdle)
-{
-InterruptedWrites++;
-}
-}
+    {
+        if (!Counters.IsIdle)
+        {
+            InterruptedWrites++;
+        }
+    }
 
-private void StartManager()
-{
-Task started = StartNode(Manager, join: false);
-Manager.Disk.Fault = DelayLog;
-Require(Loop.RunUntil(() => started.IsCompleted, CallTimeout), "the manager starts");
-started.GetAwaiter().GetResult();
-_manager = Manager.Node!.Manager!;
+    private void StartManager()
+    {
+        Task started = StartNode(Manager, join: false);
+        Manager.Disk.Fault = DelayLog;
+        Require(Loop.RunUntil(() => started.IsCompleted, CallTimeout), "the manager starts");
+        started.GetAwaiter().GetResult();
+        _manager = Manager.Node!.Manager!;
 
-IRpcConnection control = _rpcNetwork.AddHost(Manager.Name, _operator).CreateConnector(RpcTrust.Mutual(Manager.Node.Credentials)).Connect(Manager.Address, SwarmRoleNames.Manager);
-Client = new SwarmClient(control.Invoker, _operator.Time);
-Require(Loop.RunUntil(() => _manager.Writer.IsLeading, CallTimeout), "the manager leads");
-}
+        IRpcConnection control = _rpcNetwork
+            .AddHost(Manager.Name, _operator)
+            .CreateConnector(RpcTrust.Mutual(Manager.Node.Credentials))
+            .Connect(Manager.Address, SwarmRoleNames.Manager);
+        Client = new SwarmClient(control.Invoker, _operator.Time);
+        Require(Loop.RunUntil(() => _manager.Writer.IsLeading, CallTimeout), "the manager leads");
+    }
 
-private void StartWorker(SimulatedClusterNode node)
-{
-Task started = StartNode(node, join: true);
-RestartIfStartFails(node, node.Host!, started);
-}
+    private void StartWorker(SimulatedClusterNode node)
+    {
+        Task started = StartNode(node, join: true);
+        RestartIfStartFails(node, node.Host!, started);
+    }
 
-// Only the thread of the log waits for the disk. The result is an error number, so 0 means success.
-private int DelayLog(DiskOperation operation, string path, long offset)
-{
-bool isLog = SynchronizationContext.Current is Mailbox mailbox && mailbox.Name == $"{Manager.Name}/raft-log";
-if (isLog && operation == DiskOperation.Flush && _options.MaxCommitDelay > TimeSpan.Zero)
-{
-Manager.Host!.BlockMailbox(_seeds.NextTimeSpan(TimeSpan.FromTicks(1), _options.MaxCommitDelay));
-}
+    // Only the thread of the log waits for the disk. The result is an error number, so 0 means success.
+    private int DelayLog(DiskOperation operation, string path, long offset)
+    {
+        bool isLog = SynchronizationContext.Current is Mailbox mailbox && mailbox.Name == $"{Manager.Name}/raft-log";
+        if (isLog && operation == DiskOperation.Flush && _options.MaxCommitDelay > TimeSpan.Zero)
+        {
+            Manager.Host!.BlockMailbox(_seeds.NextTimeSpan(TimeSpan.FromTicks(1), _options.MaxCommitDelay));
+        }
 
-return 0;
-}
+        return 0;
+    }
 
-private Task StartNode(SimulatedClusterNode node, bool join) {
+    private Task StartNode(SimulatedClusterNode node, bool join)
+    {
         SimulatedHost host = Loop.AddHost(
             node.Name,
             join ? _seeds.NextTimeSpan(-_options.MaxClockOffset, _options.MaxClockOffset) : TimeSpan.Zero
@@ -286,11 +290,11 @@ private Task StartNode(SimulatedClusterNode node, bool join) {
                 Ids = new SeededIdGenerator(_seeds.Fork()),
                 Seed = _seeds.NextUInt64(),
                 ManagerState = new ManagerStateDirectory("/state", node.Disk)
-{
-LogOptions = static path => new RaftDiskOptions { Directory = path, SegmentBytes = 64 * 1024 },
-},
-// The only manager sends no heartbeats. Fewer ticks make hours of simulated time cheap.
-Consensus = new ManagerConsensusOptions { TickInterval = TimeSpan.FromSeconds(1) },
+                {
+                    LogOptions = static path => new RaftDiskOptions { Directory = path, SegmentBytes = 64 * 1024 },
+                },
+                // The only manager sends no heartbeats. Fewer ticks make hours of simulated time cheap.
+                Consensus = new ManagerConsensusOptions { TickInterval = TimeSpan.FromSeconds(1) },
                 Manager = new SwarmManagerOptions
                 {
                     Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },

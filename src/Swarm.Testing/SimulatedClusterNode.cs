@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Raft.Storage;
 using Swarm.Agent;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
+using Swarm.Raft.Storage;
 using Swarm.Store.Internal;
 
 namespace Swarm.Testing;
@@ -10,8 +10,9 @@ namespace Swarm.Testing;
 /// <summary>A node of a <see cref="SimulatedCluster"/>, with the data that survives a crash.</summary>
 public sealed class SimulatedClusterNode
 {
-    internal SimulatedClusterNode(int index, ulong seed) {
-Disk = new SimulatedDisk(seed);
+    internal SimulatedClusterNode(int index, ulong seed)
+    {
+        Disk = new SimulatedDisk(seed);
         Name = $"node-{index + 1}";
         Address = $"10.0.{index / 250}.{(index % 250) + 1}:4242";
     }

@@ -19,8 +19,8 @@ public sealed class SimulatedClusterOptions
     public SimulatedNetworkOptions Network { get; set; } = new();
 
     /// <summary>The maximum time that the disk of the manager is busy after a write. Later writes wait in the meantime.</summary>
-/// <value>Default: 0.</value>
-public TimeSpan MaxCommitDelay { get; set; }
+    /// <value>Default: 0.</value>
+    public TimeSpan MaxCommitDelay { get; set; }
 
     /// <summary>
     /// The maximum difference between the clock of a worker and the clock of the manager, in both directions. Each start of a worker selects a

@@ -264,7 +264,7 @@ public sealed class TestCluster : IAsyncDisposable
             await StopAsync(node);
         }
 
-_mailboxes.ThrowIfFailed();
+        _mailboxes.ThrowIfFailed();
     }
 
     // An isolated leader does not know at once that another manager leads. The newest term is the valid one.

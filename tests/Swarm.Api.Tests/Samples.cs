@@ -19,11 +19,16 @@ internal static class Samples
         IMessage message = type.Parser.ParseFrom(UnknownField(number));
         foreach (FieldDescriptor field in type.Fields.InDeclarationOrder())
         {
-            FieldDescriptor? picked = field.RealContainingOneof is { } oneof
-                ? oneof == chosen?.RealContainingOneof
-                    ? chosen
-                    : oneof.Fields[0]
-                : field;
+            FieldDescriptor? picked;
+            if (field.RealContainingOneof is { } oneof)
+            {
+                picked = oneof == chosen?.RealContainingOneof ? chosen : oneof.Fields[0];
+            }
+            else
+            {
+                picked = field;
+            }
+
             if (picked == field)
             {
                 Set(message, field, number, depth);

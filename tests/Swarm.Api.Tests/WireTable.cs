@@ -81,10 +81,19 @@ internal static partial class WireTable
         string type = field.Groups["type"].Value;
         string item = MapLine().Replace(type, "$2").Replace("[]", "", StringComparison.Ordinal);
         string resolved = declared.Contains(owner + "." + item) ? owner + "." + item : Short(item);
-        type =
-            type.StartsWith("map<", StringComparison.Ordinal) ? MapLine().Replace(type, "map<$1,") + resolved + ">"
-            : type.EndsWith("[]", StringComparison.Ordinal) ? resolved + "[]"
-            : resolved;
+        if (type.StartsWith("map<", StringComparison.Ordinal))
+        {
+            type = MapLine().Replace(type, "map<$1,") + resolved + ">";
+        }
+        else if (type.EndsWith("[]", StringComparison.Ordinal))
+        {
+            type = resolved + "[]";
+        }
+        else
+        {
+            type = resolved;
+        }
+
         string oneof = field.Groups["oneof"].Success ? "(oneof " + field.Groups["oneof"].Value + ")" : "";
         string deprecated = field.Groups["flags"].Value.Contains("(depr)", StringComparison.Ordinal) ? "(depr)" : "";
         return $"{field.Groups["number"].Value} {field.Groups["name"].Value}:{type}{oneof}{deprecated}";

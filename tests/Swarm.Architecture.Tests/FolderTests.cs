@@ -186,13 +186,32 @@ public sealed class FolderTests
         foreach (IGrouping<(string From, string To), string> use in uses)
         {
             (string from, string to) = use.Key;
-            string? problem =
-                layout.Connecting.Contains(to) ? $"{from} uses the connecting folder {to}"
-                : layout.Shared.Contains(to) ? (Reaches(to, from, []) ? $"{from} uses {to} in a cycle" : null)
-                : layout.Shared.Contains(from) ? $"the shared folder {from} uses {to}"
-                : uses.Contains((to, from)) ? $"{from} and {to} use each other"
-                : use.Count() > 1 ? $"{from} names several types of {to}"
-                : null;
+            string? problem;
+            if (layout.Connecting.Contains(to))
+            {
+                problem = $"{from} uses the connecting folder {to}";
+            }
+            else if (layout.Shared.Contains(to))
+            {
+                problem = Reaches(to, from, []) ? $"{from} uses {to} in a cycle" : null;
+            }
+            else if (layout.Shared.Contains(from))
+            {
+                problem = $"the shared folder {from} uses {to}";
+            }
+            else if (uses.Contains((to, from)))
+            {
+                problem = $"{from} and {to} use each other";
+            }
+            else if (use.Count() > 1)
+            {
+                problem = $"{from} names several types of {to}";
+            }
+            else
+            {
+                problem = null;
+            }
+
             if (problem is not null)
             {
                 yield return $"{problem}: {string.Join(", ", use.Order(StringComparer.Ordinal))}";

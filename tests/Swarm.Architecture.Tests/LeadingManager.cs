@@ -13,7 +13,7 @@ namespace Swarm.Architecture.Tests;
 internal sealed class LeadingManager : IAsyncDisposable
 {
     private readonly string _directory;
-    
+
     private readonly ManagerConsensus _consensus;
 
     private LeadingManager()
@@ -59,7 +59,7 @@ internal sealed class LeadingManager : IAsyncDisposable
     {
         await Manager.DisposeAsync();
         await _consensus.DisposeAsync();
-        
+
         Directory.Delete(_directory, recursive: true);
     }
 

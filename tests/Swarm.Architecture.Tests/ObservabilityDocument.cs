@@ -29,7 +29,8 @@ internal static partial class ObservabilityDocument
         {
             if (MeterHeading().Match(line) is { Success: true } heading)
             {
-                (meter, common) = (heading.Groups[1].Value, []);
+                meter = heading.Groups[1].Value;
+                common = [];
             }
             else if (line.StartsWith("All these metrics have the label", StringComparison.Ordinal))
             {

@@ -90,7 +90,8 @@ public sealed class DeploymentTests : IAsyncLifetime
             {
                 AddResources(builder);
                 SwarmEnvironmentOptions options = builder.Resources.OfType<SwarmEnvironmentResource>().Single().Options;
-                (options.Connector, options.ControlSocket) = (null, "/nowhere/swarmd.sock");
+                options.Connector = null;
+                options.ControlSocket = "/nowhere/swarmd.sock";
             })
         );
 

@@ -190,9 +190,17 @@ public sealed class ComposeKeysTests
     {
         const string Ignored = "Ignored: ";
         const string Warning = "Warning: ";
-        return result.StartsWith(Ignored, StringComparison.Ordinal) ? "this key is ignored: " + result[Ignored.Length..]
-            : result.StartsWith(Warning, StringComparison.Ordinal) ? result[Warning.Length..]
-            : null;
+        if (result.StartsWith(Ignored, StringComparison.Ordinal))
+        {
+            return "this key is ignored: " + result[Ignored.Length..];
+        }
+
+        if (result.StartsWith(Warning, StringComparison.Ordinal))
+        {
+            return result[Warning.Length..];
+        }
+
+        return null;
     }
 
     // The permissions of a file are octal with quotes.

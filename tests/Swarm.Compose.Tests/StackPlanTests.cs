@@ -98,7 +98,9 @@ public sealed class StackPlanTests
         // The docker command does not set the family of addresses, and managers add a label. Docker's managers also add a gateway.
         Network front = cluster.Networks.Single(static n => n.Id == "st_front-id");
         front.Spec = front.Spec.Clone();
-        (front.Spec.Ipv6Enabled, front.Spec.DriverConfig.Options["encrypted"], front.Spec.Ipam.Driver) = (false, "", null);
+        front.Spec.Ipv6Enabled = false;
+        front.Spec.DriverConfig.Options["encrypted"] = "";
+        front.Spec.Ipam.Driver = null;
         front.Spec.Ipam.Configs[1].Family = IPAMConfig.Types.AddressFamily.Unknown;
         front.Spec.Ipam.Configs[1].Subnet = "FD00:0::/64";
         front.Spec.Ipam.Configs[0].Gateway = "10.5.0.1";
@@ -268,8 +270,11 @@ public sealed class StackPlanTests
         ServiceSpec stored = cluster.Services[0].Spec;
         HealthConfig check = stored.Task.Container.Healthcheck;
         Assert.NotNull(check.Timeout);
-        (stored.Update.Delay, stored.Rollback.Delay) = (null, null);
-        (check.Timeout, check.StartPeriod, check.StartInterval) = (null, null, null);
+        stored.Update.Delay = null;
+        stored.Rollback.Delay = null;
+        check.Timeout = null;
+        check.StartPeriod = null;
+        check.StartInterval = null;
 
         Assert.Contains("The service st_web has not changed", Plan(stack, cluster));
         check.Timeout = new() { Seconds = 1 };

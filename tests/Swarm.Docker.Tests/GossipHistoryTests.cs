@@ -57,7 +57,8 @@ public sealed class GossipHistoryTests
             group.Add(i, "net1");
         }
 
-        (group.Loss, group.Damage) = (group.Next(15), group.Next(30));
+        group.Loss = group.Next(15);
+        group.Damage = group.Next(30);
         for (int step = 0; step < 40; step++)
         {
             (byte[] message, bool isStream) = recorded[group.Next(recorded.Count)];
@@ -65,7 +66,8 @@ public sealed class GossipHistoryTests
             group.Run(TimeSpan.FromMilliseconds(group.Next(1000)));
         }
 
-        (group.Loss, group.Damage) = (0, 0);
+        group.Loss = 0;
+        group.Damage = 0;
         for (int second = 0; group.FindDifference().Length > 0; second++)
         {
             Assert.True(second < 1200, $"seed {seed}:\n{group}");

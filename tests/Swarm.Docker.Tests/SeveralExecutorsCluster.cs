@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Hosting;
 using System.Collections.Concurrent;
 using Docker.DotNet;
 using Docker.DotNet.Models;
@@ -9,6 +8,7 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
+using Swarm.Hosting;
 using Swarm.Runtime;
 
 namespace Swarm.Docker.Tests;
@@ -42,11 +42,14 @@ internal sealed class SeveralExecutorsCluster : IAsyncDisposable
             o.StateDirectory = Path.Combine(_home, name);
             o.Listen = _manager;
             if (name != "one")
-{
-o.JoinAddress = _manager;
-o.JoinToken = _hosts[0].Services.GetRequiredService<SwarmNode>().Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Worker;
-}
-
+            {
+                o.JoinAddress = _manager;
+                o.JoinToken = _hosts[0]
+                    .Services.GetRequiredService<SwarmNode>()
+                    .Manager!.Writer.Committed.All<Cluster>()
+                    .Single()
+                    .RootCa.JoinTokens.Worker;
+            }
         });
         foreach (string runtime in runtimes)
         {

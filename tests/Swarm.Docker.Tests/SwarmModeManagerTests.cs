@@ -110,7 +110,11 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         await Eventually.TrueAsync("ours leads", async () => (await NodesAsync(Ours)) == "ours Manager leads", state: LogAsync);
         Cluster cluster = await Ours.Clusters.UpdateAsync(
             (await Ours.Clusters.ListAsync(cancellationToken: Cancel)).Single().Id,
-            static spec => (spec.Raft.SnapshotInterval, spec.Raft.LogEntriesForSlowFollowers) = (EngineSwarm.SnapshotInterval, 1),
+            static spec =>
+            {
+                spec.Raft.SnapshotInterval = EngineSwarm.SnapshotInterval;
+                spec.Raft.LogEntriesForSlowFollowers = 1;
+            },
             cancellationToken: Cancel
         );
         string[] names = [.. Enumerable.Range(10, 4 * EngineSwarm.SnapshotInterval).Select(static n => $"s{n}")];

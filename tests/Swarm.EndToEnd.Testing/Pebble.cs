@@ -22,7 +22,8 @@ public sealed class Pebble : IAsyncDisposable
     /// <param name="inNetwork">Changes a command, so that it runs in another network namespace.</param>
     public Pebble(string directory, string address, int httpPort, int validSeconds, Func<string[], string[]>? inNetwork = null)
     {
-        (_directory, _inNetwork) = (directory, inNetwork ?? (static command => command));
+        _directory = directory;
+        _inNetwork = inNetwork ?? (static command => command);
         using var root = new TestAuthority();
         using X509Certificate2 server = root.Issue("127.0.0.1");
         File.WriteAllText(TlsRoot, root.Certificate.ExportCertificatePem());

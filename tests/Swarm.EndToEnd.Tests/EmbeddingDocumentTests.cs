@@ -11,7 +11,6 @@ public sealed class EmbeddingDocumentTests : IDisposable
     [Fact]
     public async Task FirstNode_StartedTwice_RunsItsServiceEachTimeAndEnds()
     {
-        
         string[] first = await RunAsync();
         string[] again = await RunAsync();
 
@@ -22,7 +21,6 @@ public sealed class EmbeddingDocumentTests : IDisposable
             )
         );
         Assert.NotEqual(first[0], again[0]);
-        
     }
 
     [Theory]

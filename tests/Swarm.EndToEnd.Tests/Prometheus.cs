@@ -10,8 +10,11 @@ internal sealed class Prometheus : IAsyncDisposable
     private readonly NodeProcess _process;
     private readonly HttpClient _http;
 
-    private Prometheus(NodeProcess process, string address) =>
-        (_process, _http) = (process, new HttpClient { BaseAddress = new Uri($"http://{address}"), Timeout = TestLimits.Hang });
+    private Prometheus(NodeProcess process, string address)
+    {
+        _process = process;
+        _http = new HttpClient { BaseAddress = new Uri($"http://{address}"), Timeout = TestLimits.Hang };
+    }
 
     public string Output => _process.Output;
 

@@ -47,7 +47,8 @@ public sealed partial class RaftKeyValueTests
                         int asked = killed;
                         for (int i = 0; !enough.IsCancellationRequested; i++)
                         {
-                            (string key, string value) = ($"{writer}-{i}", $"value {i} of {writer}");
+                            string key = $"{writer}-{i}";
+                            string value = $"value {i} of {writer}";
                             if (await group.TryPutAsync(asked, key, value))
                             {
                                 acknowledged[key] = value;

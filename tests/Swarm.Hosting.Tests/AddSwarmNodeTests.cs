@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Swarm.Manager;
-using Swarm.Raft.Storage;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -13,6 +11,8 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
+using Swarm.Manager;
+using Swarm.Raft.Storage;
 using Swarm.Rpc;
 using Swarm.Runtime;
 
@@ -127,7 +127,14 @@ public sealed class AddSwarmNodeTests : IDisposable
     [Fact]
     public async Task Start_ManagerWithAnAddressForOthers_ItsNodeHasThisAddress()
     {
-        using IHost host = Build(static o => (o.Listen, o.Advertise) = (FreeAddress(), "192.0.2.7:4242"), "state");
+        using IHost host = Build(
+            static o =>
+            {
+                o.Listen = FreeAddress();
+                o.Advertise = "192.0.2.7:4242";
+            },
+            "state"
+        );
 
         await host.StartAsync(TestContext.Current.CancellationToken);
 
@@ -195,7 +202,7 @@ public sealed class AddSwarmNodeTests : IDisposable
         var services = new ServiceCollection();
         services.AddLogging();
         services.AddSingleton<INodeIdentityStore>(identity);
-services.AddSingleton(new ManagerStateDirectory("/state", new SimulatedDisk(1)));
+        services.AddSingleton(new ManagerStateDirectory("/state", new SimulatedDisk(1)));
         services.AddSingleton<Agent.ITaskStateStore, Agent.InMemoryTaskStateStore>();
         services
             .AddSwarmNode(o =>
@@ -218,50 +225,59 @@ services.AddSingleton(new ManagerStateDirectory("/state", new SimulatedDisk(1)))
     [InlineData("DNS")]
     [InlineData("own")]
     public async Task Discovery_OfThisKind_FindsTheManager(string way)
-{
-string address = FreeAddress();
-using IHost host = Build(o => o.Listen = address, "one", more: node => _ = way switch
-{
-"list" => node.UseManagers(address),
-"DNS" => node.UseManagersFromDns("localhost", IPEndPoint.Parse(address).Port),
-_ => node.UseManagerDiscovery(services => new OwnDiscovery(services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value)),
-});
+    {
+        string address = FreeAddress();
+        using IHost host = Build(
+            o => o.Listen = address,
+            "one",
+            more: node =>
+                _ = way switch
+                {
+                    "list" => node.UseManagers(address),
+                    "DNS" => node.UseManagersFromDns("localhost", IPEndPoint.Parse(address).Port),
+                    _ => node.UseManagerDiscovery(services => new OwnDiscovery(
+                        services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value
+                    )),
+                }
+        );
 
-IManagerDiscovery discovery = host.Services.GetRequiredService<IManagerDiscovery>();
+        IManagerDiscovery discovery = host.Services.GetRequiredService<IManagerDiscovery>();
 
-Assert.Contains(address, await discovery.GetManagersAsync(TestContext.Current.CancellationToken));
-}
+        Assert.Contains(address, await discovery.GetManagersAsync(TestContext.Current.CancellationToken));
+    }
 
-[Fact]
-public async Task BackgroundPart_Throws_NodeStopsItsPartsAndIsUnhealthy_ApplicationContinues()
-{
-using var log = new NodeKit();
-using IHost host = Build(o => o.Listen = FreeAddress(), "one", more: node => node.Services.AddSingleton<ILoggerProvider>(log));
-await host.StartAsync(TestContext.Current.CancellationToken);
-SwarmNode node = host.Services.GetRequiredService<SwarmNode>();
+    [Fact]
+    public async Task BackgroundPart_Throws_NodeStopsItsPartsAndIsUnhealthy_ApplicationContinues()
+    {
+        using var log = new NodeKit();
+        using IHost host = Build(o => o.Listen = FreeAddress(), "one", more: node => node.Services.AddSingleton<ILoggerProvider>(log));
+        await host.StartAsync(TestContext.Current.CancellationToken);
+        SwarmNode node = host.Services.GetRequiredService<SwarmNode>();
 
-host.Services.GetRequiredService<IMailboxFactory>().Create("defect").Post(new Action(static () => throw new FormatException("a bug")));
+        host.Services.GetRequiredService<IMailboxFactory>()
+            .Create("defect")
+            .Post(new Action(static () => throw new FormatException("a bug")));
 
-await Eventually.TrueAsync(() => node.Status.Phase == SwarmNodePhase.Stopped || node.Status.State == SwarmNodeState.Failed);
-await log.LineAsync("Critical: unexpected error in the part 'defect'");
-HealthCheckResult health = SwarmNodeHealthCheck.Check(node.Status, HealthStatus.Unhealthy);
-Assert.Equal(HealthStatus.Unhealthy, health.Status);
-Assert.Contains("a bug", health.Description, StringComparison.Ordinal);
-Assert.Null(node.Manager);
-Assert.False(host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested);
-await host.StopAsync(TestContext.Current.CancellationToken);
-}
+        await Eventually.TrueAsync(() => node.Status.Phase == SwarmNodePhase.Stopped || node.Status.State == SwarmNodeState.Failed);
+        await log.LineAsync("Critical: unexpected error in the part 'defect'");
+        HealthCheckResult health = SwarmNodeHealthCheck.Check(node.Status, HealthStatus.Unhealthy);
+        Assert.Equal(HealthStatus.Unhealthy, health.Status);
+        Assert.Contains("a bug", health.Description, StringComparison.Ordinal);
+        Assert.Null(node.Manager);
+        Assert.False(host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested);
+        await host.StopAsync(TestContext.Current.CancellationToken);
+    }
 
-[Fact]
-public void TwoNodes_OnOneStateDirectory_TheSecondIsRejected()
-{
-var issuer = new OperatingSystemCertificateIssuer();
-using var first = new NodeStateDirectory(_temporary.At("state"), issuer);
+    [Fact]
+    public void TwoNodes_OnOneStateDirectory_TheSecondIsRejected()
+    {
+        var issuer = new OperatingSystemCertificateIssuer();
+        using var first = new NodeStateDirectory(_temporary.At("state"), issuer);
 
-SwarmException e = Assert.Throws<SwarmException>(() => new NodeStateDirectory(_temporary.At("state"), issuer));
+        SwarmException e = Assert.Throws<SwarmException>(() => new NodeStateDirectory(_temporary.At("state"), issuer));
 
-Assert.Contains("in use by another node", e.Message, StringComparison.Ordinal);
-}
+        Assert.Contains("in use by another node", e.Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public async Task TwoHosts_OverMutualTls_RunAService_AndStopCleanly()
@@ -328,8 +344,6 @@ Assert.Contains("in use by another node", e.Message, StringComparison.Ordinal);
             Assert.NotNull(free.Load(null));
         }
     }
-
-    
 
     private sealed class OwnDiscovery(SwarmNodeOptions options) : IManagerDiscovery
     {

@@ -23,7 +23,11 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             ManagerPlace place = _kit.Place("a");
             SwarmNode node = await _kit.StartAsync(place, static o => o.IsClusterOptional = true);
             await node.CreateClusterAsync(
-                static o => (o.Listen, o.Availability) = (Other, NodeSpec.Types.Availability.Drain),
+                static o =>
+                {
+                    o.Listen = Other;
+                    o.Availability = NodeSpec.Types.Availability.Drain;
+                },
                 Cancellation
             );
             await HasAddressAsync(node, Other);
@@ -61,13 +65,16 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
     public Task Join_ListWithTheOwnAddressAndAManagerThatIsOff_JoinsTheOther() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
             SwarmNode a = await _kit.StartAsync(placeA);
             string token = a.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
 
             SwarmNode b = await _kit.StartAsync(placeB, o =>
-                (o.JoinAddress, o.JoinToken) = ($"{placeB.Address}, 10.0.0.99:4242, {placeA.Address}", token)
-            );
+            {
+                o.JoinAddress = $"{placeB.Address}, 10.0.0.99:4242, {placeA.Address}";
+                o.JoinToken = token;
+            });
 
             Assert.Equal((a.ClusterId, NodeRole.Manager), (b.ClusterId, b.Role));
         });

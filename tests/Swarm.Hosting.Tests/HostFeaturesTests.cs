@@ -193,11 +193,11 @@ public sealed class HostFeaturesTests : IDisposable
         HostApplicationBuilder builder = Builder();
         Node(builder, _ => { });
         builder.Services.Configure<SwarmNodeOptions>(o =>
-{
-o.Listen = AddSwarmNodeTests.FreeAddress();
-o.Peers = [o.Listen, AddSwarmNodeTests.FreeAddress()];
-o.Secret = PeersTests.Secret;
-});
+        {
+            o.Listen = AddSwarmNodeTests.FreeAddress();
+            o.Peers = [o.Listen, AddSwarmNodeTests.FreeAddress()];
+            o.Secret = PeersTests.Secret;
+        });
         using IHost host = builder.Build();
         SwarmNode node = host.Services.GetRequiredService<SwarmNode>();
         IHostApplicationLifetime lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();

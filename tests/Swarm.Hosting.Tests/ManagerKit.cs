@@ -119,7 +119,8 @@ internal sealed class ManagerKit : IAsyncDisposable
     public Task<SwarmNode> JoinAsync(ManagerPlace place, SwarmNode manager, ManagerPlace at, NodeRole role) => StartAsync(place, options =>
         {
             JoinTokens tokens = manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens;
-            (options.JoinAddress, options.JoinToken) = (at.Address, role == NodeRole.Manager ? tokens.Manager : tokens.Worker);
+            options.JoinAddress = at.Address;
+            options.JoinToken = role == NodeRole.Manager ? tokens.Manager : tokens.Worker;
         });
 
     /// <summary>Starts managers. The first one creates the cluster.</summary>

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Manager;
-using Swarm.Raft.Storage;
 using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.Extensions.Logging;
@@ -8,6 +6,8 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Agent;
 using Swarm.Api.Objects;
 using Swarm.Hosting.Internal;
+using Swarm.Manager;
+using Swarm.Raft.Storage;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
@@ -23,8 +23,8 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
     private readonly TestClusterMailboxes _mailboxes;
     private readonly ILoggerFactory _loggers;
 
-// A node that starts again with its identity also has its disk.
-private readonly ConcurrentDictionary<INodeIdentityStore, SimulatedDisk> _disks = new();
+    // A node that starts again with its identity also has its disk.
+    private readonly ConcurrentDictionary<INodeIdentityStore, SimulatedDisk> _disks = new();
 
     public NodeKit()
     {
@@ -45,7 +45,6 @@ private readonly ConcurrentDictionary<INodeIdentityStore, SimulatedDisk> _disks 
         SwarmNodeOptions options,
         ITaskStateStore? tasks = null,
         Func<INodeTransport, INodeTransport>? transport = null,
-        
         IManagerDiscovery? discovery = null,
         string? host = null,
         IReadOnlyList<IExecutor>? executors = null,

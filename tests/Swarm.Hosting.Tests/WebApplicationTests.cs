@@ -16,7 +16,7 @@ public sealed class WebApplicationTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
     private readonly string[] _peers = [AddSwarmNodeTests.FreeAddress(), AddSwarmNodeTests.FreeAddress()];
-private readonly HttpClient _http = new() { Timeout = TestLimits.Hang };
+    private readonly HttpClient _http = new() { Timeout = TestLimits.Hang };
 
     public void Dispose()
     {
@@ -100,15 +100,15 @@ private readonly HttpClient _http = new() { Timeout = TestLimits.Hang };
             .AddSwarmNode(node =>
             {
                 node.Hostname = name;
-node.StateDirectory = _temporary.At(name);
-node.Listen = _peers[name == "one" ? 0 : 1];
-node.ClusterTimeout = timeout ?? Timeout.InfiniteTimeSpan;
-if (name != "alone")
-{
-node.Peers = _peers;
-node.Secret = PeersTests.Secret;
-node.Managers = 1;
-}
+                node.StateDirectory = _temporary.At(name);
+                node.Listen = _peers[name == "one" ? 0 : 1];
+                node.ClusterTimeout = timeout ?? Timeout.InfiniteTimeSpan;
+                if (name != "alone")
+                {
+                    node.Peers = _peers;
+                    node.Secret = PeersTests.Secret;
+                    node.Managers = 1;
+                }
             })
             .UseInProcessExecutor(static _ => { });
         builder.Services.AddHostedService(static s => new LaterService(s.GetRequiredService<SwarmNode>()));

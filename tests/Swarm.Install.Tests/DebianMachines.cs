@@ -17,7 +17,11 @@ internal sealed class DebianMachines : IMachines, IAsyncDisposable
     private readonly Task<string> _errors;
     private readonly Dictionary<string, string> _values = new(StringComparer.Ordinal);
 
-    private DebianMachines(Process script, Task<string> errors) => (_script, _errors) = (script, errors);
+    private DebianMachines(Process script, Task<string> errors)
+    {
+        _script = script;
+        _errors = errors;
+    }
 
     /// <summary>Gets or sets the environment variables of the user's own computer.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; set; } = new Dictionary<string, string>();

@@ -208,7 +208,8 @@ public sealed class MemberStartTests
         };
         Empty(2);
         Empty(3);
-        (reports["b:1"], reports["c:1"]) = (Report(2, 0), Report(3, 0));
+        reports["b:1"] = Report(2, 0);
+        reports["c:1"] = Report(3, 0);
 
         Assert.Empty(MemberReport.FindLostMajority(reports));
     }

@@ -109,7 +109,8 @@ public sealed class UserAndSecretTests : IAsyncDisposable
 
         // In another working directory, a relative path would lead to another file.
         ProcessSpec elsewhere = Shell("pwd; echo $SWARM_PORTS_FILE");
-        (elsewhere.User, elsewhere.Dir) = (spec.User, "/");
+        elsewhere.User = spec.User;
+        elsewhere.Dir = "/";
         Assert.Equal(["/", Path.Combine(_fixture.TasksDirectory, "t2", "run", "ports")], await _fixture.OutputAsync(elsewhere, "t2"));
     }
 

@@ -141,18 +141,23 @@ public sealed class ScalingTests
     public async Task Service_StopsOnlyAfterAllNodesHaveClosedIt_AndWakesAtOnce()
     {
         await using TestCluster cluster = await StartAsync();
-        (Balancer first, Balancer second) = (_balancers[0], _balancers[1]);
-        (first.Open, second.Open) = (15, 15);
+        Balancer first = _balancers[0];
+        Balancer second = _balancers[1];
+        first.Open = 15;
+        second.Open = 15;
         await cluster.Client.Services.CreateAsync(Web().Replicas(0, 5).ScaleOn("connections=10").Label("swarm.gateway.path", "/"));
         await RunsAsync(cluster, "web", 3);
 
-        (first.Open, second.Open, second.Fails) = (0, 0, true);
+        first.Open = 0;
+        second.Open = 0;
+        second.Fails = true;
         await cluster.AdvanceAsync(2 * Window);
         Assert.Equal((3UL, true), Scaling(cluster));
         Assert.Contains("does not report its connections", Status(cluster.State, "web").Problem);
 
         // A client arrives just before the node closes the service.
-        (second.Fails, second.OpenWhenClosed) = (false, 1);
+        second.Fails = false;
+        second.OpenWhenClosed = 1;
         await cluster.WaitUntilAsync("the service was closed and opened", _ => second is { WasClosed: true, IsClosed: false });
         Assert.DoesNotContain(Status(cluster.State, "web").Decisions, static d => d.ToReplicas == 0);
 
@@ -204,7 +209,8 @@ public sealed class ScalingTests
     public async Task Worker_DoesNotReceiveUrls_AndCannotForgeTheLoadOfOtherServices()
     {
         await using TestCluster cluster = await StartAsync();
-        (string manager, string worker) = (cluster.Leader.Id, cluster.Nodes[1].Id);
+        string manager = cluster.Leader.Id;
+        string worker = cluster.Nodes[1].Id;
         ServiceSpec program = Web().Build(),
             declared = Get(cluster.State, "mailer").Spec;
         ServiceSpec url = ServiceBuilder.From(declared.Clone()).Label(ScalingSettings.PageLabel, "http://queue/?token").Build();
@@ -214,7 +220,8 @@ public sealed class ScalingTests
 
         double Total(string node, ServiceSpec spec)
         {
-            (var table, ScalingSettings settings) = (new LoadTable(), ScalingSettings.Find(spec)!);
+            var table = new LoadTable();
+            ScalingSettings settings = ScalingSettings.Find(spec)!;
             var load = new ServiceLoad
             {
                 Traffic = new() { IsClientWaiting = true },

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core.Internal;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Networking;
 
 namespace Swarm.Agent.Networking;
@@ -122,8 +122,8 @@ internal sealed class GossipTransport : IAsyncDisposable
         await _receiving;
         await _accepting;
         await _mailbox.InvokeAsync(() =>
-{
-_timer.Stop();
+        {
+            _timer.Stop();
             _cipher.Dispose();
             return true;
         });

@@ -58,17 +58,12 @@ internal sealed class MachineNetworks : IAsyncDisposable
         DockerPlugin? plugin = options.HasDockerPlugin ? new(options, loggers.CreateLogger<DockerPlugin>(), TimeProvider.System) : null;
         Containers = new ContainerHost(options, _state, _worker, _records.GetLinks, plugin, logger);
         var mailboxes = new ThreadPoolMailboxFactory(time);
-mailboxes.UnhandledException += (_, e) =>
-{
-NetworksLog.GossipFailed(logger, e.Exception);
-_gossipFailures = [$"unexpected error in the gossip with Docker Engines: {e.Exception.Message}"];
-};
-_engines = ForeignEndpoints.Create(
-            options.DockerGossip,
-            options.StateDirectory,
-            OnEnginesChanged, mailboxes,
-            loggers
-        );
+        mailboxes.UnhandledException += (_, e) =>
+        {
+            NetworksLog.GossipFailed(logger, e.Exception);
+            _gossipFailures = [$"unexpected error in the gossip with Docker Engines: {e.Exception.Message}"];
+        };
+        _engines = ForeignEndpoints.Create(options.DockerGossip, options.StateDirectory, OnEnginesChanged, mailboxes, loggers);
         Tasks = new TaskConnections(options, _state, namespaces, _records, _worker, Containers, time, logger)
         {
             OnStopping = () =>

@@ -91,6 +91,6 @@ internal static partial class NetworksLog
     )]
     public static partial void FormerRemoved(ILogger logger, string owner);
 
-[LoggerMessage(EventId = 979, Level = LogLevel.Error, Message = "Unexpected error in the gossip with Docker Engines")]
-public static partial void GossipFailed(ILogger logger, Exception error);
+    [LoggerMessage(EventId = 979, Level = LogLevel.Error, Message = "Unexpected error in the gossip with Docker Engines")]
+    public static partial void GossipFailed(ILogger logger, Exception error);
 }

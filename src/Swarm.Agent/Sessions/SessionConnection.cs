@@ -32,7 +32,8 @@ internal sealed class SessionConnection(int epoch, IRpcConnection connection, Ac
     internal static SessionConnection Open(int epoch, IRpcConnection connection, Action<SessionInput> onInput) =>
         new(epoch, connection, onInput);
 
-    internal void PartEnded(SessionPart part, StatusCode status, string detail, string? errorReason = null) => onInput(new SessionInput.PartEnded(epoch, part, status, detail, errorReason));
+    internal void PartEnded(SessionPart part, StatusCode status, string detail, string? errorReason = null) =>
+        onInput(new SessionInput.PartEnded(epoch, part, status, detail, errorReason));
 
     /// <summary>Ends the session, because the manager did not accept the statuses of tasks.</summary>
     internal void ReportFailed(Status status) => PartEnded(SessionPart.Report, status.StatusCode, status.Detail);

@@ -35,7 +35,8 @@ internal abstract record SessionInput
     internal sealed record HeartbeatAcknowledged(int Epoch, TimeSpan Period) : SessionInput;
 
     /// <summary>A stream or call of the session ended, with or without an error.</summary>
-    internal sealed record PartEnded(int Epoch, SessionPart Part, StatusCode Status, string Detail, string? ErrorReason = null) : SessionInput;
+    internal sealed record PartEnded(int Epoch, SessionPart Part, StatusCode Status, string Detail, string? ErrorReason = null)
+        : SessionInput;
 }
 
 /// <summary>The streams and calls of a session.</summary>

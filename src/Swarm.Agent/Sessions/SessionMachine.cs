@@ -273,8 +273,8 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     }
 
     private void FailAttempt(SessionPart part, StatusCode status, string reason, DateTimeOffset now, string? errorReason = null)
-{
-if (_phase is Phase.Opening or Phase.Open && _manager is { } manager)
+    {
+        if (_phase is Phase.Opening or Phase.Open && _manager is { } manager)
         {
             managers.ObserveFailure(manager);
             reason = reason.Contains(manager.Address, StringComparison.Ordinal) ? reason : $"manager {manager.Address}: {reason}";

@@ -30,7 +30,8 @@ internal abstract record SessionOutput
     internal sealed record Opened(int Epoch, string SessionId, string Manager) : SessionOutput;
 
     /// <summary>The session failed, or could not be opened. The next attempt starts after the delay <c>Wait</c>.</summary>
-    internal sealed record Lost(SessionPart Part, StatusCode Status, string Reason, TimeSpan Wait, string? ErrorReason = null) : SessionOutput;
+    internal sealed record Lost(SessionPart Part, StatusCode Status, string Reason, TimeSpan Wait, string? ErrorReason = null)
+        : SessionOutput;
 
     /// <summary>The node object has changed.</summary>
     internal sealed record NodeChanged(Node Node) : SessionOutput;

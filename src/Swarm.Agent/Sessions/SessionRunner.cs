@@ -235,7 +235,7 @@ internal sealed partial class SessionRunner
         StatusCode status = StatusCode.OK;
         string detail = "";
         string? errorReason = null;
-try
+        try
         {
             if (await call(connection))
             {
@@ -245,10 +245,10 @@ try
         catch (RpcException e)
         {
             SwarmException error = RpcErrors.ToSwarmException(e);
-status = e.StatusCode;
-detail = error.Message;
-errorReason = error.Reason;
-}
+            status = e.StatusCode;
+            detail = error.Message;
+            errorReason = error.Reason;
+        }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
             // A stream throws ObjectDisposedException if it is read after its connection was closed.

@@ -80,7 +80,13 @@ internal sealed partial class TaskSet
 
     /// <summary>Gets all tasks with their last observed status, ordered by id. Includes tasks that are still being cleaned up.</summary>
     internal IReadOnlyList<StoredTask> Snapshot() =>
-        [.. _runners.Values.Select(static runner => new StoredTask(runner.Machine.Task, runner.Machine.Status, !runner.Machine.IsUnassigned))];
+        [
+            .. _runners.Values.Select(static runner => new StoredTask(
+                runner.Machine.Task,
+                runner.Machine.Status,
+                !runner.Machine.IsUnassigned
+            )),
+        ];
 
     /// <summary>Waits until a task has its controller, or until it is certain that the task gets none.</summary>
     /// <returns>Completes when the executor is ready. Already completed if the task is unknown.</returns>
@@ -102,7 +108,8 @@ internal sealed partial class TaskSet
     /// <summary>Gets whether a task can have files of a cluster volume open.</summary>
     internal bool IsUsingVolume(string volumeId) =>
         _runners.Values.Any(runner =>
-            runner.Machine.Status.State is TaskState.Starting or TaskState.Running && runner.Machine.Task.GetVolumes().Any(v => v.Id == volumeId)
+            runner.Machine.Status.State is TaskState.Starting or TaskState.Running
+            && runner.Machine.Task.GetVolumes().Any(v => v.Id == volumeId)
         );
 
     /// <summary>Adds the tasks from the state store after a restart.</summary>

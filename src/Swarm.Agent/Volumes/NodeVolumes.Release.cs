@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core.Internal;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Internal;
 using Swarm.Agent.Sessions;
 using Swarm.Api;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Agent.Volumes;

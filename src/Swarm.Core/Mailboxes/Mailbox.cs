@@ -33,28 +33,32 @@ public abstract class Mailbox : SynchronizationContext
 
     /// <summary>Posts work to this mailbox.</summary>
     /// <param name="work">The work. If it throws, see <see cref="ThreadPoolMailboxFactory.UnhandledException"/>. A simulation ends.</param>
-public void Post(Action work) => Post(static state => ((Action)state!)(), work);
+    public void Post(Action work) => Post(static state => ((Action)state!)(), work);
 
-/// <summary>Posts asynchronous work to this mailbox, and does not wait for it. After each await, the work continues in the mailbox.</summary>
-/// <param name="work">The work. Its exceptions are handled like those of synchronous work.</param>
-public void Post(Func<Task> work) => Post(() => Observe(work()));
+    /// <summary>Posts asynchronous work to this mailbox, and does not wait for it. After each await, the work continues in the mailbox.</summary>
+    /// <param name="work">The work. Its exceptions are handled like those of synchronous work.</param>
+    public void Post(Func<Task> work) => Post(() => Observe(work()));
 
-/// <summary>Observes a task for which nobody waits. If it fails or is cancelled, its exception is thrown in this mailbox. Thread-safe.</summary>
-/// <param name="task">The task.</param>
-public void Observe(Task task)
-{
-ArgumentNullException.ThrowIfNull(task);
-if (task.IsCompletedSuccessfully)
-{
-return;
-}
+    /// <summary>Observes a task for which nobody waits. If it fails or is cancelled, its exception is thrown in this mailbox. Thread-safe.</summary>
+    /// <param name="task">The task.</param>
+    public void Observe(Task task)
+    {
+        ArgumentNullException.ThrowIfNull(task);
+        if (task.IsCompletedSuccessfully)
+        {
+            return;
+        }
 
 #pragma warning disable RS0030 // The continuation runs on the thread that ends the task, so a simulation stays deterministic.
-_ = task.ContinueWith(
-static (failed, mailbox) => ((Mailbox)mailbox!).Post(static state => ((Task)state!).GetAwaiter().GetResult(), failed),
-this, CancellationToken.None, TaskContinuationOptions.NotOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        _ = task.ContinueWith(
+            static (failed, mailbox) => ((Mailbox)mailbox!).Post(static state => ((Task)state!).GetAwaiter().GetResult(), failed),
+            this,
+            CancellationToken.None,
+            TaskContinuationOptions.NotOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default
+        );
 #pragma warning restore RS0030
-}
+    }
 
     /// <summary>Runs work in this mailbox and returns its result.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>

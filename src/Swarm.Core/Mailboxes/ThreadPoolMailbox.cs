@@ -14,15 +14,15 @@ public sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
 
     private readonly ConcurrentQueue<(SendOrPostCallback Work, object? State)> _queue = new();
     private readonly Action<MailboxExceptionEventArgs> _onUnhandled;
-private int _scheduled;
+    private int _scheduled;
 
     /// <summary>Creates an empty mailbox.</summary>
-/// <param name="name">The name for logs and traces.</param>
-/// <param name="time">The clock.</param>
-/// <param name="onUnhandled">Receives each exception that a work item has not handled. The mailbox then runs its next item.</param>
-public ThreadPoolMailbox(string name, TimeProvider time, Action<MailboxExceptionEventArgs> onUnhandled)
-{
-_onUnhandled = onUnhandled;
+    /// <param name="name">The name for logs and traces.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="onUnhandled">Receives each exception that a work item has not handled. The mailbox then runs its next item.</param>
+    public ThreadPoolMailbox(string name, TimeProvider time, Action<MailboxExceptionEventArgs> onUnhandled)
+    {
+        _onUnhandled = onUnhandled;
         Name = name;
         Time = time;
     }
@@ -65,18 +65,18 @@ _onUnhandled = onUnhandled;
     }
 
     private void Run(SendOrPostCallback work, object? state)
-{
-try
-{
-work(state);
-}
-catch (Exception e)
-{
-_onUnhandled(new MailboxExceptionEventArgs(Name, e));
-}
-}
+    {
+        try
+        {
+            work(state);
+        }
+        catch (Exception e)
+        {
+            _onUnhandled(new MailboxExceptionEventArgs(Name, e));
+        }
+    }
 
-private void Schedule()
+    private void Schedule()
     {
         if (Interlocked.CompareExchange(ref _scheduled, 1, 0) == 0)
         {

@@ -8,27 +8,27 @@ namespace Swarm.Core;
 public sealed class ThreadPoolMailboxFactory(TimeProvider? time = null) : IMailboxFactory
 {
     /// <summary>
-/// Occurs when work in a mailbox throws an exception that it does not handle. The process and the mailbox continue. Without a handler, the
-/// exception is written to standard error. A <c>SwarmNode</c> handles this event: it logs the exception, stops its parts and becomes unhealthy.
-/// </summary>
-/// <remarks>Handlers run in that mailbox. An exception in a handler ends the process.</remarks>
-public event EventHandler<MailboxExceptionEventArgs>? UnhandledException;
+    /// Occurs when work in a mailbox throws an exception that it does not handle. The process and the mailbox continue. Without a handler, the
+    /// exception is written to standard error. A <c>SwarmNode</c> handles this event: it logs the exception, stops its parts and becomes unhealthy.
+    /// </summary>
+    /// <remarks>Handlers run in that mailbox. An exception in a handler ends the process.</remarks>
+    public event EventHandler<MailboxExceptionEventArgs>? UnhandledException;
 
-/// <inheritdoc/>
+    /// <inheritdoc/>
     public TimeProvider Time { get; } = time ?? TimeProvider.System;
 
     /// <inheritdoc/>
     public Mailbox Create(string name) => new ThreadPoolMailbox(name, Time, OnUnhandled);
 
-private void OnUnhandled(MailboxExceptionEventArgs e)
-{
-if (UnhandledException is { } handlers)
-{
-handlers(this, e);
-}
-else
-{
-Console.Error.WriteLine($"Unhandled exception in the mailbox '{e.MailboxName}': {e.Exception}");
-}
-}
+    private void OnUnhandled(MailboxExceptionEventArgs e)
+    {
+        if (UnhandledException is { } handlers)
+        {
+            handlers(this, e);
+        }
+        else
+        {
+            Console.Error.WriteLine($"Unhandled exception in the mailbox '{e.MailboxName}': {e.Exception}");
+        }
+    }
 }

@@ -21,9 +21,9 @@ public static class NodeInstances
     internal const string OrderLabel = "swarm.ext.v1.instances";
 
     /// <summary>The <see cref="SwarmException.Reason"/> with which a manager rejects a copy.</summary>
-public const string CopyReason = "node-is-copy";
+    public const string CopyReason = "node-is-copy";
 
-/// <summary>The error for a copy.</summary>
+    /// <summary>The error for a copy.</summary>
     public const string CopyMessage =
         "another machine runs with the identity of this node, so this state directory is a copy. Do not put it into disk images";
 

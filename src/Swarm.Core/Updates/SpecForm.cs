@@ -191,7 +191,6 @@ public static class SpecForm
         simple.BindOptions = Equals(mount.BindOptions, new Mount.Types.BindOptions()) ? null : mount.BindOptions;
         simple.VolumeOptions = Equals(mount.VolumeOptions, new Mount.Types.VolumeOptions()) ? null : mount.VolumeOptions;
         simple.TmpfsOptions = Equals(mount.TmpfsOptions, new Mount.Types.TmpfsOptions()) ? null : simple.TmpfsOptions;
-        
 
         return simple;
     }

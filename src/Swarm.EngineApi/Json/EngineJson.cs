@@ -212,36 +212,37 @@ internal static class GoJsonErrors
 
     private static ReadOnlySpan<byte> WhiteSpace => " \t\r\n"u8;
 
-public static string Describe(JsonException error, ReadOnlySpan<byte> text, JsonTypeInfo message)
+    public static string Describe(JsonException error, ReadOnlySpan<byte> text, JsonTypeInfo message)
     {
         if (FindSyntaxError(text) is { } syntax)
-{
-return syntax;
-}
+        {
+            return syntax;
+        }
 
-return Start + (DescribeValue(error.Path ?? "", text, message) ?? $"the value of {error.Path} has the wrong type, or is out of range");
-}
+        return Start
+            + (DescribeValue(error.Path ?? "", text, message) ?? $"the value of {error.Path} has the wrong type, or is out of range");
+    }
 
-private static string? FindSyntaxError(ReadOnlySpan<byte> text)
-{
-if (!text.ContainsAnyExcept(WhiteSpace))
-{
-return Start + "got EOF while reading request body";
-}
+    private static string? FindSyntaxError(ReadOnlySpan<byte> text)
+    {
+        if (!text.ContainsAnyExcept(WhiteSpace))
+        {
+            return Start + "got EOF while reading request body";
+        }
 
-var reader = new Utf8JsonReader(text);
-try
-{
-reader.Read();
-reader.Skip();
-}
-catch (JsonException e)
-{
-return $"{Start}syntax error in line {e.LineNumber + 1} at byte {e.BytePositionInLine + 1}";
-}
+        var reader = new Utf8JsonReader(text);
+        try
+        {
+            reader.Read();
+            reader.Skip();
+        }
+        catch (JsonException e)
+        {
+            return $"{Start}syntax error in line {e.LineNumber + 1} at byte {e.BytePositionInLine + 1}";
+        }
 
-return text[(int)reader.BytesConsumed..].ContainsAnyExcept(WhiteSpace) ? "unexpected content after JSON" : null;
-}
+        return text[(int)reader.BytesConsumed..].ContainsAnyExcept(WhiteSpace) ? "unexpected content after JSON" : null;
+    }
 
     // For example: json: cannot unmarshal number -1 into Go struct field ServiceSpec.Mode.Replicated.Replicas of type uint64
     private static string? DescribeValue(string path, ReadOnlySpan<byte> text, JsonTypeInfo message)

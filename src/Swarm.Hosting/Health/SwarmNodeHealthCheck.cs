@@ -54,12 +54,12 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
     private static IEnumerable<string> Failures(SwarmNodeStatus status)
     {
         if (status.UnhandledError.Length > 0)
-{
-yield return status.UnhandledError;
-yield break;
-}
+        {
+            yield return status.UnhandledError;
+            yield break;
+        }
 
-if (status.Phase != SwarmNodePhase.Running)
+        if (status.Phase != SwarmNodePhase.Running)
         {
             if (status.StateReason.Length == 0)
             {

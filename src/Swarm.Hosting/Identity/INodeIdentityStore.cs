@@ -70,8 +70,6 @@ public interface INodeIdentityStore
     /// <param name="addresses">The addresses. Null deletes them, because the options of the node apply.</param>
     void SaveAddresses(NodeAddressOptions? addresses) { }
 
-    
-
     /// <summary>Deletes all stored data after the node has left its cluster.</summary>
     /// <exception cref="Swarm.Core.SwarmException">The data cannot be deleted.</exception>
     void Clear() { }

@@ -13,7 +13,7 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
     private NodeCredentials? _credentials;
     private CertificateKeyPair? _root;
     private IReadOnlyList<string> _managers = [];
-    
+
     private NodeAddressOptions? _addresses;
     private int _port;
 
@@ -50,15 +50,13 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
     /// <inheritdoc/>
     public void SaveAddresses(NodeAddressOptions? addresses) => _addresses = addresses;
 
-    
-
     /// <inheritdoc/>
     public void Clear()
     {
         _credentials = null;
         _root = null;
         _managers = [];
-        
+
         _addresses = null;
         _port = 0;
     }

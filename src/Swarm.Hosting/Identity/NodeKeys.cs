@@ -21,16 +21,16 @@ internal sealed class NodeKeys(NodeContext context, Action renewCertificate)
     /// The manager is locked and the unlock key is missing or wrong, or the keys cannot be read.
     /// </exception>
     public ManagerKeys Open()
-{
-if (_keys is null)
-{
-UnlockKey? unlock = context.UnlockKey.Length > 0 ? UnlockKey.Parse(context.UnlockKey) : null;
-_keys = context.Dependencies.ManagerState.OpenKeys(unlock);
-context.Dependencies.Identity.Protector = _keys.Protector;
-}
+    {
+        if (_keys is null)
+        {
+            UnlockKey? unlock = context.UnlockKey.Length > 0 ? UnlockKey.Parse(context.UnlockKey) : null;
+            _keys = context.Dependencies.ManagerState.OpenKeys(unlock);
+            context.Dependencies.Identity.Protector = _keys.Protector;
+        }
 
-return _keys;
-}
+        return _keys;
+    }
 
     /// <summary>Closes the keys. The private key of the node is no longer encrypted when it is written.</summary>
     public void Close()
@@ -45,9 +45,10 @@ return _keys;
     /// </summary>
     /// <param name="isNewlyLocked">True if the private key was on disk without encryption until now.</param>
     /// <param name="cancellationToken">Cancelled when the node stops. The next start then writes the private key.</param>
-    public void Reprotect(bool isNewlyLocked, CancellationToken cancellationToken) => context.Mailbox.Observe(ReprotectAsync(isNewlyLocked, cancellationToken));
+    public void Reprotect(bool isNewlyLocked, CancellationToken cancellationToken) =>
+        context.Mailbox.Observe(ReprotectAsync(isNewlyLocked, cancellationToken));
 
-private async Task ReprotectAsync(bool isNewlyLocked, CancellationToken cancellationToken)
+    private async Task ReprotectAsync(bool isNewlyLocked, CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested && _keys is not null)
         {

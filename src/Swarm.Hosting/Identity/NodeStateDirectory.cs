@@ -68,8 +68,6 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     /// <summary>Gets the absolute path of the directory.</summary>
     public string Path { get; }
 
-    
-
     /// <summary>Gets the path of a file in the directory.</summary>
     /// <param name="name">The name of the file.</param>
     /// <returns>The absolute path.</returns>
@@ -152,8 +150,6 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         });
     }
 
-    
-
     /// <inheritdoc/>
     public void Clear()
     {
@@ -163,7 +159,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
             System.IO.File.Delete(File("managers"));
             System.IO.File.Delete(File("port"));
             System.IO.File.Delete(File("addresses"));
-            
+
             return true;
         });
     }

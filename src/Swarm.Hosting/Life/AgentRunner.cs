@@ -133,8 +133,8 @@ internal sealed class AgentRunner(
         }
 
         SwarmErrorCode code = error.Code;
-string reason = error.Message;
-if (error.Reason == NodeInstances.CopyReason)
+        string reason = error.Message;
+        if (error.Reason == NodeInstances.CopyReason)
         {
             Post(() => report(new NodeLifeInput.RejectedAsCopy()));
         }
@@ -214,7 +214,7 @@ if (error.Reason == NodeInstances.CopyReason)
         }
 
         options.EngineLabels.Remove(ManagerSite.Label);
-        if (context.Options.Managers is not null )
+        if (context.Options.Managers is not null)
         {
             options.EngineLabels[ManagerSite.Label] = NodeAddresses.GetOfferedAddress(context.Options.Advertise, context.Options.Listen);
         }

@@ -25,8 +25,6 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     // An executor that does not respond must not prevent the node from leaving.
     private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(30);
 
-    
-
     private ClusterBootstrap? _bootstrap;
     private bool _isNewCluster;
 
@@ -92,13 +90,13 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
 
         context.RestoreAddresses();
         if (context.Peers is { } peers)
-{
-await peers.UseOwnAddressesAsync(cancellationToken);
-}
+        {
+            await peers.UseOwnAddressesAsync(cancellationToken);
+        }
 
-if (known.Role == NodeRole.Manager && Dependencies.Identity.LoadRoot() is { } root)
-{
-_bootstrap = LoadCluster(known, root);
+        if (known.Role == NodeRole.Manager && Dependencies.Identity.LoadRoot() is { } root)
+        {
+            _bootstrap = LoadCluster(known, root);
             known = _bootstrap.Node;
         }
 
@@ -222,14 +220,14 @@ _bootstrap = LoadCluster(known, root);
     }
 
     // Returns null if this node creates the cluster.
-private async Task<NodeCredentials?> JoinAsync(EntryKind kind, CancellationToken cancellationToken)
-{
-if (context.Peers is { } peers)
-{
-return await peers.JoinAsync(cancellationToken);
-}
+    private async Task<NodeCredentials?> JoinAsync(EntryKind kind, CancellationToken cancellationToken)
+    {
+        if (context.Peers is { } peers)
+        {
+            return await peers.JoinAsync(cancellationToken);
+        }
 
-return kind == EntryKind.Join ? await JoinKnownManagerAsync(cancellationToken) : null;
+        return kind == EntryKind.Join ? await JoinKnownManagerAsync(cancellationToken) : null;
     }
 
     private async Task<NodeCredentials> JoinKnownManagerAsync(CancellationToken cancellationToken)
@@ -269,9 +267,9 @@ return kind == EntryKind.Join ? await JoinKnownManagerAsync(cancellationToken) :
     private static SwarmException AddRecovery(SwarmException error)
     {
         if (error.Reason != LeaderForwarding.NoLeaderReason)
-{
-return error;
-}
+        {
+            return error;
+        }
 
         return new SwarmException(error.Code, $"{error.Message.TrimEnd('.')}. {LeaderForwarding.HowToRecover}", error);
     }
@@ -285,8 +283,8 @@ return error;
     }
 
     private ClusterBootstrap LoadCluster(NodeCredentials known, CertificateKeyPair root)
-{
-var ca = new ClusterCa(Dependencies.Issuer, root);
+    {
+        var ca = new ClusterCa(Dependencies.Issuer, root);
 
         // A manager with a log gets its new certificate from other managers, or issues it with the newest root in its log.
         if (!IsValidNow(known) && !Dependencies.ManagerState.HasState)

@@ -16,7 +16,7 @@ namespace Swarm.Hosting.Life;
 /// <param name="hasData">True if the node has data of a manager.</param>
 /// <param name="requestsNewLog">True if the leader selects the managers. A manager whose log is unusable then requests its demotion.</param>
 /// <param name="outputs">Receives the actions to execute, in order.</param>
-internal sealed class ManagerRoleMachine( NodeRole role, bool hasData, bool requestsNewLog, List<NodeLifeOutput> outputs)
+internal sealed class ManagerRoleMachine(NodeRole role, bool hasData, bool requestsNewLog, List<NodeLifeOutput> outputs)
 {
     /// <summary>The time that a removed member waits for its next certificate. It was probably demoted.</summary>
     public static readonly TimeSpan RoleWait = TimeSpan.FromSeconds(5);
@@ -34,7 +34,6 @@ internal sealed class ManagerRoleMachine( NodeRole role, bool hasData, bool requ
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
 
-    
     private Activity _activity;
     private Data _data = hasData ? Data.Usable : Data.None;
     private int _failures;
@@ -140,7 +139,7 @@ internal sealed class ManagerRoleMachine( NodeRole role, bool hasData, bool requ
             case NodeLifeInput.ManagerDataDeleted:
                 OnDataDeleted(now);
                 break;
-            case NodeLifeInput.MemberRemoved removed when  _data != Data.OfRemovedMember:
+            case NodeLifeInput.MemberRemoved removed when _data != Data.OfRemovedMember:
                 OnMemberRemoved(removed.WithNode, now);
                 break;
             case NodeLifeInput.NewLogRejected rejected when _data == Data.Damaged:
@@ -164,7 +163,6 @@ internal sealed class ManagerRoleMachine( NodeRole role, bool hasData, bool requ
     public void Advance(DateTimeOffset now)
     {
         NextDue = null;
-        
 
         switch (_activity)
         {

@@ -43,7 +43,7 @@ internal sealed class NodeLife : IDisposable
     {
         _context = context;
         _telemetry = telemetry;
-        _machine = new NodeLifeMachine( context.Options.StartTimeout);
+        _machine = new NodeLifeMachine(context.Options.StartTimeout);
         _clock = new MonotonicClock(context.Time);
         _timer = new MailboxTimer(context.Mailbox, () => _clock.Now, () => Step(new NodeLifeInput.Ticked()));
         _random = new SeededRandom(context.Dependencies.Seed, 2);
@@ -133,9 +133,9 @@ internal sealed class NodeLife : IDisposable
     public Task StopAsync(bool endTasks) => CallAsync(UserCall.Stop, new NodeLifeInput.Stop(endTasks), CancellationToken.None);
 
     /// <summary>Stops the parts of the node after an unexpected error.</summary>
-public void OnFault(Exception error) => Step(new NodeLifeInput.Faulted(error));
+    public void OnFault(Exception error) => Step(new NodeLifeInput.Faulted(error));
 
-public IRpcConnection ConnectToManager(int attempt)
+    public IRpcConnection ConnectToManager(int attempt)
     {
         if (_context.Credentials.Current is null)
         {
@@ -218,7 +218,9 @@ public IRpcConnection ConnectToManager(int attempt)
                     _context.ReportWait("waiting until the cluster accepts this node");
                 }
 
-                _context.Mailbox.Observe(RunAsync(() => _entry.CreateIdentityAsync(create.Kind, _stopping.Token), static e => new NodeLifeInput.EntryFailed(e)));
+                _context.Mailbox.Observe(
+                    RunAsync(() => _entry.CreateIdentityAsync(create.Kind, _stopping.Token), static e => new NodeLifeInput.EntryFailed(e))
+                );
                 break;
             case NodeLifeOutput.StartRenewal:
                 StartRenewal();
@@ -227,7 +229,9 @@ public IRpcConnection ConnectToManager(int attempt)
                 _renewer!.RenewNow();
                 break;
             case NodeLifeOutput.StartAgent:
-                _context.Mailbox.Observe(RunAsync(() => _agent.StartAsync(_renewer!, _random, _stopping.Token), static e => new NodeLifeInput.AgentFailed(e)));
+                _context.Mailbox.Observe(
+                    RunAsync(() => _agent.StartAsync(_renewer!, _random, _stopping.Token), static e => new NodeLifeInput.AgentFailed(e))
+                );
                 break;
             case NodeLifeOutput.StopAgent stop:
                 _context.Mailbox.Observe(StopPartAsync(() => StopAgentAsync(stop.EndTasks), new NodeLifeInput.AgentStopped()));
@@ -312,7 +316,7 @@ public IRpcConnection ConnectToManager(int attempt)
         )
         {
             // The node that created the cluster has a file with the old root key. The log contains the new one.
-RootReplacing = dependencies.Identity.RemoveRootKey,
+            RootReplacing = dependencies.Identity.RemoveRootKey,
             FindValid = cancel => _entry.FindValidAsync(Manager?.Writer.Committed, cancel),
             IsTemporary = _entry.HasTemporaryCertificate,
             Renewed = () =>

@@ -12,7 +12,7 @@ namespace Swarm.Hosting.Life;
 /// that was in the cluster before never waits for the manager part. Deterministic state machine without clock or I/O. Not thread-safe.
 /// </summary>
 /// <param name="startTimeout">The maximum time that a start waits for the manager part while the agent is already running.</param>
-internal sealed class NodeLifeMachine( TimeSpan startTimeout)
+internal sealed class NodeLifeMachine(TimeSpan startTimeout)
 {
     /// <summary>
     /// The time for which managers must reject a node as a copy. After a crash, a manager can still report the session of the former program.
@@ -340,7 +340,7 @@ internal sealed class NodeLifeMachine( TimeSpan startTimeout)
         _isUsed = false;
         _hadSession &= !IsNew;
         _copySince = null;
-        _manager = new ManagerRoleMachine( entered.Role, entered.HasManagerData, _enter.LeaderSelectsManagers, _outputs);
+        _manager = new ManagerRoleMachine(entered.Role, entered.HasManagerData, _enter.LeaderSelectsManagers, _outputs);
         if (_ending is null)
         {
             _outputs.Add(new NodeLifeOutput.StartRenewal());

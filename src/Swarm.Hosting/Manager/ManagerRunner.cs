@@ -76,8 +76,8 @@ internal sealed class ManagerRunner(
         Dependencies.Manager.AdvertiseAddress = address.Advertised;
         Dependencies.Manager.Managers = context.Options.Managers;
         ManagerDisk disk = isNewCluster ? _logs.Create() : await OpenLogAsync(stopping, cancellationToken);
-StartedManager part = Create(bootstrap, disk, stopping);
-_part = part;
+        StartedManager part = Create(bootstrap, disk, stopping);
+        _part = part;
         bool isSaving = false;
         try
         {
@@ -141,8 +141,6 @@ _part = part;
         await part.DisposeAsync();
     }
 
-    
-
     private static async Task BeginAsync(StartedManager part, CancellationToken cancellationToken)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, part.Stopping);
@@ -183,10 +181,10 @@ _part = part;
         _logs.OpenAsync(accepted, isNewlyLocked: () => keys.Reprotect(isNewlyLocked: true, stopping), cancellationToken);
 
     private void SaveNewCluster(ClusterBootstrap bootstrap)
-{
-Dependencies.Identity.SaveRoot(new CertificateKeyPair(bootstrap.Ca.CertificatePem, bootstrap.Ca.KeyPem));
-Dependencies.Identity.Save(bootstrap.Node);
-}
+    {
+        Dependencies.Identity.SaveRoot(new CertificateKeyPair(bootstrap.Ca.CertificatePem, bootstrap.Ca.KeyPem));
+        Dependencies.Identity.Save(bootstrap.Node);
+    }
 
     private Task<IAsyncDisposable> ServeAsync(SwarmManager manager, CancellationToken cancellationToken)
     {
@@ -210,52 +208,62 @@ Dependencies.Identity.Save(bootstrap.Node);
     }
 
     private StartedManager Create(ClusterBootstrap? bootstrap, ManagerDisk disk, CancellationToken stopping)
-{
-// These random numbers identify requests. They must not repeat after this node becomes a manager again.
-var random = new SeededRandom(Dependencies.Seed, FirstManagerStream + _starts++);
-ManagerConsensus consensus = CreateConsensus(disk, random.NextUInt64(), stopping);
-var manager = new SwarmManager(Dependencies.Manager, consensus, context.Current.NodeId, bootstrap, Dependencies.Mailboxes, Dependencies.Ids, Dependencies.Issuer, random.NextUInt64(), Dependencies.Loggers);
-var local = new LocalControl(manager, context.Credentials, Dependencies.Mailboxes);
-var part = new StartedManager(manager, consensus, local, new AddressAnnouncer(context, address, manager, consensus));
-consensus.Members.Removed += (_, _) => Post(part, OnMemberRemoved);
-consensus.Members.Changed += (_, _) => Post(part, OnMembersChanged);
-consensus.Proposer.HasFailed += (_, _) => Post(part, OnLogFailed);
-return part;
-}
+    {
+        // These random numbers identify requests. They must not repeat after this node becomes a manager again.
+        var random = new SeededRandom(Dependencies.Seed, FirstManagerStream + _starts++);
+        ManagerConsensus consensus = CreateConsensus(disk, random.NextUInt64(), stopping);
+        var manager = new SwarmManager(
+            Dependencies.Manager,
+            consensus,
+            context.Current.NodeId,
+            bootstrap,
+            Dependencies.Mailboxes,
+            Dependencies.Ids,
+            Dependencies.Issuer,
+            random.NextUInt64(),
+            Dependencies.Loggers
+        );
+        var local = new LocalControl(manager, context.Credentials, Dependencies.Mailboxes);
+        var part = new StartedManager(manager, consensus, local, new AddressAnnouncer(context, address, manager, consensus));
+        consensus.Members.Removed += (_, _) => Post(part, OnMemberRemoved);
+        consensus.Members.Changed += (_, _) => Post(part, OnMembersChanged);
+        consensus.Proposer.HasFailed += (_, _) => Post(part, OnLogFailed);
+        return part;
+    }
 
-private ManagerConsensus CreateConsensus(ManagerDisk disk, ulong seed, CancellationToken stopping)
-{
-var connector = new OwnAddressConnector(context.CreateConnector(), address);
-return new ManagerConsensus(Dependencies.Consensus, disk, connector, Dependencies.Mailboxes, seed, Dependencies.Loggers)
-{
-UnlockKeyChanged = change => context.Mailbox.Post(() => keys.Reprotect(!change.WasLocked && change.IsLocked, stopping)),
-FindManagers = cancel => context.Mailbox.RunAsync(() => managers.FindAsync(isRequired: false, cancel)),
-};
-}
+    private ManagerConsensus CreateConsensus(ManagerDisk disk, ulong seed, CancellationToken stopping)
+    {
+        var connector = new OwnAddressConnector(context.CreateConnector(), address);
+        return new ManagerConsensus(Dependencies.Consensus, disk, connector, Dependencies.Mailboxes, seed, Dependencies.Loggers)
+        {
+            UnlockKeyChanged = change => context.Mailbox.Post(() => keys.Reprotect(!change.WasLocked && change.IsLocked, stopping)),
+            FindManagers = cancel => context.Mailbox.RunAsync(() => managers.FindAsync(isRequired: false, cancel)),
+        };
+    }
 
-private void OnMembersChanged(StartedManager part)
-{
-if (part.Consensus.Members.IsRemoved(part.Consensus.RaftId))
-{
-OnMemberRemoved(part);
-}
-else
-{
-part.Announcer.Check();
-}
-}
+    private void OnMembersChanged(StartedManager part)
+    {
+        if (part.Consensus.Members.IsRemoved(part.Consensus.RaftId))
+        {
+            OnMemberRemoved(part);
+        }
+        else
+        {
+            part.Announcer.Check();
+        }
+    }
 
-// If the manager part is still starting, its start fails now and reports the reason.
-private void OnLogFailed(StartedManager part)
-{
-Exception reason = part.Consensus.Proposer.Failure!;
-bool isRunning = _running == part;
-part.RequestStop(reason);
-if (isRunning)
-{
-logFailed(reason);
-}
-}
+    // If the manager part is still starting, its start fails now and reports the reason.
+    private void OnLogFailed(StartedManager part)
+    {
+        Exception reason = part.Consensus.Proposer.Failure!;
+        bool isRunning = _running == part;
+        part.RequestStop(reason);
+        if (isRunning)
+        {
+            logFailed(reason);
+        }
+    }
 
     private void OnMemberRemoved(StartedManager part)
     {
@@ -278,7 +286,8 @@ logFailed(reason);
 }
 
 /// <summary>The manager part of a running node, with everything that must be stopped in order. Used only in the node's mailbox.</summary>
-internal sealed class StartedManager(SwarmManager manager, ManagerConsensus consensus, LocalControl local, AddressAnnouncer announcer) : IAsyncDisposable
+internal sealed class StartedManager(SwarmManager manager, ManagerConsensus consensus, LocalControl local, AddressAnnouncer announcer)
+    : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
 
@@ -292,7 +301,7 @@ internal sealed class StartedManager(SwarmManager manager, ManagerConsensus cons
     public IAsyncDisposable? Server { get; set; }
 
     /// <summary>Gets the object that reports a new address of this manager.</summary>
-public AddressAnnouncer Announcer => announcer;
+    public AddressAnnouncer Announcer => announcer;
 
     /// <summary>Gets or sets the object that introduces Docker Engines to each other. Null if the manager does not do it.</summary>
     public WorkerIntroducer? Introducer { get; set; }
@@ -311,10 +320,10 @@ public AddressAnnouncer Announcer => announcer;
 
     /// <summary>Gets the addresses of the other managers, from the log of this manager.</summary>
     public IReadOnlyList<string> GetOthers(string nodeId)
-{
-RaftMemberTable members = consensus.Members;
-return [.. members.All.Where(m => m.NodeId != nodeId && m.Addr.Length > 0).Select(m => members.Find(m.RaftId)?.Address ?? m.Addr)];
-}
+    {
+        RaftMemberTable members = consensus.Members;
+        return [.. members.All.Where(m => m.NodeId != nodeId && m.Addr.Length > 0).Select(m => members.Find(m.RaftId)?.Address ?? m.Addr)];
+    }
 
     /// <summary>Requests the stop of the manager part and cancels everything that waits for it.</summary>
     public void RequestStop(Exception? failure)

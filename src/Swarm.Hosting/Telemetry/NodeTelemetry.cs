@@ -161,13 +161,13 @@ internal sealed class NodeTelemetry : IDisposable
             ExpectedManagers = CountExpectedManagers(options),
             MissingManagers = MissingManagers(),
             DeclarationProblem = DeclarationProblem,
-UnhandledError = Volatile.Read(ref _unhandledError) ?? "",
+            UnhandledError = Volatile.Read(ref _unhandledError) ?? "",
             OwnAddress = options.Advertise.Length > 0 ? options.Advertise : options.Listen,
         };
     }
 
-/// <summary>Keeps the first unhandled exception of the node. Returns false if there already was one.</summary>
-public bool TrySetUnhandledError(string error) => Interlocked.CompareExchange(ref _unhandledError, error, null) is null;
+    /// <summary>Keeps the first unhandled exception of the node. Returns false if there already was one.</summary>
+    public bool TrySetUnhandledError(string error) => Interlocked.CompareExchange(ref _unhandledError, error, null) is null;
 
     public void Dispose()
     {

@@ -75,8 +75,6 @@ internal static class ControlRules
             + "First restart the managers that are not reachable"
     );
 
-    
-
     public static readonly SpecRule NodeRemoveManager = new(
         "node-remove-manager",
         FailedPrecondition,

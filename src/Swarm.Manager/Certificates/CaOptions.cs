@@ -30,8 +30,6 @@ internal sealed class CaOptions
     /// <summary>The maximum size of a certificate request in bytes.</summary>
     internal const int MaxRequestBytes = 16 * 1024;
 
-    
-
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
     internal void Validate()

@@ -11,7 +11,7 @@ internal static class JoinTokenCheck
 {
     /// <summary>Gets the role that a token gives to a new node.</summary>
     /// <exception cref="SwarmException">The token is not valid for this cluster.</exception>
-public static NodeRole GetRole(Cluster? cluster, string token)
+    public static NodeRole GetRole(Cluster? cluster, string token)
     {
         RootCA root = cluster?.RootCa
             ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the cluster is not set up yet. Try again in a moment");

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Manager.Internal;
 using System.ComponentModel;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
@@ -27,7 +27,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
     private readonly bool _isOnlyMember;
     private volatile bool _isStarted;
     private bool _ownsKeys;
-private bool _disposed;
+    private bool _disposed;
     private bool _isUpdatePending;
 
     /// <summary>Creates the Raft node of a manager.</summary>
@@ -39,14 +39,13 @@ private bool _disposed;
     /// <param name="loggers">Creates the loggers. Default: no logs.</param>
     /// <exception cref="ArgumentException">A setting is out of range, or the content of the log is inconsistent.</exception>
     /// <remarks>Only for other Swarm packages.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ManagerConsensus(
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ManagerConsensus(
         ManagerConsensusOptions options,
         ManagerDisk disk,
         IRpcConnector connector,
         IMailboxFactory mailboxes,
         ulong seed,
-        
         ILoggerFactory? loggers = null
     )
     {
@@ -70,7 +69,7 @@ public ManagerConsensus(
         _mailbox = mailboxes.Create("consensus");
         var random = new SeededRandom(seed);
         RaftNodeOptions node = CreateNodeOptions(random.NextUInt64());
-RaftWorkQueues workQueues = CreateWorkQueues(mailboxes, node.Core.Id);
+        RaftWorkQueues workQueues = CreateWorkQueues(mailboxes, node.Core.Id);
         _storage = new RaftDiskStorage(disk.Log, workQueues.Snapshots, workQueues.Writing);
         Transport = new RaftTransport(
             Members,
@@ -93,16 +92,16 @@ RaftWorkQueues workQueues = CreateWorkQueues(mailboxes, node.Core.Id);
     /// runs in a mailbox.
     /// </summary>
     /// <remarks>Only for other Swarm packages.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public Action<UnlockKeyChange> UnlockKeyChanged { get; set; } = static _ => { };
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Action<UnlockKeyChange> UnlockKeyChanged { get; set; } = static _ => { };
 
     /// <summary>
     /// Finds addresses of other managers, as HOST:PORT. While there is no leader, this manager calls these addresses in addition to the
     /// addresses in its log. It runs in a mailbox. Default: finds no address.
     /// </summary>
     /// <remarks>Only for other Swarm packages.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public Func<CancellationToken, Task<IReadOnlyList<string>>> FindManagers { get; set; } =
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Func<CancellationToken, Task<IReadOnlyList<string>>> FindManagers { get; set; } =
         static _ => Task.FromResult<IReadOnlyList<string>>([]);
 
     /// <summary>Gets the id of this member in the Raft group.</summary>
@@ -110,15 +109,15 @@ public Func<CancellationToken, Task<IReadOnlyList<string>>> FindManagers { get; 
 
     /// <summary>The members of the Raft group.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public RaftMemberTable Members { get; }
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public RaftMemberTable Members { get; }
 
     internal RaftNode Node { get; }
 
     /// <summary>Connects the store to the replicated log.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public RaftProposer Proposer { get; }
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public RaftProposer Proposer { get; }
 
     /// <summary>Sends Raft messages to other members.</summary>
     internal RaftTransport Transport { get; }
@@ -132,41 +131,54 @@ public RaftProposer Proposer { get; }
     /// <summary>True after the Raft node started. Before that, it cannot know the leader.</summary>
     internal bool IsStarted => _isStarted;
 
-    
-
     internal ManagerConsensusOptions Options { get; }
 
     internal IRpcConnector Connector { get; }
 
     /// <summary>Creates the log of a new cluster, with this manager as its only member.</summary>
-/// <param name="directory">The directory for the log and its keys.</param>
-/// <param name="cluster">The data of the new cluster.</param>
-/// <param name="address">The address at which other nodes reach this manager, as HOST:PORT.</param>
-/// <param name="connector">Connects to other managers with the certificate of this node.</param>
-/// <param name="mailboxes">Creates the mailboxes, and provides the clock.</param>
-/// <param name="seed">Seed for all random numbers that are not secret.</param>
-/// <returns>The log.</returns>
-/// <exception cref="SwarmException">FailedPrecondition: the directory already has the state of a manager. Unavailable: a disk operation failed.</exception>
-public static ManagerConsensus CreateCluster(ManagerStateDirectory directory, ClusterBootstrap cluster, string address, IRpcConnector connector, IMailboxFactory mailboxes, ulong seed)
-{
-ArgumentNullException.ThrowIfNull(directory);
-ArgumentNullException.ThrowIfNull(cluster);
-if (directory.HasState)
-{
-throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{directory.Path} already contains the state of a manager. Use an empty directory. To restart a manager, use SwarmNode of Swarm.Hosting.");
-}
+    /// <param name="directory">The directory for the log and its keys.</param>
+    /// <param name="cluster">The data of the new cluster.</param>
+    /// <param name="address">The address at which other nodes reach this manager, as HOST:PORT.</param>
+    /// <param name="connector">Connects to other managers with the certificate of this node.</param>
+    /// <param name="mailboxes">Creates the mailboxes, and provides the clock.</param>
+    /// <param name="seed">Seed for all random numbers that are not secret.</param>
+    /// <returns>The log.</returns>
+    /// <exception cref="SwarmException">FailedPrecondition: the directory already has the state of a manager. Unavailable: a disk operation failed.</exception>
+    public static ManagerConsensus CreateCluster(
+        ManagerStateDirectory directory,
+        ClusterBootstrap cluster,
+        string address,
+        IRpcConnector connector,
+        IMailboxFactory mailboxes,
+        ulong seed
+    )
+    {
+        ArgumentNullException.ThrowIfNull(directory);
+        ArgumentNullException.ThrowIfNull(cluster);
+        if (directory.HasState)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"{directory.Path} already contains the state of a manager. Use an empty directory. To restart a manager, use SwarmNode of Swarm.Hosting."
+            );
+        }
 
-ManagerKeys keys = directory.OpenKeys(unlockKey: null);
-var member = new RaftMember { RaftId = 1, NodeId = cluster.Node.NodeId, Addr = address };
-ManagerDisk disk = directory.CreateCluster(keys, cluster.ClusterId, member);
-return new ManagerConsensus(new ManagerConsensusOptions(), disk, connector, mailboxes, seed) { _ownsKeys = true };
-}
+        ManagerKeys keys = directory.OpenKeys(unlockKey: null);
+        var member = new RaftMember
+        {
+            RaftId = 1,
+            NodeId = cluster.Node.NodeId,
+            Addr = address,
+        };
+        ManagerDisk disk = directory.CreateCluster(keys, cluster.ClusterId, member);
+        return new ManagerConsensus(new ManagerConsensusOptions(), disk, connector, mailboxes, seed) { _ownsKeys = true };
+    }
 
-/// <summary>Ends the current term if this manager is the leader. The managers then elect a leader, which can be this one again.</summary>
-public void StepDown() => Node.StepDown(Node.Term);
+    /// <summary>Ends the current term if this manager is the leader. The managers then elect a leader, which can be this one again.</summary>
+    public void StepDown() => Node.StepDown(Node.Term);
 
-/// <inheritdoc/>
-public async ValueTask DisposeAsync()
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
     {
         if (_disposed)
         {
@@ -179,13 +191,11 @@ public async ValueTask DisposeAsync()
         await Transport.DisposeAsync();
         await _mailbox.InvokeAsync(static () => true);
         _disk.Dispose();
-if (_ownsKeys)
-{
-Keys.Dispose();
-}
+        if (_ownsKeys)
+        {
+            Keys.Dispose();
+        }
     }
-
-    
 
     /// <summary>Creates the gRPC services that other members call.</summary>
     internal IReadOnlyList<ServerServiceDefinition> Bind() => new RaftReceiver(Members, Transport, () => _disposed ? null : Node).Bind();
@@ -230,21 +240,21 @@ Keys.Dispose();
     }
 
     // Disk operations block, so they need threads of their own. Tests and simulations must control all work through their mailboxes.
-private static RaftWorkQueues CreateWorkQueues(IMailboxFactory mailboxes, ulong member) =>
-mailboxes is ThreadPoolMailboxFactory ? RaftWorkQueues.OfThreads(member) : MailboxWorkQueue.CreateAll(mailboxes);
+    private static RaftWorkQueues CreateWorkQueues(IMailboxFactory mailboxes, ulong member) =>
+        mailboxes is ThreadPoolMailboxFactory ? RaftWorkQueues.OfThreads(member) : MailboxWorkQueue.CreateAll(mailboxes);
 
-private RaftNodeOptions CreateNodeOptions(ulong seed)
-{
-RaftNodeOptions node = Options.Node;
-node.Group = "managers";
-node.Core.Id = _disk.Identity.Member;
-node.Core.Seed = seed;
-node.Core.ForwardProposals = false;
-node.TickInterval = GetTickInterval();
-return node;
-}
+    private RaftNodeOptions CreateNodeOptions(ulong seed)
+    {
+        RaftNodeOptions node = Options.Node;
+        node.Group = "managers";
+        node.Core.Id = _disk.Identity.Member;
+        node.Core.Seed = seed;
+        node.Core.ForwardProposals = false;
+        node.TickInterval = GetTickInterval();
+        return node;
+    }
 
-private TimeSpan GetTickInterval()
+    private TimeSpan GetTickInterval()
     {
         if (Options.Node.Core.ReadMode == ReadMode.Lease)
         {

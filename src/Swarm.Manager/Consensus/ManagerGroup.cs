@@ -27,27 +27,36 @@ internal sealed class ManagerGroup : IOtherManagers
         _consensus = consensus;
         _address = context.Options.AdvertiseAddress;
         ILogger logger = context.CreateLogger<SwarmManager>();
-var leaders = new RaftLeaderResolver(consensus.Node, consensus.Members, context.Writer, consensus.Proposer);
-consensus.Proposer.LeaderHasChanged += OnLeaderChanged;
-_membership = CreateMembership(context, logger);
-_forwarding = new LeaderForwarding(leaders, consensus.Connector, context.CreateMailbox("forwarding"), consensus.Options.Forwarding, context.CreateLogger<LeaderForwarding>());
+        var leaders = new RaftLeaderResolver(consensus.Node, consensus.Members, context.Writer, consensus.Proposer);
+        consensus.Proposer.LeaderHasChanged += OnLeaderChanged;
+        _membership = CreateMembership(context, logger);
+        _forwarding = new LeaderForwarding(
+            leaders,
+            consensus.Connector,
+            context.CreateMailbox("forwarding"),
+            consensus.Options.Forwarding,
+            context.CreateLogger<LeaderForwarding>()
+        );
 
-var statuses = new ManagerStatusUpdater(context.Statuses, consensus, context.Writer, leaders, context.CreateMailbox("roster"), logger);
-_forwarding.GetQuorumAdvice = () => statuses.QuorumAdvice;
-context.Parts.Add(statuses.Start, statuses.DisposeAsync);
+        var statuses = new ManagerStatusUpdater(
+            context.Statuses,
+            consensus,
+            context.Writer,
+            leaders,
+            context.CreateMailbox("roster"),
+            logger
+        );
+        _forwarding.GetQuorumAdvice = () => statuses.QuorumAdvice;
+        context.Parts.Add(statuses.Start, statuses.DisposeAsync);
 
-var search = new ManagerSearch(consensus, _address, context.CreateMailbox("manager-search"), logger);
-context.Parts.Add(search.Start, search.DisposeAsync);
-context.Parts.Add(static () => { }, _forwarding.DisposeAsync);
-AddSettingWatches(context);
-AddRoleManager(context);
-}
-
-    
+        var search = new ManagerSearch(consensus, _address, context.CreateMailbox("manager-search"), logger);
+        context.Parts.Add(search.Start, search.DisposeAsync);
+        context.Parts.Add(static () => { }, _forwarding.DisposeAsync);
+        AddSettingWatches(context);
+        AddRoleManager(context);
+    }
 
     public IManagerMembership Membership => _membership;
-
-    
 
     public ILeaderRoutes Leaders => _forwarding;
 
@@ -131,29 +140,45 @@ AddRoleManager(context);
         ];
 
     private ManagerMembership CreateMembership(ManagerContext context, ILogger logger) =>
-new(context.Writer, _consensus.Node, _consensus.Members, _consensus.Connector, context.CreateMailbox("managers"), context.Random.NextUInt64())
-{
-Replaced = (former, nodeId) => ConsensusLog.ManagerReplaced(logger, nodeId, former.Addr, former.NodeId),
-};
+        new(
+            context.Writer,
+            _consensus.Node,
+            _consensus.Members,
+            _consensus.Connector,
+            context.CreateMailbox("managers"),
+            context.Random.NextUInt64()
+        )
+        {
+            Replaced = (former, nodeId) => ConsensusLog.ManagerReplaced(logger, nodeId, former.Addr, former.NodeId),
+        };
 
-private void AddSettingWatches(ManagerContext context)
-{
-ILogger logger = context.CreateLogger<UnlockKeyWatch>();
-var unlockKey = new UnlockKeyWatch(context.Writer.Feed, _consensus.Keys, context.CreateMailbox("unlock-key"), _consensus.OnUnlockKey, logger);
-context.Parts.Add(unlockKey.Start, unlockKey.DisposeAsync);
+    private void AddSettingWatches(ManagerContext context)
+    {
+        ILogger logger = context.CreateLogger<UnlockKeyWatch>();
+        var unlockKey = new UnlockKeyWatch(
+            context.Writer.Feed,
+            _consensus.Keys,
+            context.CreateMailbox("unlock-key"),
+            _consensus.OnUnlockKey,
+            logger
+        );
+        context.Parts.Add(unlockKey.Start, unlockKey.DisposeAsync);
 
-var raftConfig = new RaftConfigWatch(context.Writer.Feed, context.CreateMailbox("raft-config"), _consensus.OnRaftConfig);
-context.Parts.Add(raftConfig.Start, raftConfig.DisposeAsync);
-}
+        var raftConfig = new RaftConfigWatch(context.Writer.Feed, context.CreateMailbox("raft-config"), _consensus.OnRaftConfig);
+        context.Parts.Add(raftConfig.Start, raftConfig.DisposeAsync);
+    }
 
-private void AddRoleManager(ManagerContext context)
-{
-ILogger logger = context.CreateLogger<RoleManager>();
-var roles = new RoleManager(context.Writer, _membership, _consensus.Members, context.CreateMailbox("roles"), logger) { LostManagers = _consensus.LostManagers };
-context.Parts.Add(roles.Start, roles.DisposeAsync);
-}
+    private void AddRoleManager(ManagerContext context)
+    {
+        ILogger logger = context.CreateLogger<RoleManager>();
+        var roles = new RoleManager(context.Writer, _membership, _consensus.Members, context.CreateMailbox("roles"), logger)
+        {
+            LostManagers = _consensus.LostManagers,
+        };
+        context.Parts.Add(roles.Start, roles.DisposeAsync);
+    }
 
-private void OnLeaderChanged(object? sender, EventArgs e)
+    private void OnLeaderChanged(object? sender, EventArgs e)
     {
         ulong leader = _consensus.Node.Leader;
         if (leader != 0 && leader != _consensus.RaftId)

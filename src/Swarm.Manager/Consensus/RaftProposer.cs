@@ -185,14 +185,17 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         {
             view.TrySetException(
                 e.Code == RaftErrorCode.NotLeader
-                    ? new SwarmException(SwarmErrorCode.NotLeader, LeaderForwarding.NoLeader, e) { Reason = LeaderForwarding.NoLeaderReason }
+                    ? new SwarmException(SwarmErrorCode.NotLeader, LeaderForwarding.NoLeader, e)
+                    {
+                        Reason = LeaderForwarding.NoLeaderReason,
+                    }
                     : new SwarmException(SwarmErrorCode.Unavailable, e.Message, e)
             );
         }
-catch (Exception e)
-{
-view.TrySetException(e);
-}
+        catch (Exception e)
+        {
+            view.TrySetException(e);
+        }
     }
 
     /// <summary>Ends the term after a rejected entry. Later entries of this term would get wrong indexes.</summary>

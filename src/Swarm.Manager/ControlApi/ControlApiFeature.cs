@@ -12,7 +12,7 @@ internal sealed class ControlApiFeature : ManagerFeature
 
     public override void AddTo(FeatureContext manager)
     {
-        var options = new ControlServiceOptions {  Features = manager.Options.EnabledFeatures };
+        var options = new ControlServiceOptions { Features = manager.Options.EnabledFeatures };
         var control = new ControlService(
             manager.Writer,
             manager.Issuer,

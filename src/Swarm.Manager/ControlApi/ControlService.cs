@@ -81,7 +81,7 @@ internal sealed class ControlService : Control.ControlBase
             tx =>
             {
                 Node stored = ReadForUpdate<Node>(tx, request.NodeId, request.NodeVersion);
-                NodeCommands.CheckRole(tx, stored, request.Spec.DesiredRole,  _managers.Members);
+                NodeCommands.CheckRole(tx, stored, request.Spec.DesiredRole, _managers.Members);
                 return Update(tx, context, stored.WithSpec(request.Spec));
             },
             (Node o) => new UpdateNodeResponse { Node = _managers.WithManagerStatus(o) },

@@ -13,8 +13,6 @@ internal sealed class ControlServiceOptions
     /// </summary>
     public int MaxResponseBytes { get; set; } = SwarmDefaults.MaxMessageSize;
 
-    
-
     /// <summary>The features whose rules apply to the requests. Default: all.</summary>
     public IReadOnlyList<ManagerFeature> Features { get; set; } = SwarmManager.AllFeatures;
 

@@ -16,7 +16,7 @@ internal static class NodeCommands
     /// <param name="stored">The node.</param>
     /// <param name="desired">The new role.</param>
     /// <param name="members">The managers and their status. Empty if the status is unknown.</param>
-    public static void CheckRole(IStoreReader state, Node stored, NodeRole desired,  IReadOnlyList<ManagerMember> members)
+    public static void CheckRole(IStoreReader state, Node stored, NodeRole desired, IReadOnlyList<ManagerMember> members)
     {
         NodeRole before = stored.Spec?.DesiredRole ?? NodeRole.Worker;
         if (before == NodeRole.Manager && desired == NodeRole.Worker)
@@ -24,8 +24,6 @@ internal static class NodeCommands
             ControlRules.NodeLastManager.Require(HasOtherManager(state, stored, members));
             CheckQuorum(stored, members);
         }
-
-        
     }
 
     // Managers that left the cluster, or that existed before a new cluster was forced, still have the role of a manager, but are no members.

@@ -74,7 +74,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     {
         _group = group;
         _machine.CanFollow = true;
-_link = new LeaderLink(group, _writer, _runner, _machine);
+        _link = new LeaderLink(group, _writer, _runner, _machine);
 
         return ServedNodes.BindService(new ServedNodesService(_writer, _runner, _machine, _managerNodeId));
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Store;
 using Swarm.Manager.Internal;
+using Swarm.Store;
 
 namespace Swarm.Manager;
 
@@ -13,9 +13,9 @@ internal interface IOtherManagers
     ILeaderRoutes Leaders { get; }
 
     /// <summary>Returns the state, with all changes that any manager acknowledged before the call.</summary>
-Task<StoreView> ReadAsync(CancellationToken cancellationToken);
+    Task<StoreView> ReadAsync(CancellationToken cancellationToken);
 
-/// <summary>Checks whether the process of the last other leader has ended.</summary>
+    /// <summary>Checks whether the process of the last other leader has ended.</summary>
     /// <returns>The id of its node if it has ended, otherwise null.</returns>
     Task<string?> FindEndedLeaderAsync();
 

@@ -78,7 +78,7 @@ internal sealed class HostPlanner
         {
             Authority = authority,
             Reason = result.Error,
-IsRateLimit = result.IsRateLimit,
+            IsRateLimit = result.IsRateLimit,
             Count = count,
             FailedAt = now.ToTimestamp(),
             RetryAt = (now + delay).ToTimestamp(),

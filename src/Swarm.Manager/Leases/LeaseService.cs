@@ -90,7 +90,8 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
         }
     }
 
-    private static SwarmException NotLeader() => new(SwarmErrorCode.NotLeader, LeaderForwarding.NoLeader) { Reason = LeaderForwarding.NoLeaderReason };
+    private static SwarmException NotLeader() =>
+        new(SwarmErrorCode.NotLeader, LeaderForwarding.NoLeader) { Reason = LeaderForwarding.NoLeaderReason };
 
     private async Task<RenewResponse> RenewAsync(RenewRequest request, LeaseHolder caller, CancellationToken cancellationToken)
     {

@@ -38,7 +38,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     private FeedReader? _feed;
     private StoreView? _known;
     private Task? _loop;
-    
+
     private ulong _term;
     private long _lastNumber;
     private bool _stepping;
@@ -50,7 +50,13 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     /// <param name="machine">The state machine.</param>
     /// <param name="logger">Receives errors. Null means no logs.</param>
     /// <param name="execute">Executes an output that is not about a stream or a call.</param>
-    public LeaderMachineRunner(StoreWriter writer, Mailbox mailbox, ILeaderMachine machine, ILogger? logger, Action<MachineOutput>? execute = null)
+    public LeaderMachineRunner(
+        StoreWriter writer,
+        Mailbox mailbox,
+        ILeaderMachine machine,
+        ILogger? logger,
+        Action<MachineOutput>? execute = null
+    )
     {
         _writer = writer;
         Mailbox = mailbox;
@@ -246,9 +252,10 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         Run(name, () => _writer.SubmitAsync(name, write, Stopping), ended);
 
     /// <summary>Runs a write that can also go to another manager, then reports the result in the mailbox.</summary>
-    public void Run(string name, Func<Task> write, Action<SwarmException?, DateTimeOffset> ended) => Mailbox.Observe(RunAsync(name, write, ended));
+    public void Run(string name, Func<Task> write, Action<SwarmException?, DateTimeOffset> ended) =>
+        Mailbox.Observe(RunAsync(name, write, ended));
 
-private async Task RunAsync(string name, Func<Task> write, Action<SwarmException?, DateTimeOffset> ended)
+    private async Task RunAsync(string name, Func<Task> write, Action<SwarmException?, DateTimeOffset> ended)
     {
         SwarmException? error = null;
         try
@@ -405,6 +412,4 @@ private async Task RunAsync(string name, Func<Task> write, Action<SwarmException
             _known = item.View;
         }
     }
-
-    
 }

@@ -15,7 +15,12 @@ internal class MachineOutputs
 
     /// <summary>Closes a stream. A null error means success. Each stream gets a copy of the error, because each of them throws it.</summary>
     public void Close(long stream, SwarmException? error) =>
-        Add(new MachineOutput.CloseStream(stream, error is null ? null : new SwarmException(error.Code, error.Message)));
+        Add(
+            new MachineOutput.CloseStream(
+                stream,
+                error is null ? null : new SwarmException(error.Code, error.Message) { Reason = error.Reason, Arguments = error.Arguments }
+            )
+        );
 
     /// <summary>Responds to a call that waits. A null error means success.</summary>
     public void Respond(long request, SwarmException? error, object? response = null) =>

@@ -88,7 +88,8 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
 
     public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
-    internal void SetScaledServices(ScaledServices? list) => _runner.Mailbox.Post(() => _runner.Step(_ => _machine.SetScaledServices(list)));
+    internal void SetScaledServices(ScaledServices? list) =>
+        _runner.Mailbox.Post(() => _runner.Step(_ => _machine.SetScaledServices(list)));
 
     internal Task ExecAsync(
         IAsyncStreamReader<ExecRequest> requests,

@@ -22,9 +22,9 @@ internal sealed class ConstraintEnforcer : IController
     public const string Message = TaskFacts.RejectionMessage;
 
     /// <summary>The label of a task that was rejected because its node could not start it.</summary>
-public const string MovedLabel = "swarm.ext.v1.could-not-start";
+    public const string MovedLabel = "swarm.ext.v1.could-not-start";
 
-private const string ConstraintsNotMet = "assigned node no longer meets constraints";
+    private const string ConstraintsNotMet = "assigned node no longer meets constraints";
     private const string ResourcesMissing = "assigned node no longer has the resources that its tasks reserve";
     private const string CannotStart = "assigned node cannot start the task now";
 
@@ -86,9 +86,9 @@ private const string ConstraintsNotMet = "assigned node no longer meets constrai
                 yield return (task, ResourcesMissing);
             }
             else if (IsWaiting(task) && CanMove(task, node, service, head))
-{
-Annotations annotations = task.Annotations ?? new Annotations();
-yield return (task.WithAnnotations(annotations.WithLabels([.. annotations.Labels, new(MovedLabel, "")])), CannotStart);
+            {
+                Annotations annotations = task.Annotations ?? new Annotations();
+                yield return (task.WithAnnotations(annotations.WithLabels([.. annotations.Labels, new(MovedLabel, "")])), CannotStart);
             }
             else
             {
@@ -98,11 +98,8 @@ yield return (task.WithAnnotations(annotations.WithLabels([.. annotations.Labels
     }
 
     // An agent reports an error without the end of the task while it waits for something.
-private static bool IsWaiting(ClusterTask task) =>
-        task.Slot != 0
-        && UsesNode(task)
-        && task.ObservedState() < TaskState.Starting
-        && task.Status.Err.Length > 0;
+    private static bool IsWaiting(ClusterTask task) =>
+        task.Slot != 0 && UsesNode(task) && task.ObservedState() < TaskState.Starting && task.Status.Err.Length > 0;
 
     // The scheduler avoids the node as soon as the node has reported its problem. If the next task also waits, all suitable nodes have a
     // problem or no free resources. Then more new tasks would not help. Only the task history shows that the slot has moved.

@@ -122,8 +122,6 @@ public sealed class NetworkNamespace : IDisposable
         }
     }
 
-    
-
     /// <summary>
     /// Runs a function inside the namespace. The function gets its own thread, because a thread of the thread pool would stay in the
     /// namespace. Sockets that the function creates belong to the namespace, but any thread can use them later, also asynchronously.

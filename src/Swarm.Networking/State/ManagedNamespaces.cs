@@ -134,7 +134,6 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
                 if (NetworkNamespace.Exists(name))
                 {
                     using ManagedNamespace managed = OpenExisting(name, owner);
-                    
 
                     managed.Kernel.RemoveLinks();
                 }
@@ -161,8 +160,6 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
         HostLinks.Dispose();
         Host.Dispose();
     }
-
-    
 
     private static string PathOf(string name) => name.Contains('/', StringComparison.Ordinal) ? name : NetworkNamespace.PathOf(name);
 

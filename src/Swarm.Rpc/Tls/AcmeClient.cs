@@ -103,7 +103,12 @@ public sealed class AcmeClient : IDisposable
         }
         catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
         {
-            return new AcmeResult("", Describe(e, settings.Url, time), client?._retryAfter ?? default, e is SwarmException { Reason: RateLimitReason });
+            return new AcmeResult(
+                "",
+                Describe(e, settings.Url, time),
+                client?._retryAfter ?? default,
+                e is SwarmException { Reason: RateLimitReason }
+            );
         }
         finally
         {
@@ -378,20 +383,23 @@ public sealed class AcmeClient : IDisposable
     }
 
     private Response RequireSuccess(Response response)
-{
-if ((int)response.Status is >= 200 and < 300)
-{
-return response;
-}
+    {
+        if ((int)response.Status is >= 200 and < 300)
+        {
+            return response;
+        }
 
-string detail = Detail(response.Problem);
-if ((string?)response.Problem?["type"] == ErrorPrefix + "rateLimited" || response.Status == HttpStatusCode.TooManyRequests)
-{
-throw new SwarmException(SwarmErrorCode.Unavailable, $"a limit of the authority is reached: {detail}") { Reason = RateLimitReason };
-}
+        string detail = Detail(response.Problem);
+        if ((string?)response.Problem?["type"] == ErrorPrefix + "rateLimited" || response.Status == HttpStatusCode.TooManyRequests)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, $"a limit of the authority is reached: {detail}")
+            {
+                Reason = RateLimitReason,
+            };
+        }
 
-throw Failure($"the authority {_settings.Url} has rejected the request with status {(int)response.Status}: {detail}");
-}
+        throw Failure($"the authority {_settings.Url} has rejected the request with status {(int)response.Status}: {detail}");
+    }
 
     private sealed record Response(HttpStatusCode Status, string Body, Uri? LocationHeader, DateTimeOffset? Date, JsonNode? Problem)
     {

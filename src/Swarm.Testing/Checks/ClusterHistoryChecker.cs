@@ -20,8 +20,8 @@ public sealed class ClusterHistoryChecker : IDisposable
 {
     private const int MaxStoredServices = 1000;
     private readonly int _capacity;
-private FeedReader _feed;
-private ulong _index;
+    private FeedReader _feed;
+    private ulong _index;
     private readonly Dictionary<(string Id, ulong Version), Service> _services = [];
     private readonly Queue<(string Id, ulong Version)> _order = [];
     private readonly HashSet<string> _startFirst = new(StringComparer.Ordinal);
@@ -33,8 +33,8 @@ private ulong _index;
     {
         ArgumentNullException.ThrowIfNull(writer);
         _capacity = capacity;
-_feed = Subscribe(writer);
-}
+        _feed = Subscribe(writer);
+    }
 
     /// <summary>Gets the number of checked changes.</summary>
     public long Changes { get; private set; }
@@ -49,7 +49,7 @@ _feed = Subscribe(writer);
         while (_feed.TryRead(out FeedItem? item))
         {
             Require(!item.IsReset, $"index {item.Index}: too many entries were committed between two checks");
-_index = item.Index;
+            _index = item.Index;
             foreach (Service service in item.Changes.Select(static c => c.New).OfType<Service>())
             {
                 StoreOrder(service);
@@ -82,34 +82,34 @@ _index = item.Index;
     }
 
     /// <summary>Checks the remaining entries of a manager that has crashed, and continues with the writer of its next start.</summary>
-/// <param name="writer">The new writer.</param>
-/// <exception cref="InvalidOperationException">A rule was broken, or the new writer lacks a committed entry.</exception>
-public void Follow(StoreWriter writer)
-{
-ArgumentNullException.ThrowIfNull(writer);
-Check();
-Require(writer.Committed.Index >= _index, $"index {_index} was committed, but the log ends at {writer.Committed.Index} now");
-_feed.Dispose();
-_feed = Subscribe(writer);
-}
+    /// <param name="writer">The new writer.</param>
+    /// <exception cref="InvalidOperationException">A rule was broken, or the new writer lacks a committed entry.</exception>
+    public void Follow(StoreWriter writer)
+    {
+        ArgumentNullException.ThrowIfNull(writer);
+        Check();
+        Require(writer.Committed.Index >= _index, $"index {_index} was committed, but the log ends at {writer.Committed.Index} now");
+        _feed.Dispose();
+        _feed = Subscribe(writer);
+    }
 
-/// <inheritdoc/>
+    /// <inheritdoc/>
     public void Dispose() => _feed.Dispose();
 
-private FeedReader Subscribe(StoreWriter writer)
-{
-// The first item is the current state. Changes follow it, and the checks start with them.
-FeedReader feed = writer.Feed.Subscribe(_capacity);
-while (feed.TryRead(out FeedItem? item))
-{
-foreach (Service service in item.View.All<Service>())
-{
-StoreOrder(service);
-}
-}
+    private FeedReader Subscribe(StoreWriter writer)
+    {
+        // The first item is the current state. Changes follow it, and the checks start with them.
+        FeedReader feed = writer.Feed.Subscribe(_capacity);
+        while (feed.TryRead(out FeedItem? item))
+        {
+            foreach (Service service in item.View.All<Service>())
+            {
+                StoreOrder(service);
+            }
+        }
 
-return feed;
-}
+        return feed;
+    }
 
     private static void Require([DoesNotReturnIf(false)] bool condition, string message)
     {

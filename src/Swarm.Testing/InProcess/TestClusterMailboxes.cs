@@ -14,27 +14,30 @@ internal sealed class TestClusterMailboxes(TimeProvider time) : IMailboxFactory
     // The work items of each mailbox since the last idle moment.
     private readonly Dictionary<string, (int Unfinished, int Finished)> _work = new(StringComparer.Ordinal);
     private int _pending;
-private MailboxExceptionEventArgs? _failure;
+    private MailboxExceptionEventArgs? _failure;
     private TaskCompletionSource? _idle;
 
     public TimeProvider Time { get; } = time;
 
     public Mailbox Create(string name) => new Counted(this, new ThreadPoolMailbox(name, Time, OnUnhandled));
 
-/// <summary>Throws if work in a mailbox has thrown an exception that it did not handle.</summary>
-/// <exception cref="InvalidOperationException">The inner exception is the first of them.</exception>
-public void ThrowIfFailed()
-{
-if (Volatile.Read(ref _failure) is { } failure)
-{
-throw new InvalidOperationException($"unhandled exception in the mailbox '{failure.MailboxName}': {failure.Exception.Message}", failure.Exception);
-}
-}
+    /// <summary>Throws if work in a mailbox has thrown an exception that it did not handle.</summary>
+    /// <exception cref="InvalidOperationException">The inner exception is the first of them.</exception>
+    public void ThrowIfFailed()
+    {
+        if (Volatile.Read(ref _failure) is { } failure)
+        {
+            throw new InvalidOperationException(
+                $"unhandled exception in the mailbox '{failure.MailboxName}': {failure.Exception.Message}",
+                failure.Exception
+            );
+        }
+    }
 
     /// <summary>Returns a task that completes when no mailbox has work.</summary>
     public Task WaitForIdleAsync()
     {
-ThrowIfFailed();
+        ThrowIfFailed();
         lock (_lock)
         {
             return _pending == 0
@@ -64,7 +67,7 @@ ThrowIfFailed();
 
     private void OnUnhandled(MailboxExceptionEventArgs e) => Interlocked.CompareExchange(ref _failure, e, null);
 
-private void AddWork(string mailbox)
+    private void AddWork(string mailbox)
     {
         lock (_lock)
         {

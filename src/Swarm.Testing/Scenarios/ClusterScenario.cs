@@ -185,9 +185,9 @@ public sealed class ClusterScenario
                 LoseLeadershipDuring(Scale);
                 break;
             case 15:
-CrashManager();
-break;
-default:
+                CrashManager();
+                break;
+            default:
                 FailTasks();
                 break;
         }
@@ -212,18 +212,18 @@ default:
     }
 
     // The power fails while the controllers write the changes that follow from a request.
-private void CrashManager()
-{
-Count("manager crashes");
-Scale();
-_cluster.Loop.RunFor(_random.NextTimeSpan(TimeSpan.Zero, _options.MaxCommitDelay * 2));
-_cluster.Crash(_cluster.Manager);
-_cluster.Loop.RunFor(_random.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromSeconds(20)));
-_cluster.Restart(_cluster.Manager);
-_checker.Follow(_cluster.Manager.Node!.Manager!.Writer);
-}
+    private void CrashManager()
+    {
+        Count("manager crashes");
+        Scale();
+        _cluster.Loop.RunFor(_random.NextTimeSpan(TimeSpan.Zero, _options.MaxCommitDelay * 2));
+        _cluster.Crash(_cluster.Manager);
+        _cluster.Loop.RunFor(_random.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromSeconds(20)));
+        _cluster.Restart(_cluster.Manager);
+        _checker.Follow(_cluster.Manager.Node!.Manager!.Writer);
+    }
 
-private T CallWithRetries<T>(Func<Task<T>> call, Func<SwarmException, T?>? findResult = null) => _calls.Run(call, findResult);
+    private T CallWithRetries<T>(Func<Task<T>> call, Func<SwarmException, T?>? findResult = null) => _calls.Run(call, findResult);
 
     private void RestartIfCrashed(SimulatedClusterNode worker)
     {

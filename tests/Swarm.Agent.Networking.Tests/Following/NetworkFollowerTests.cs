@@ -59,7 +59,8 @@ public sealed class NetworkFollowerTests
     public void Stream_Fails_IsOpenedAgainAfterTheDelay_OrSoonerAfterAChangeOfLeader(StatusCode failure, int earlyStreams)
     {
         using var closed = new CancellationTokenSource();
-        (_manager.FailsAt, _manager.Failure) = (2, failure);
+        _manager.FailsAt = 2;
+        _manager.Failure = failure;
         Run("manager", closed.Token);
         _loop.RunFor(RetryDelay / 2);
         Assert.Equal(earlyStreams, _manager.Sessions.Count);

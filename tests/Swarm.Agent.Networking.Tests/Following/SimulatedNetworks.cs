@@ -82,7 +82,8 @@ internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) :
 
         if (message.IsComplete && _newState is not null)
         {
-            (_tasks, _newState) = (_newState, null);
+            _tasks = _newState;
+            _newState = null;
         }
 
         foreach (string id in _drains.Keys.Where(IsDrained).ToArray())

@@ -27,7 +27,8 @@ internal sealed class FakeManager : CallInvoker
     public void Reset()
     {
         _connection.Messages.Writer.TryComplete();
-        (_connection, _number) = (new Connection(), 0);
+        _connection = new Connection();
+        _number = 0;
     }
 
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(

@@ -78,7 +78,8 @@ public sealed class NodeNetworksTests : IAsyncDisposable
 
         static void Change(NetworkService service, string stack)
         {
-            (service.Name, service.Stack) = ($"{stack}_web", stack);
+            service.Name = $"{stack}_web";
+            service.Stack = stack;
             service.VirtualAddresses[1].Aliases.Add("web");
         }
     }

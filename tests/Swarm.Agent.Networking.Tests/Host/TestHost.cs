@@ -23,7 +23,8 @@ internal sealed class TestHost : IAsyncDisposable
     /// <summary>Creates a machine with the address 192.168.60.NUMBER, and connects it to a switch.</summary>
     public TestHost(int number, LinkClient switchLinks, int bridge, Action<NodeNetworksOptions>? configure)
     {
-        (_number, _configure) = (number, configure);
+        _number = number;
+        _configure = configure;
         Address = new IPAddress([192, 168, 60, (byte)number]);
         switchLinks.Apply(b => b.AddLink($"host{number}", new VethLink("net0") { PeerNamespace = Machine }));
         switchLinks.Apply(b => b.SetLink(switchLinks.FindLink($"host{number}")!.Index, new LinkSettings { Master = bridge, IsUp = true }));

@@ -23,7 +23,8 @@ internal sealed class TestHosts : IAsyncDisposable
         using LinkClient links = _switch.Run(static () => new LinkClient());
         links.Apply(static b => b.AddLink("switch", new BridgeLink(), new LinkSettings { IsUp = true }));
         int bridge = links.FindLink("switch")!.Index;
-        (First, Second) = (new TestHost(1, links, bridge, configure), new TestHost(2, links, bridge, configure));
+        First = new TestHost(1, links, bridge, configure);
+        Second = new TestHost(2, links, bridge, configure);
     }
 
     public TestHost First { get; }

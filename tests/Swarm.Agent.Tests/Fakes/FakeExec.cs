@@ -55,9 +55,12 @@ internal sealed class FakeExec(ExecStart start) : ITaskExec
             await WaitAsync(cancellationToken);
         }
 
-        return Failure is { } failure ? throw failure
-            : _chunks.TryDequeue(out ExecChunk chunk) ? chunk
-            : null;
+        if (Failure is { } failure)
+        {
+            throw failure;
+        }
+
+        return _chunks.TryDequeue(out ExecChunk chunk) ? chunk : null;
     }
 
     Task<int> ITaskExec.WaitAsync(CancellationToken cancellationToken) => Task.FromResult(_exitCode!.Value);

@@ -130,7 +130,10 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
 
         internal Controller(FakeExecutor owner, ClusterTask task, ITaskDependencies dependencies)
         {
-            (_owner, _id, _task, _dependencies) = (owner, task.Id, task, dependencies);
+            _owner = owner;
+            _id = task.Id;
+            _task = task;
+            _dependencies = dependencies;
             if (!owner.World.TryGetValue(_id, out FakeWork? work))
             {
                 owner.World[_id] = work = new FakeWork();

@@ -36,9 +36,19 @@ public sealed class AgentReportTests
     {
         int unavailable = 3;
         _manager.ReportFailure = report =>
-            unavailable-- > 0 ? new Status(StatusCode.Unavailable, "no leader")
-            : report.Updates.Any(static update => update.TaskId == "t2") ? new Status(StatusCode.PermissionDenied, "not yours")
-            : null;
+        {
+            if (unavailable-- > 0)
+            {
+                return new Status(StatusCode.Unavailable, "no leader");
+            }
+
+            if (report.Updates.Any(static update => update.TaskId == "t2"))
+            {
+                return new Status(StatusCode.PermissionDenied, "not yours");
+            }
+
+            return null;
+        };
         _manager.Assign(Samples.Put(Samples.Task("t1")), Samples.Put(Samples.Task("t2")), Samples.Put(Samples.Task("t3")));
         _world.Start();
         _world.UntilReported("t1", TaskState.Running);

@@ -128,7 +128,8 @@ public sealed class StatusReporterMachineTests
                         case 4:
                             machine.SessionLost();
                             machine.SessionOpened();
-                            (batch, acknowledged) = (null, []);
+                            batch = null;
+                            acknowledged = [];
                             break;
                         case 5 when batch is not null:
                             machine.BatchFailed();

@@ -47,10 +47,15 @@ internal sealed class InterruptingInterceptor(int messages, bool quietly = false
 
         public T Current => inner.Current;
 
-        public Task<bool> MoveNext(CancellationToken cancellationToken) =>
-            _left-- > 0 ? inner.MoveNext(cancellationToken)
-            : quietly ? Task.FromResult(false)
-            : Task.FromException<bool>(Lost());
+        public Task<bool> MoveNext(CancellationToken cancellationToken)
+        {
+            if (_left-- > 0)
+            {
+                return inner.MoveNext(cancellationToken);
+            }
+
+            return quietly ? Task.FromResult(false) : Task.FromException<bool>(Lost());
+        }
     }
 
     private sealed class CutWriter<T>(IClientStreamWriter<T> inner, int left, Action cut) : IClientStreamWriter<T>

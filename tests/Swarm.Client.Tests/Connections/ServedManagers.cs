@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core;
 using System.Collections.Concurrent;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Manager;

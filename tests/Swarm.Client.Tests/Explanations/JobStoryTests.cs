@@ -78,7 +78,11 @@ public sealed class JobStoryTests
             TestObjects.Task("a", job, 1, TaskState.Complete),
             TestObjects.Task("b", job, 2),
         ];
-        Array.ForEach(tasks, t => (t.DesiredState, t.JobIteration) = (TaskState.Complete, job.JobStatus.JobIteration));
+        Array.ForEach(tasks, t =>
+        {
+            t.DesiredState = TaskState.Complete;
+            t.JobIteration = job.JobStatus.JobIteration;
+        });
         tasks[0].JobIteration = new ObjectVersion { Index = 2 };
 
         ServiceStory story = ServiceStory.Of(job, tasks, [TestObjects.Node("n1", "host-n1")], TestManager.Now);
@@ -130,7 +134,8 @@ public sealed class JobStoryTests
         ClusterTask failed = TestObjects.Ended(TestObjects.Task("a", job, 0, TaskState.Failed, err: "exit 3"), 60);
         ClusterTask next = TestObjects.Created(TestObjects.Task("b", job, 0, node: "n2"), 2);
         ClusterTask earlierRun = TestObjects.Ended(TestObjects.Task("old", job, 0, TaskState.Complete), 90);
-        (failed.JobIteration, next.JobIteration) = (job.JobStatus.JobIteration, job.JobStatus.JobIteration);
+        failed.JobIteration = job.JobStatus.JobIteration;
+        next.JobIteration = job.JobStatus.JobIteration;
         Node[] nodes = [TestObjects.Node("n1", "host-n1"), TestObjects.Node("n2", "host-n2")];
 
         SlotStory slot = Assert.Single(ServiceStory.Of(job, [earlierRun, failed, next], nodes, TestManager.Now).Slots);

@@ -538,7 +538,8 @@ public sealed class ServiceStoryTests
     {
         Service service = TestObjects.Service(replicas: 1);
         ClusterTask old = TestObjects.Ended(TestObjects.Task("a", TestObjects.Service(replicas: 1), state: TaskState.Shutdown), 60);
-        (service.SpecVersion, service.Spec.Task.ForceUpdate) = (new ObjectVersion { Index = 6 }, forceUpdate);
+        service.SpecVersion = new ObjectVersion { Index = 6 };
+        service.Spec.Task.ForceUpdate = forceUpdate;
         ClusterTask next = TestObjects.Created(TestObjects.Task("b", service), 2);
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [old, next], [CreateNode("n1", GiB)], _now).Slots);

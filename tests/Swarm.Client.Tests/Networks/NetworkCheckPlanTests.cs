@@ -43,7 +43,8 @@ public sealed class NetworkCheckPlanTests
     public void HasEnded_TaskOfACheck_DoesNotWaitForMissingAddresses(TaskState state, string reason, bool hasEnded)
     {
         ClusterTask task = Create(1).Tasks[0];
-        (task.Status.State, task.Status.Err) = (state, reason);
+        task.Status.State = state;
+        task.Status.Err = reason;
 
         Assert.Equal(hasEnded, NetworkCheckPlan.HasEnded(task));
     }
@@ -83,7 +84,8 @@ public sealed class NetworkCheckPlanTests
     {
         NetworkSnapshot state = Create(1);
         PortConfig port = state.Services[0].Endpoint.Ports[0];
-        (port.PublishMode, port.PublishedPort) = (PortConfig.Types.PublishMode.Host, 0);
+        port.PublishMode = PortConfig.Types.PublishMode.Host;
+        port.PublishedPort = 0;
         state.Tasks[0].Status.PortStatus = new PortStatus
         {
             Ports =

@@ -71,7 +71,8 @@ public sealed class NetworkDiagnosisTests
     {
         NetworkSnapshot state = Create(3);
         ClusterTask container = state.Tasks[1];
-        (container.ServiceId, container.Spec) = ("", new TaskSpec { Attachment = new NetworkAttachmentSpec() });
+        container.ServiceId = "";
+        container.Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() };
         container.Status.Container = new ContainerStatus { ContainerId = "13f106a1b2c3d4e5f6" };
 
         NetworkProblem problem = Assert.Single(Diagnose(state, node => [Lost(TaskAddress(2))]).Problems);
@@ -192,7 +193,8 @@ public sealed class NetworkDiagnosisTests
         other.Endpoint.VirtualIps[0].Addr = "10.0.1.3/24";
         other.Spec.Task.Networks.Add(new NetworkAttachmentConfig { Target = Front.Id, Aliases = { "web" } });
         ClusterTask task = state.Tasks[0].Clone();
-        (task.Id, task.ServiceId) = ("other-task", other.Id);
+        task.Id = "other-task";
+        task.ServiceId = other.Id;
         state = state with { Services = [.. state.Services, other], Tasks = [.. state.Tasks, task] };
 
         NetworkReport report = Diagnose(state, node => ["name web.front 10.0.1.2,10.0.1.3", "name other.front 10.0.1.3"]);
@@ -377,10 +379,8 @@ public sealed class NetworkDiagnosisTests
     {
         NetworkSnapshot state = Create(1);
         Api.Objects.Network lan = Front.Clone();
-        (lan.DriverState, lan.Ipam) = (
-            new Driver { Name = "macvlan" },
-            new IPAMOptions { Configs = { new IPAMConfig { Subnet = "192.0.2.0/24" } } }
-        );
+        lan.DriverState = new Driver { Name = "macvlan" };
+        lan.Ipam = new IPAMOptions { Configs = { new IPAMConfig { Subnet = "192.0.2.0/24" } } };
         state
             .Tasks[0]
             .Networks.Add([new Api.Objects.NetworkAttachment { Network = Ingress }, new Api.Objects.NetworkAttachment { Network = lan }]);

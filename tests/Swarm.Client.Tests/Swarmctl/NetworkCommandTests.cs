@@ -179,7 +179,8 @@ public sealed class NetworkCommandTests
         ClusterTask starting = TestObjects.Task("t2", TestObjects.Service(), slot: 0, state: TaskState.Preparing);
         foreach (ClusterTask task in (ClusterTask[])[old, starting])
         {
-            (task.ServiceId, task.Spec) = ("", new TaskSpec { Attachment = new NetworkAttachmentSpec() });
+            task.ServiceId = "";
+            task.Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() };
             await manager.PutAsync(task);
         }
 

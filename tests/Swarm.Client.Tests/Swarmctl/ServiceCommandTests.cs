@@ -250,7 +250,9 @@ public sealed class ServiceCommandTests
             },
         };
         Service agent = TestObjects.Service();
-        (agent.Id, agent.Spec.Annotations.Name, agent.Spec.Global) = ("s2", "web-9", new GlobalService());
+        agent.Id = "s2";
+        agent.Spec.Annotations.Name = "web-9";
+        agent.Spec.Global = new GlobalService();
         await manager.PutAsync(web);
         await manager.PutAsync(agent);
         await manager.PutAsync(TestObjects.Task("t1", web));

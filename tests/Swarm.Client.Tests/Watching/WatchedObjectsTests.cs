@@ -105,7 +105,8 @@ public sealed class WatchedObjectsTests
                 Check(change);
             }
 
-            (_entry, _offset) = (opened, 0);
+            _entry = opened;
+            _offset = 0;
         }
 
         private void Read(int count)
@@ -121,7 +122,8 @@ public sealed class WatchedObjectsTests
                 if (_offset == _entries[_entry].Count)
                 {
                     _watched.EndEntry();
-                    (_entry, _offset) = (_entry + 1, 0);
+                    _entry = _entry + 1;
+                    _offset = 0;
                 }
             }
         }

@@ -44,7 +44,8 @@ public sealed class AddressPoolRulesTests
     [InlineData("fd00::/8", "fd00:5::/64", true, true)]
     public void IpRanges_AreCompared(string first, string second, bool overlap, bool contains)
     {
-        (IPNetwork one, IPNetwork two) = (IPNetwork.Parse(first), IPNetwork.Parse(second));
+        IPNetwork one = IPNetwork.Parse(first);
+        IPNetwork two = IPNetwork.Parse(second);
 
         Assert.Equal((overlap, overlap), (IpRanges.Overlap(one, two), IpRanges.Overlap(two, one)));
         Assert.Equal(contains, IpRanges.Contains(one, two));

@@ -24,10 +24,18 @@ public sealed class NodeInstancesTests
         foreach (string next in events.Split(' '))
         {
             node.Description = next is "-" or "!" ? node.Description : NodeInstances.Complete(node, Describe(next));
-            node.Status.State =
-                next == "-" ? State.Disconnected
-                : next == "!" ? State.Down
-                : State.Ready;
+            if (next == "-")
+            {
+                node.Status.State = State.Disconnected;
+            }
+            else if (next == "!")
+            {
+                node.Status.State = State.Down;
+            }
+            else
+            {
+                node.Status.State = State.Ready;
+            }
         }
 
         Assert.Equal(copies, string.Concat("abcd".Where(id => NodeInstances.IsCopy(node, Describe($"{id}")))));

@@ -12,7 +12,7 @@ public sealed class SpecFormTests
         """{"mounts":[{"source":"/b","target":"/y/","bindOptions":{}},{"source":"/./a","target":"/x"}]}"""
     )]
     [InlineData(
-"""{"mounts":[{"type":"TMPFS","target":"/t","tmpfsOptions":{"mode":1023}}]}""",
+        """{"mounts":[{"type":"TMPFS","target":"/t","tmpfsOptions":{"mode":1023}}]}""",
         """{"mounts":[{"type":"TMPFS","target":"/t","consistency":"CACHED","tmpfsOptions":{"mode":1023}}]}"""
     )]
     [InlineData("""{"env":["A=1","B=2"]}""", """{"env":["B=2","A=1"]}""")]

@@ -74,7 +74,8 @@ internal sealed class SimulatedContainer(string serviceId, int number)
         TaskCompletionSource changed;
         lock (_lock)
         {
-            (changed, _changed) = (_changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            changed = _changed;
+            _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         }
 
         changed.TrySetResult();

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Manager;
-using Swarm.Raft.Storage;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using Google.Protobuf;
@@ -11,6 +9,8 @@ using Swarm.Core;
 using Swarm.Docker.Testing;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
+using Swarm.Manager;
+using Swarm.Raft.Storage;
 using Swarm.Runtime;
 
 namespace Swarm.Docker.Tests.Gossip;
@@ -157,7 +157,7 @@ internal sealed class EngineCluster : IAsyncDisposable
                 Executors = [new InProcessExecutor(mailboxes)],
                 Identity = new InMemoryNodeIdentityStore(),
                 Tasks = new InMemoryTaskStateStore(),
-ManagerState = new ManagerStateDirectory("/state", new SimulatedDisk(1)),
+                ManagerState = new ManagerStateDirectory("/state", new SimulatedDisk(1)),
                 Mailboxes = mailboxes,
             }
         );

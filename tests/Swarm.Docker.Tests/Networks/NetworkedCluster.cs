@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Hosting;
 using System.Collections.Concurrent;
 using Google.Protobuf.WellKnownTypes;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,6 +12,7 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
+using Swarm.Hosting;
 using Swarm.Networking;
 
 namespace Swarm.Docker.Tests.Networks;
@@ -51,7 +51,8 @@ public sealed class NetworkedCluster : IAsyncLifetime
                 .Select(async node =>
                 {
                     PrivateEngine engine = await PrivateEngine.StartAsync(new PrivateEngineOptions { Name = $"host{node}" }, Cancel);
-                    (_engines[node], _containers[node]) = (engine, new EngineContainers(engine));
+                    _engines[node] = engine;
+                    _containers[node] = new EngineContainers(engine);
                 })
         );
         await Engine(0).ConnectAsync(AddressOf(0) + "/24", Engine(1), AddressOf(1) + "/24", Cancel);
@@ -212,10 +213,14 @@ public sealed class NetworkedCluster : IAsyncLifetime
                 o.StateDirectory = Path.Combine(_home, name);
                 o.Listen = _manager;
                 if (node > 0)
-{
-o.JoinAddress = _manager;
-o.JoinToken = _hosts[0]!.Services.GetRequiredService<SwarmNode>().Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Worker;
-}
+                {
+                    o.JoinAddress = _manager;
+                    o.JoinToken = _hosts[0]!
+                        .Services.GetRequiredService<SwarmNode>()
+                        .Manager!.Writer.Committed.All<Cluster>()
+                        .Single()
+                        .RootCa.JoinTokens.Worker;
+                }
 
                 o.StopTasksOnShutdown = false;
                 o.EngineLabels[DataPath.AddressLabel] = AddressOf(node);

@@ -95,10 +95,20 @@ internal sealed class MachineNetwork : IAsyncDisposable
 
     private static async Task<Process> HoldAsync(MachineNetwork network)
     {
-        string[] command =
-            Environment.IsPrivilegedProcess ? ["unshare", "--net", "cat"]
-            : network._holders.Count == 0 ? ["unshare", "--user", "--map-root-user", "--net", "cat"]
-            : ["nsenter", .. network.On(0), "unshare", "--net", "cat"];
+        string[] command;
+        if (Environment.IsPrivilegedProcess)
+        {
+            command = ["unshare", "--net", "cat"];
+        }
+        else if (network._holders.Count == 0)
+        {
+            command = ["unshare", "--user", "--map-root-user", "--net", "cat"];
+        }
+        else
+        {
+            command = ["nsenter", .. network.On(0), "unshare", "--net", "cat"];
+        }
+
         var start = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardInput = true, RedirectStandardOutput = true };
         Process holder = Process.Start(start)!;
         await holder.StandardInput.WriteLineAsync("there");

@@ -48,7 +48,12 @@ internal sealed class ManagerLoad
     private long _acknowledged;
     private long _unknown;
 
-    private ManagerLoad(ManagerProcesses managers, string name, ulong seed) => (_managers, _name, _seed) = (managers, name, seed);
+    private ManagerLoad(ManagerProcesses managers, string name, ulong seed)
+    {
+        _managers = managers;
+        _name = name;
+        _seed = seed;
+    }
 
     /// <summary>The number of acknowledged writes.</summary>
     public long Acknowledged => Interlocked.Read(ref _acknowledged);

@@ -27,7 +27,8 @@ internal sealed class VersionedModel : ISequentialModel<VersionedValue, Versione
     public bool Step(VersionedValue state, HistoryOperation<VersionedInput, VersionedValue> operation, out VersionedValue next)
     {
         ArgumentNullException.ThrowIfNull(operation);
-        var (input, output) = (operation.Input, operation.Output);
+        var input = operation.Input;
+        var output = operation.Output;
         next = state;
         if (!input.IsUpdate)
         {

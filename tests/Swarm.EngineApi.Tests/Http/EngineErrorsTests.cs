@@ -64,7 +64,9 @@ public sealed class EngineErrorsTests
     [InlineData(SwarmErrorCode.Unavailable)]
     public void Find_NoLeader_HasDockersStatusAndText(SwarmErrorCode code)
     {
-        EngineApiException found = EngineErrors.Find(new SwarmException(code, Swarm.Manager.Internal.LeaderForwarding.NoLeader) { Reason = "no-leader" })!;
+        EngineApiException found = EngineErrors.Find(
+            new SwarmException(code, Swarm.Manager.Internal.LeaderForwarding.NoLeader) { Reason = "no-leader" }
+        )!;
 
         Assert.Equal(
             (

@@ -112,15 +112,24 @@ public sealed partial class ServiceFlagTests
         return changed;
     }
 
-    private static IEnumerable<string> Compare(JsonNode? before, JsonNode? after, string path) =>
-        JsonNode.DeepEquals(before, after) ? []
-        : before is JsonObject former && after is JsonObject current
-            ? former
+    private static IEnumerable<string> Compare(JsonNode? before, JsonNode? after, string path)
+    {
+        if (JsonNode.DeepEquals(before, after))
+        {
+            return [];
+        }
+
+        if (before is JsonObject former && after is JsonObject current)
+        {
+            return former
                 .Concat(current)
                 .Select(static field => field.Key)
                 .Distinct()
-                .SelectMany(name => Compare(former[name], current[name], $"{path}.{name}"))
-        : [$"`{path.TrimStart('.')}: {after?.ToJsonString(_plain) ?? "null"}`"];
+                .SelectMany(name => Compare(former[name], current[name], $"{path}.{name}"));
+        }
+
+        return [$"`{path.TrimStart('.')}: {after?.ToJsonString(_plain) ?? "null"}`"];
+    }
 
     private static string Read(string file) => File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Recorded", file));
 

@@ -174,7 +174,8 @@ public sealed class StandaloneContainerTests
     public async Task Engine_ThatIsGone_IsShown_AndReturnsByItself()
     {
         await using StandaloneApp app = await StandaloneApp.StartAsync(engines: 2);
-        (FakeEngine first, FakeEngine second) = (app.Engines[0], app.Engines[1]);
+        FakeEngine first = app.Engines[0];
+        FakeEngine second = app.Engines[1];
         await app.CreateAsync("node-1/web");
         await app.CreateAsync("node-2/db");
 

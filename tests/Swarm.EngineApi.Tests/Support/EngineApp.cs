@@ -18,14 +18,17 @@ internal sealed class EngineApp : IAsyncDisposable
 
     public EngineApp(EnginePlace place, SwarmNode node, Action<IServiceCollection>? configure, Action<RouteGroup<ClusterAccess>>? map)
     {
-        (Place, Node) = (place, node);
+        Place = place;
+        Node = node;
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders().AddSimpleConsole();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Services.AddSingleton(node);
         builder.Services.Configure<DockerEngineApiOptions>(static o =>
-            (o.JoinTimeout, o.Engine) = (TestLimits.Hang, new Uri("unix:///nonexistent/docker.sock"))
-        );
+        {
+            o.JoinTimeout = TestLimits.Hang;
+            o.Engine = new Uri("unix:///nonexistent/docker.sock");
+        });
         configure?.Invoke(builder.Services);
         builder.Services.AddDockerEngineApi();
         _app = builder.Build();

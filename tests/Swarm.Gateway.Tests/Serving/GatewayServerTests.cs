@@ -112,10 +112,8 @@ public sealed class GatewayServerTests : IAsyncDisposable
     {
         await StartAsync(await _gateway.AddServerAsync(EchoWebSocketAsync));
         using var socket = new ClientWebSocket();
-        (socket.Options.HttpVersion, socket.Options.HttpVersionPolicy) = (
-            new Version(version, 2 - version),
-            HttpVersionPolicy.RequestVersionExact
-        );
+        socket.Options.HttpVersion = new Version(version, 2 - version);
+        socket.Options.HttpVersionPolicy = HttpVersionPolicy.RequestVersionExact;
         await socket.ConnectAsync(new Uri("wss://shop.example/"), _gateway.Http, default);
 
         string renewed = _gateway.SendHost(Host);

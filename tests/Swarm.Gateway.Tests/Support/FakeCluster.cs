@@ -71,7 +71,8 @@ internal sealed class FakeCluster : ISwarmEndpoints, IDisposable
         lock (_lock)
         {
             change();
-            (changed, _changed) = (_changed, new CancellationTokenSource());
+            changed = _changed;
+            _changed = new CancellationTokenSource();
         }
 
         changed.Cancel();

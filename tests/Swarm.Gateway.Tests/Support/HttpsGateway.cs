@@ -35,7 +35,8 @@ internal sealed class HttpsGateway : IAsyncDisposable
         builder.Services.AddSingleton<ISwarmEndpoints>(Cluster).AddSingleton(new SwarmClient(_manager));
         builder.Services.AddSwarmGateway(options =>
         {
-            (options.Http, options.Https) = (new IPEndPoint(IPAddress.Loopback, HttpPort), new IPEndPoint(IPAddress.Loopback, HttpsPort));
+            options.Http = new IPEndPoint(IPAddress.Loopback, HttpPort);
+            options.Https = new IPEndPoint(IPAddress.Loopback, HttpsPort);
             configure?.Invoke(options);
         });
         _hosts.Add(builder.Build());
@@ -89,7 +90,8 @@ internal sealed class HttpsGateway : IAsyncDisposable
             UseProxy = false,
             ConnectCallback = ConnectAsync,
         };
-        (handler.SslOptions.CertificateChainPolicy, handler.SslOptions.AllowTlsResume) = (policy, false);
+        handler.SslOptions.CertificateChainPolicy = policy;
+        handler.SslOptions.AllowTlsResume = false;
         handler.SslOptions.RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
         {
             LastCertificate = certificate!.GetCertHashString();

@@ -30,7 +30,8 @@ internal sealed class FirstStartWorld
 
     public FirstStartWorld(ulong seed, FirstStartBug bug)
     {
-        (_random, _bug) = (new SeededRandom(seed), bug);
+        _random = new SeededRandom(seed);
+        _bug = bug;
         _scenario = (Scenario)Math.Max(0, _random.Next(4) - 1);
         _all =
         [
@@ -39,10 +40,18 @@ internal sealed class FirstStartWorld
         _machines = [.. _all.Select(static address => new Machine(address))];
         foreach (Machine machine in _machines)
         {
-            machine.Found =
-                _scenario == Scenario.LostDirectories ? _all
-                : _scenario == Scenario.GrowingName ? _all[^2..]
-                : PickMajority(machine);
+            if (_scenario == Scenario.LostDirectories)
+            {
+                machine.Found = _all;
+            }
+            else if (_scenario == Scenario.GrowingName)
+            {
+                machine.Found = _all[^2..];
+            }
+            else
+            {
+                machine.Found = PickMajority(machine);
+            }
         }
     }
 
@@ -79,7 +88,11 @@ internal sealed class FirstStartWorld
             }
         }
 
-        Array.ForEach(_machines, m => (m.Side, m.Found) = (0, _all));
+        Array.ForEach(_machines, m =>
+        {
+            m.Side = 0;
+            m.Found = _all;
+        });
         for (int step = 0; step < MaxCalmSteps && !IsFormed; step++)
         {
             Array.ForEach(_machines, Step);
@@ -103,7 +116,9 @@ internal sealed class FirstStartWorld
                 break;
             case (_, Scenario.LostDirectories):
                 machine.Crash();
-                (machine.Stored, machine.Cluster, machine.IsManager) = ([], null, false);
+                machine.Stored = [];
+                machine.Cluster = null;
+                machine.IsManager = false;
                 break;
             case (_, Scenario.GrowingName):
                 machine.Found = _all[^Math.Min(_all.Length, machine.Found.Length + 1)..];
@@ -186,7 +201,11 @@ internal sealed class FirstStartWorld
         switch (machine.Start!.EndRound(replies))
         {
             case FirstStartStep.Agree agree:
-                machine.Next = () => (machine.Stored, machine.Served) = (agree.Peers, machine.Start.State);
+                machine.Next = () =>
+                {
+                    machine.Stored = agree.Peers;
+                    machine.Served = machine.Start.State;
+                };
                 break;
             case FirstStartStep.Create:
                 StopServing(machine, () => Enter(machine, $"cluster {++_ids}", isManager: true));
@@ -204,7 +223,12 @@ internal sealed class FirstStartWorld
     }
 
     private static void StopServing(Machine machine, Action then) =>
-        machine.Next = () => (machine.Start, machine.Served, machine.Next) = (null, null, then);
+        machine.Next = () =>
+        {
+            machine.Start = null;
+            machine.Served = null;
+            machine.Next = then;
+        };
 
     private static bool Reaches(Machine machine, Machine peer) => peer.IsUp && peer.Side == machine.Side;
 
@@ -213,7 +237,8 @@ internal sealed class FirstStartWorld
 
     private void Enter(Machine machine, string cluster, bool isManager)
     {
-        (machine.Cluster, machine.IsManager) = (cluster, isManager);
+        machine.Cluster = cluster;
+        machine.IsManager = isManager;
         _violation ??= _machines.Any(m => m.Cluster is not null && m.Cluster != cluster) ? "two clusters" : null;
     }
 
@@ -240,6 +265,12 @@ internal sealed class FirstStartWorld
 
         public Action? Next { get; set; }
 
-        public void Crash() => (IsUp, Start, Served, Next) = (false, null, null, null);
+        public void Crash()
+        {
+            IsUp = false;
+            Start = null;
+            Served = null;
+            Next = null;
+        }
     }
 }

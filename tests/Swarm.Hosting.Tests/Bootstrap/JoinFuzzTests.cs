@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Manager;
-using Swarm.Raft.Storage;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Grpc.Core;
@@ -10,6 +8,8 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
+using Swarm.Manager;
+using Swarm.Raft.Storage;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
@@ -68,7 +68,7 @@ public sealed class JoinFuzzTests
                     Executors = [new InProcessExecutor(mailboxes)],
                     Identity = new InMemoryNodeIdentityStore(),
                     Tasks = new InMemoryTaskStateStore(),
-ManagerState = new ManagerStateDirectory("/state", new SimulatedDisk(1)),
+                    ManagerState = new ManagerStateDirectory("/state", new SimulatedDisk(1)),
                     Transport = new InMemoryNodeTransport(host, mailboxes.Create("services")),
                     Manager = new()
                     {

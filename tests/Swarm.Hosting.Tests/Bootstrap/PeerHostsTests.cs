@@ -174,14 +174,13 @@ public sealed class PeerHostsTests : IDisposable
         builder
             .Services.AddFixedIds()
             .AddSwarmNode(node =>
-                (node.Peers, node.Secret, node.Listen, node.StateDirectory, node.ForceNewCluster) = (
-                    peers ?? _peers,
-                    PeersTests.Secret,
-                    _peers[peer],
-                    _temporary.At(directory),
-                    forcesNewCluster
-                )
-            )
+            {
+                node.Peers = peers ?? _peers;
+                node.Secret = PeersTests.Secret;
+                node.Listen = _peers[peer];
+                node.StateDirectory = _temporary.At(directory);
+                node.ForceNewCluster = forcesNewCluster;
+            })
             .UseInProcessExecutor(static _ => { });
         return builder.Build();
     }

@@ -180,7 +180,11 @@ public sealed class PeersTests : IAsyncDisposable
         await using var kit = new ManagerKit();
         ManagerPlace[] places = [kit.Place("a"), kit.Place("b")];
         places[1].ClockShift = TimeSpan.FromHours(-1);
-        SwarmNode[] nodes = [.. places.Select(place => kit.Node(place, static o => (o.Peers, o.Secret) = (Peers(2), Secret)))];
+        SwarmNode[] nodes = [.. places.Select(place => kit.Node(place, static o =>
+                {
+                    o.Peers = Peers(2);
+                    o.Secret = Secret;
+                }))];
 
         await kit.RunAsync(async () =>
         {

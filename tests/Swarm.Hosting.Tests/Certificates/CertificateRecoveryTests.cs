@@ -40,7 +40,8 @@ public sealed class CertificateRecoveryTests : IAsyncDisposable
     public Task NewCertificate_IsAlreadyOld_IsRenewedAfterADelay() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
             SwarmNode manager = await _kit.StartAsync(placeA);
             placeB.ClockShift = TimeSpan.FromDays(75);
 
@@ -91,7 +92,8 @@ public sealed class CertificateRecoveryTests : IAsyncDisposable
     public Task Worker_ThatNeverReceivedItsNewCertificate_ReturnsAfterAChangeOfTheRoot() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
             bool isLosing = false;
             placeB.Transport = transport => new LossyTransport(transport, request => isLosing && request is NodeCertificateStatusRequest);
             SwarmNode manager = await _kit.StartAsync(placeA);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Manager;
-using Swarm.Raft.Storage;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent;
 using Swarm.Hosting.Internal;
+using Swarm.Manager;
+using Swarm.Raft.Storage;
 
 namespace Swarm.Hosting.Tests;
 
@@ -25,7 +25,7 @@ public sealed class KnownManagersTests
                 Executors = [],
                 Identity = new InMemoryNodeIdentityStore(),
                 Tasks = new InMemoryTaskStateStore(),
-ManagerState = new ManagerStateDirectory("/state", new SimulatedDisk(1)),
+                ManagerState = new ManagerStateDirectory("/state", new SimulatedDisk(1)),
                 Discovery = discovery,
                 Loggers = loggers,
             }

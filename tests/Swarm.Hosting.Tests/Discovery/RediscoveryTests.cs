@@ -4,10 +4,9 @@ using Swarm.Hosting.Internal;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests that a node discovers managers again after its manager has moved.</summary>
-public sealed class RediscoveryTests 
+public sealed class RediscoveryTests
 {
     private const string OldAddress = "10.9.9.8:4242";
-    
 
     [Fact]
     public async Task Worker_ThatLostAllManagersItKnows_FindsTheNewAddressByDiscovery()
@@ -70,10 +69,10 @@ public sealed class RediscoveryTests
             };
     }
 
-private sealed class ChangingDiscovery(string address) : IManagerDiscovery
-{
-public string Address { get; set; } = address;
+    private sealed class ChangingDiscovery(string address) : IManagerDiscovery
+    {
+        public string Address { get; set; } = address;
 
-public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) => new([Address]);
-}
+        public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) => new([Address]);
+    }
 }

@@ -129,7 +129,8 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         _schedule = stored;
         foreach (PlannedRun entry in ScheduleRecords.Read(stored).History)
         {
-            (DateTimeOffset first, DateTimeOffset last) = (entry.Times.First.ToDateTimeOffset(), entry.Times.Last.ToDateTimeOffset());
+            DateTimeOffset first = entry.Times.First.ToDateTimeOffset();
+            DateTimeOffset last = entry.Times.Last.ToDateTimeOffset();
             _reported.Add((first, last));
             _firstPlanned ??= first;
             if (entry.Outcome is Outcome.Running or Outcome.Ran or Outcome.Failed)
@@ -224,31 +225,60 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         }
 
         ClusterTask[] connected = Array.FindAll(tasks, static t => t.Networks.Count > 0);
-        return (int)state.GetByName<Service>(SimulatedApplication.Scaled)!.Spec.Replicated.Replicas
-                * SimulatedApplication.LoadPerReplica
-                * 1.1
+        if (
+            (int)state.GetByName<Service>(SimulatedApplication.Scaled)!.Spec.Replicated.Replicas * SimulatedApplication.LoadPerReplica * 1.1
             < application.Load
-                ? $"the service has not grown for the load {application.Load}"
-            : application.Leaders is not [var only] || only.Term != application.Terms.Max()
-                ? $"the leader-only work runs as: {string.Join(", ", application.Leaders)}"
-            : connected.Length == 0 || connected.DistinctBy(static t => t.Networks[0].Addresses[0]).Count() < connected.Length
-                ? "the tasks in the network do not have their own addresses"
-            : hosts.Machines.FirstOrDefault(m =>
+        )
+        {
+            return $"the service has not grown for the load {application.Load}";
+        }
+
+        if (application.Leaders is not [var only] || only.Term != application.Terms.Max())
+        {
+            return $"the leader-only work runs as: {string.Join(", ", application.Leaders)}";
+        }
+
+        if (connected.Length == 0 || connected.DistinctBy(static t => t.Networks[0].Addresses[0]).Count() < connected.Length)
+        {
+            return "the tasks in the network do not have their own addresses";
+        }
+
+        if (
+            hosts.Machines.FirstOrDefault(m =>
                 connected.Any(t => t.NodeId == m.Node.NodeId) && !connected.All(t => m.Networks.SendsConnectionsTo(t.Id))
-            )
-                is { } blind
-                ? $"{blind.Name} does not know all tasks of its network"
-            : hosts.Storage.NodesOf(SimulatedApplication.Volume).Count == 0 ? "no node has the volume"
-            : null;
+            ) is
+            { } blind
+        )
+        {
+            return $"{blind.Name} does not know all tasks of its network";
+        }
+
+        if (hosts.Storage.NodesOf(SimulatedApplication.Volume).Count == 0)
+        {
+            return "no node has the volume";
+        }
+
+        return null;
     }
 
-    private string? FindWrongCertificate(StoreView state) =>
-        hosts.Authority.Issued > MaxCertificates ? $"the cluster has requested {hosts.Authority.Issued} certificates"
-        : HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(SimulatedApplication.HostName))) is var host
-        && host?.ExpiresAt.ToTime() > Now
-        && host!.Problem.Length == 0
-            ? null
-        : $"the host name has no valid certificate: {host}";
+    private string? FindWrongCertificate(StoreView state)
+    {
+        if (hosts.Authority.Issued > MaxCertificates)
+        {
+            return $"the cluster has requested {hosts.Authority.Issued} certificates";
+        }
+
+        if (
+            HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(SimulatedApplication.HostName))) is var host
+            && host?.ExpiresAt.ToTime() > Now
+            && host!.Problem.Length == 0
+        )
+        {
+            return null;
+        }
+
+        return $"the host name has no valid certificate: {host}";
+    }
 
     private string? FindOtherState(StoreView state) =>
         hosts.Machines.FirstOrDefault(m =>

@@ -45,8 +45,11 @@ internal sealed class SimulatedHosts : IDisposable
 
     public SimulatedHosts(ulong seed, bool keepsLogs)
     {
-        (Loop, _keepsLogs) = (new SimulationLoop(seed), keepsLogs);
-        (_network, _issuer, _random) = (new SimulatedNetwork(Loop), new SimulatedCertificateIssuer(Loop.ForkRandom()), Loop.ForkRandom());
+        Loop = new SimulationLoop(seed);
+        _keepsLogs = keepsLogs;
+        _network = new SimulatedNetwork(Loop);
+        _issuer = new SimulatedCertificateIssuer(Loop.ForkRandom());
+        _random = Loop.ForkRandom();
         _connections = new InMemoryNetwork(
             new InMemoryNetworkOptions
             {
@@ -226,7 +229,9 @@ internal sealed class SimulatedHosts : IDisposable
         _network.Heal();
         foreach (SimulatedMachine machine in Machines)
         {
-            (machine.IsIsolated, machine.ClockOffset, machine.Host.ClockOffset) = (false, TimeSpan.Zero, TimeSpan.Zero);
+            machine.IsIsolated = false;
+            machine.ClockOffset = TimeSpan.Zero;
+            machine.Host.ClockOffset = TimeSpan.Zero;
             if (machine.IsOff)
             {
                 Start(machine);
@@ -314,7 +319,8 @@ internal sealed class SimulatedHosts : IDisposable
         Note($"{machine.Name} starts at {machine.Address}");
         SimulatedHost host = Loop.AddHost(machine.Name, machine.ClockOffset);
         machine.Meters?.Dispose();
-        (machine.Host, machine.Meters) = (host, new SimulatedMeters());
+        machine.Host = host;
+        machine.Meters = new SimulatedMeters();
         machine.Networks = new SimulatedNetworks(host.Time, TimeSpan.FromMilliseconds(Pick(1, 200)))
         {
             Description = new NodeDescription { Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe("overlay") } } },
@@ -347,7 +353,9 @@ internal sealed class SimulatedHosts : IDisposable
         node.Services.Configure<SwarmNodeOptions>(options =>
         {
             options.Peers = [.. Machines.Select(static m => m.Name)];
-            (options.Secret, options.Managers, options.LeaseDuration) = ("0123456789abcdef0123456789abcdef", _managers, lease);
+            options.Secret = "0123456789abcdef0123456789abcdef";
+            options.Managers = _managers;
+            options.LeaseDuration = lease;
         });
         node.Services.AddSingleton(
             new MachineNetwork

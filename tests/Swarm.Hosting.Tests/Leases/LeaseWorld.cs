@@ -136,7 +136,8 @@ internal sealed class LeaseWorld
             Violations.Add($"{term.Name} started with term {term.Number} after term {_terms[term.Name]}");
         }
 
-        (_running[term.Name], _terms[term.Name]) = (host, term.Number);
+        _running[term.Name] = host;
+        _terms[term.Name] = term.Number;
         var stopRequested = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using (stop.Register(stopRequested.SetResult))
         {

@@ -15,7 +15,9 @@ public sealed class CopiedNodeTests : IAsyncDisposable
     public Task CopyOfAWorker_StopsAndSaysWhy_TheOriginalKeepsItsSession() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace first, ManagerPlace place, ManagerPlace other) = (_kit.Place("a"), _kit.Place("b"), _kit.Place("c"));
+            ManagerPlace first = _kit.Place("a");
+            ManagerPlace place = _kit.Place("b");
+            ManagerPlace other = _kit.Place("c");
             SwarmNode manager = await _kit.StartAsync(first);
             SwarmNode original = await _kit.JoinAsync(place, manager, first, NodeRole.Worker);
             await _kit.WaitUntilAsync("the original is READY", IsReady);

@@ -41,7 +41,8 @@ public sealed class KeptManagersTests
         Assert.InRange(time, TimeSpan.FromMinutes(5), TimeSpan.FromMinutes(6));
 
         // The old manager returns with its log and the certificate of a manager.
-        (lost.Role, spare.Role) = (NodeRole.Worker, NodeRole.Manager);
+        lost.Role = NodeRole.Worker;
+        spare.Role = NodeRole.Manager;
         cluster.Settle(TimeSpan.FromSeconds(10));
         Assert.Equal(1, Count(cluster, "becomes a worker:"));
         Assert.Contains($"({lost.Name}) becomes a worker: it was not reachable for 5m", cluster.History, StringComparison.Ordinal);

@@ -35,7 +35,9 @@ internal sealed partial class NodeLifeWorld
                 break;
             case NodeLifeOutput.StartManager:
                 Require(_manager == PartState.Off && !_isDeleting, "the manager part already exists, or its data is being deleted");
-                (_manager, _isStartCancelled, _waitsForLeader) = (PartState.Starting, false, false);
+                _manager = PartState.Starting;
+                _isStartCancelled = false;
+                _waitsForLeader = false;
                 _results.Add(new NodeLifeInput.ManagerStarted());
                 break;
             case NodeLifeOutput.CancelManagerStart:
@@ -116,7 +118,8 @@ internal sealed partial class NodeLifeWorld
                 _isNewCluster = false;
                 return new NodeLifeInput.EntryFailed(_isCancelled ? new OperationCanceledException() : Late);
             case NodeLifeInput.Entered entered:
-                (_role, _isMember) = (entered.Role, _isNewCluster);
+                _role = entered.Role;
+                _isMember = _isNewCluster;
                 _certificate = entered.Role;
                 return entered;
             case NodeLifeInput.AgentStarted when fails:
@@ -134,7 +137,8 @@ internal sealed partial class NodeLifeWorld
                 _manager = PartState.Off;
                 return result;
             case NodeLifeInput.ManagerDataDeleted:
-                (_isDeleting, _hasData) = (false, _hasData && fails);
+                _isDeleting = false;
+                _hasData = _hasData && fails;
                 return new NodeLifeInput.ManagerDataDeleted(fails ? DiskFull : null);
             case NodeLifeInput.CertificateRenewed:
                 _certificate = _role;
@@ -155,10 +159,12 @@ internal sealed partial class NodeLifeWorld
             {
                 // A new cluster that fails leaves nothing. A cancelled start can leave a complete cluster.
                 bool isSaved = _isStartCancelled && _random.Next(2) == 0;
-                (_certificate, _hasData) = (isSaved ? _certificate : null, isSaved);
+                _certificate = isSaved ? _certificate : null;
+                _hasData = isSaved;
             }
 
-            (_manager, _isNewCluster) = (PartState.Off, false);
+            _manager = PartState.Off;
+            _isNewCluster = false;
             return new NodeLifeInput.ManagerFailed(_isStartCancelled ? new OperationCanceledException() : Late, KnowsOthers: true);
         }
 
@@ -178,12 +184,15 @@ internal sealed partial class NodeLifeWorld
         if (!_hasData && !_isNewCluster)
         {
             // The other managers accept this manager. It then receives the cluster state.
-            (_hasData, _isMember) = (true, true);
+            _hasData = true;
+            _isMember = true;
             _results.Add(new NodeLifeInput.ManagerStarted());
             return new NodeLifeInput.ManagerAccepted();
         }
 
-        (_manager, _hasData, _isNewCluster) = (PartState.On, true, false);
+        _manager = PartState.On;
+        _hasData = true;
+        _isNewCluster = false;
         return new NodeLifeInput.ManagerStarted();
     }
 }

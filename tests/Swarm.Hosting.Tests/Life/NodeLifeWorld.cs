@@ -159,7 +159,8 @@ internal sealed partial class NodeLifeWorld(ulong seed)
 
         _machine = Create();
         _results.Clear();
-        (_agent, _manager) = (PartState.Off, PartState.Off);
+        _agent = PartState.Off;
+        _manager = PartState.Off;
         _isNewCluster = _isStartCancelled = _waitsForLeader = _isDeleting = _isClosing = _isCancelled = false;
     }
 
@@ -167,7 +168,8 @@ internal sealed partial class NodeLifeWorld(ulong seed)
     private void SetRole(NodeRole role)
     {
         Log($"the managers change the role to {role}");
-        (_role, _isMember) = (role, _isMember && role == NodeRole.Manager);
+        _role = role;
+        _isMember = _isMember && role == NodeRole.Manager;
     }
 
     private void Pass(TimeSpan time)

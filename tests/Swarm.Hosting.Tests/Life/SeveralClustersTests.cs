@@ -21,7 +21,8 @@ public sealed class SeveralClustersTests : IAsyncDisposable
     public Task Worker_Leaves_AndJoinsAgainInTheSameProcess_AsAnotherNode() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
             SwarmNode a = await _kit.StartAsync(placeA);
             SwarmNode b = await _kit.JoinAsync(placeB, a, placeA, NodeRole.Worker);
             string before = b.NodeId;
@@ -80,7 +81,8 @@ public sealed class SeveralClustersTests : IAsyncDisposable
     public Task JoinFails_TheNodeStaysWithoutACluster_AndTheNextAttemptSucceeds() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
             SwarmNode a = await _kit.StartAsync(placeA);
             SwarmNode b = await _kit.StartAsync(placeB, o => o.IsClusterOptional = true);
             JoinToken other = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, _kit.Time.GetUtcNow()).CreateToken();

@@ -28,12 +28,15 @@ internal sealed partial class SimulatedManagers
     {
         // Without delays, each late heartbeat arrives before the late timer that would miss it.
         SimulatedNetworkOptions options = _network.Options;
-        (TimeSpan min, TimeSpan max) = (options.MinDelay, options.MaxDelay);
-        (options.MinDelay, options.MaxDelay) = (TimeSpan.Zero, TimeSpan.Zero);
+        TimeSpan min = options.MinDelay;
+        TimeSpan max = options.MaxDelay;
+        options.MinDelay = TimeSpan.Zero;
+        options.MaxDelay = TimeSpan.Zero;
         _loop.RunFor(max);
         _loop.Skip(end, LongDelay);
         _loop.RunFor(TimeSpan.Zero);
-        (options.MinDelay, options.MaxDelay) = (min, max);
+        options.MinDelay = min;
+        options.MaxDelay = max;
     }
 
     /// <summary>Deletes all lines of <see cref="History"/>.</summary>

@@ -41,7 +41,8 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
     /// <param name="keepsLogs">True if <see cref="History"/> contains the logs of the nodes.</param>
     public SimulatedManagers(ulong seed, int nodes, bool hasNameService = true, bool keepsLogs = false)
     {
-        (_hasNameService, _keepsLogs) = (hasNameService, keepsLogs);
+        _hasNameService = hasNameService;
+        _keepsLogs = keepsLogs;
         _loop = new SimulationLoop(seed);
         _network = new SimulatedNetwork(_loop);
         _issuer = new SimulatedCertificateIssuer(_loop.ForkRandom());
@@ -101,7 +102,8 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
             },
             Limit
         );
-        (first.Role, first.Id) = (NodeRole.Manager, first.Node.NodeId);
+        first.Role = NodeRole.Manager;
+        first.Id = first.Node.NodeId;
         foreach (SimulatedNode node in Nodes.Skip(1))
         {
             _operator.SetRole(node, NodeRole.Worker);
@@ -324,7 +326,8 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
         SimulatedHost host = _loop.AddHost(node.Name);
         host.MailboxWithoutSkips = RaftClockMailbox;
         node.Meters?.Dispose();
-        (node.Host, node.Meters) = (host, new SimulatedMeters());
+        node.Host = host;
+        node.Meters = new SimulatedMeters();
         var executor = new InProcessExecutor(host);
         Workload?.RegisterOn(executor, node.Name);
         var options = new SwarmNodeOptions

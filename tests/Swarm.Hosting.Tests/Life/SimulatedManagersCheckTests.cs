@@ -12,20 +12,23 @@ public sealed class SimulatedManagersCheckTests
         using var cluster = new SimulatedManagers(seed: 1, nodes: 3);
         cluster.Start();
         cluster.Settle(TimeSpan.FromSeconds(10));
-        (SimulatedNode manager, SimulatedNode worker) = (cluster.Nodes[0], cluster.Nodes[1]);
+        SimulatedNode manager = cluster.Nodes[0];
+        SimulatedNode worker = cluster.Nodes[1];
         Assert.Null(SimulatedManagersCheck.FindProblem(cluster.Nodes));
 
         worker.Role = NodeRole.Manager;
         AssertProblem($"{worker.Name} must be a Manager", cluster);
         manager.Role = NodeRole.Worker;
         AssertProblem($"{manager.Name} must be a Worker", cluster);
-        (manager.Role, worker.Role) = (NodeRole.Manager, NodeRole.Worker);
+        manager.Role = NodeRole.Manager;
+        worker.Role = NodeRole.Worker;
 
         worker.IsRemoved = true;
         AssertProblem($"{worker.Name} must be removed", cluster);
         worker.IsRemoved = false;
 
-        (string id, worker.Id) = (worker.Id, "another-id");
+        string id = worker.Id;
+        worker.Id = "another-id";
         AssertProblem($"{worker.Name} must be a Worker", cluster);
         worker.Id = id;
 

@@ -144,7 +144,9 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
             await Task.Delay(RetryDelay, mailbox.Time);
         }
 
-        (node.Id, node.Role, node.IsRemoved) = (node.Node.NodeId, role, false);
+        node.Id = node.Node.NodeId;
+        node.Role = role;
+        node.IsRemoved = false;
         if (wasMember)
         {
             cluster.CountEffect(SimulatedActionKind.JoinAgain);

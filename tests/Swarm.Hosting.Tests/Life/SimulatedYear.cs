@@ -71,7 +71,10 @@ internal sealed partial class SimulatedYear : IDisposable
             // With the defaults, a year would have only a few snapshots.
             RaftOptions = static () => new RaftNodeOptions { SnapshotBytes = 1024 * 1024, KeepBytes = 256 * 1024 },
         };
-        (_random, _start, _keysChanged, _certificateLife) = (_cluster.Loop.ForkRandom(), Now, Now, certificateLife);
+        _random = _cluster.Loop.ForkRandom();
+        _start = Now;
+        _keysChanged = Now;
+        _certificateLife = certificateLife;
     }
 
     /// <summary>Gets how often each event had an effect.</summary>
@@ -235,7 +238,8 @@ internal sealed partial class SimulatedYear : IDisposable
         if (writer != _checked)
         {
             _checker?.Dispose();
-            (_checked, _checker) = (writer, writer is null ? null : new ClusterHistoryChecker(writer));
+            _checked = writer;
+            _checker = writer is null ? null : new ClusterHistoryChecker(writer);
         }
     }
 
@@ -257,19 +261,37 @@ internal sealed partial class SimulatedYear : IDisposable
             ?? ClusterInvariants.FindDifference(State, _workload)
         );
 
-    private string? FindWork() =>
-        !_cluster.Leader!.Node.Manager!.Writer.Counters.IsIdle ? "the controllers are not idle"
-        : Settings.RootCa.RootRotation is not null ? "the new root has not replaced the former root"
-        : _cluster.Nodes.FirstOrDefault(n => n.IsOff && State.Get<Node>(n.Id)!.Status.State != NodeStatus.Types.State.Down) is { } off
-            ? $"{off.Name} is off, but not DOWN"
-        : State
-            .All<Service>()
-            .FirstOrDefault(static s =>
-                s.UpdateStatus is { State: UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.RollbackStarted }
-            )
-            is { } updated
-            ? $"the update of {updated.Spec.Annotations.Name} has not ended: {updated.UpdateStatus}"
-        : null;
+    private string? FindWork()
+    {
+        if (!_cluster.Leader!.Node.Manager!.Writer.Counters.IsIdle)
+        {
+            return "the controllers are not idle";
+        }
+
+        if (Settings.RootCa.RootRotation is not null)
+        {
+            return "the new root has not replaced the former root";
+        }
+
+        if (_cluster.Nodes.FirstOrDefault(n => n.IsOff && State.Get<Node>(n.Id)!.Status.State != NodeStatus.Types.State.Down) is { } off)
+        {
+            return $"{off.Name} is off, but not DOWN";
+        }
+
+        if (
+            State
+                .All<Service>()
+                .FirstOrDefault(static s =>
+                    s.UpdateStatus is { State: UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.RollbackStarted }
+                ) is
+            { } updated
+        )
+        {
+            return $"the update of {updated.Spec.Annotations.Name} has not ended: {updated.UpdateStatus}";
+        }
+
+        return null;
+    }
 
     private bool SkipUntil(DateTimeOffset end)
     {
@@ -329,7 +351,8 @@ internal sealed partial class SimulatedYear : IDisposable
 
         if (_keyClock != Settings.EncryptionKeyLamportClock)
         {
-            (_keyClock, _keysChanged) = (Settings.EncryptionKeyLamportClock, Now);
+            _keyClock = Settings.EncryptionKeyLamportClock;
+            _keysChanged = Now;
             Count("new network keys");
         }
 

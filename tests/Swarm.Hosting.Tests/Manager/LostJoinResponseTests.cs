@@ -17,13 +17,17 @@ public sealed class LostJoinResponseTests : IAsyncDisposable
     public Task Joining_ResponsesAreLost_ContinuesAsTheSameMemberAtTheNextStart() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
             SwarmNode a = await _kit.StartAsync(placeA);
             placeB.Transport = static transport => new LossyTransport(transport, static request => request is JoinRequest);
             string token = a.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
             SwarmNode first = _kit.Node(placeB, o =>
-                (o.JoinAddress, o.JoinToken, o.StartTimeout) = (placeA.Address, token, TimeSpan.FromSeconds(30))
-            );
+            {
+                o.JoinAddress = placeA.Address;
+                o.JoinToken = token;
+                o.StartTimeout = TimeSpan.FromSeconds(30);
+            });
             Task start = first.StartAsync(TestContext.Current.CancellationToken);
             await _kit.WaitUntilAsync("a has added b", () => ManagerKit.MemberOf(first, a) is not null);
             ulong member = ManagerKit.MemberOf(first, a)!.RaftId;
@@ -43,7 +47,8 @@ public sealed class LostJoinResponseTests : IAsyncDisposable
     public Task Joining_TheOtherManagerIsStillJoining_AsksAgain() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
             SwarmNode a = await _kit.StartAsync(placeA);
             int requests = 0;
             placeB.Transport = transport => new LossyTransport(transport, request =>

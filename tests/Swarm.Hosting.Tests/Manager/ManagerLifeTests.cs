@@ -22,7 +22,8 @@ public sealed class ManagerLifeTests : IAsyncDisposable
     public Task Promoted_Demoted_Promoted_IsAManagerAgain_AsAnotherMember() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
             SwarmNode a = await _kit.StartAsync(placeA);
             SwarmNode b = await _kit.JoinAsync(placeB, a, placeA, NodeRole.Worker);
 
@@ -45,11 +46,16 @@ public sealed class ManagerLifeTests : IAsyncDisposable
     public Task CutOffInTheMiddleOfJoining_JoinsAtTheNextStart() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
             SwarmNode a = await _kit.StartAsync(placeA);
             placeB.Disk.Fault = static (_, path, _) => path.StartsWith("/b/raft/", StringComparison.Ordinal) ? NoSpace : 0;
             string token = a.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
-            SwarmNode cut = _kit.Node(placeB, o => (o.JoinAddress, o.JoinToken) = (placeA.Address, token));
+            SwarmNode cut = _kit.Node(placeB, o =>
+            {
+                o.JoinAddress = placeA.Address;
+                o.JoinToken = token;
+            });
             await Assert.ThrowsAsync<SwarmException>(() => cut.StartAsync(TestContext.Current.CancellationToken));
             await cut.DisposeAsync();
             placeB.Disk.CutPower();
@@ -66,7 +72,8 @@ public sealed class ManagerLifeTests : IAsyncDisposable
     public Task Joining_SavesTheResponse_BeforeTheTemporaryServerStops() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
             var stops = new List<bool>();
             placeB.Transport = transport => new ObservedTransport(transport, () => stops.Add(placeB.State.HasState));
             SwarmNode a = await _kit.StartAsync(placeA);
@@ -81,12 +88,19 @@ public sealed class ManagerLifeTests : IAsyncDisposable
     public Task JoinsUnderAnAddressWhereAnotherManagerAnswers_IsRejected_AndTheClusterGoesOn() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB, ManagerPlace placeC) = (_kit.Place("a"), _kit.Place("b"), _kit.Place("c"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
+            ManagerPlace placeC = _kit.Place("c");
             SwarmNode[] nodes = await _kit.StartAsync(placeA, placeB);
             string token = nodes[0].Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
 
             // Machines behind NAT often have the same address. Here, C uses the address of B.
-            SwarmNode c = _kit.Node(placeC, o => (o.JoinAddress, o.JoinToken, o.Advertise) = (placeA.Address, token, placeB.Address));
+            SwarmNode c = _kit.Node(placeC, o =>
+            {
+                o.JoinAddress = placeA.Address;
+                o.JoinToken = token;
+                o.Advertise = placeB.Address;
+            });
             SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => c.StartAsync(TestContext.Current.CancellationToken));
 
             Assert.Contains($"cannot be reached at {placeB.Address}", e.Message, StringComparison.Ordinal);
@@ -99,8 +113,11 @@ public sealed class ManagerLifeTests : IAsyncDisposable
                 );
 
             SwarmNode d = _kit.Node(_kit.Place("d"), o =>
-                (o.JoinAddress, o.JoinToken, o.Advertise) = (placeA.Address, token, placeA.Address)
-            );
+            {
+                o.JoinAddress = placeA.Address;
+                o.JoinToken = token;
+                o.Advertise = placeA.Address;
+            });
             e = await Assert.ThrowsAsync<SwarmException>(() => d.StartAsync(TestContext.Current.CancellationToken));
             Assert.Contains("--advertise-remote-api", e.Message, StringComparison.Ordinal);
 
@@ -116,9 +133,15 @@ public sealed class ManagerLifeTests : IAsyncDisposable
     public Task LeaderStops_LeavesItsTasks_TheNextLeaderKnowsThatItRestarts() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB, ManagerPlace placeC) = (_kit.Place("a"), _kit.Place("b"), _kit.Place("c"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
+            ManagerPlace placeC = _kit.Place("c");
             SwarmNodeOptions? options = null;
-            SwarmNode a = await _kit.StartAsync(placeA, o => (options, o.IsClusterOptional) = (o, true));
+            SwarmNode a = await _kit.StartAsync(placeA, o =>
+            {
+                options = o;
+                o.IsClusterOptional = true;
+            });
             await a.CreateClusterAsync(static _ => { }, TestContext.Current.CancellationToken);
             SwarmNode[] others =
             [
@@ -198,7 +221,8 @@ public sealed class ManagerLifeTests : IAsyncDisposable
     public Task Promoted_NeverTakenIn_StartsAgainAsTheWorkerItWas_AndIsOneWhenDemoted() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
             SwarmNode a = await _kit.StartAsync(placeA);
             SwarmNode b = await _kit.JoinAsync(placeB, a, placeA, NodeRole.Worker);
             await b.DisposeAsync();
@@ -225,7 +249,8 @@ public sealed class ManagerLifeTests : IAsyncDisposable
     public Task DemotedBeforeItReceivedTheLog_StartsAgain_AsTheWorkerItIs() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
             SwarmNode a = await _kit.StartAsync(placeA);
             SwarmNode b = await _kit.JoinAsync(placeB, a, placeA, NodeRole.Worker);
             await b.DisposeAsync();
@@ -463,7 +488,8 @@ public sealed class ManagerLifeTests : IAsyncDisposable
     public Task Leave_TheLastManagerIsRejected_AnotherIsForgottenAndForgets() =>
         _kit.RunAsync(async () =>
         {
-            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            ManagerPlace placeA = _kit.Place("a");
+            ManagerPlace placeB = _kit.Place("b");
             SwarmNode[] nodes = await _kit.StartAsync(placeA, placeB);
             string id = nodes[1].NodeId;
 
@@ -497,7 +523,11 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             SwarmNode manager = await _kit.StartAsync(first);
             string token = manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Worker;
             await manager.StopAsync();
-            SwarmNode worker = _kit.Node(_kit.Place("b"), options => (options.JoinAddress, options.JoinToken) = (first.Address, token));
+            SwarmNode worker = _kit.Node(_kit.Place("b"), options =>
+            {
+                options.JoinAddress = first.Address;
+                options.JoinToken = token;
+            });
 
             Task started = worker.StartAsync(TestContext.Current.CancellationToken);
             await Task.Delay(TimeSpan.FromMinutes(1), _kit.Time);

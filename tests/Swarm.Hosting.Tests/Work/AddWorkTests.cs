@@ -130,8 +130,10 @@ public sealed class AddWorkTests : IDisposable
                     {
                         node.AddWork<Greeter>("greeter");
                         node.Services.Configure<SwarmNodeOptions>(o =>
-                            (o.JoinAddress, o.JoinToken) = (_host.Address, cluster.RootCa.JoinTokens.Worker)
-                        );
+                        {
+                            o.JoinAddress = _host.Address;
+                            o.JoinToken = cluster.RootCa.JoinTokens.Worker;
+                        });
                     },
                     async _ =>
                     {

@@ -43,8 +43,11 @@ public sealed class PausedHostTests : IDisposable
         Execute(database, Sql[0] + "CREATE TABLE invoices (author TEXT, number BIGINT);");
         using IHost manager = Build(home, "manager", static _ => throw new InvalidOperationException("the job must run on a worker"));
         await manager.StartAsync();
-SwarmNode first = manager.Services.GetRequiredService<SwarmNode>();
-await File.WriteAllLinesAsync(Path.Combine(home, "join"), [first.Manager!.ManagerStatuses.Members[0].Addr, NodeKit.WorkerToken(first)]);
+        SwarmNode first = manager.Services.GetRequiredService<SwarmNode>();
+        await File.WriteAllLinesAsync(
+            Path.Combine(home, "join"),
+            [first.Manager!.ManagerStatuses.Members[0].Addr, NodeKit.WorkerToken(first)]
+        );
         SwarmClient client = manager.Services.GetRequiredService<SwarmClient>();
         await client.Clusters.UpdateAsync(manager.Services.GetRequiredService<SwarmNode>().ClusterId, static spec =>
             spec.Dispatcher.HeartbeatPeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(1))
@@ -168,16 +171,16 @@ await File.WriteAllLinesAsync(Path.Combine(home, "join"), [first.Manager!.Manage
         builder
             .Services.AddSingleton(work)
             .AddSwarmNode(node =>
-{
-node.Hostname = name;
-node.StateDirectory = Path.Combine(home, name);
-if (name != "manager")
-{
-string[] join = File.ReadAllLines(Path.Combine(home, "join"));
-node.JoinAddress = join[0];
-node.JoinToken = join[1];
-}
-})
+            {
+                node.Hostname = name;
+                node.StateDirectory = Path.Combine(home, name);
+                if (name != "manager")
+                {
+                    string[] join = File.ReadAllLines(Path.Combine(home, "join"));
+                    node.JoinAddress = join[0];
+                    node.JoinToken = join[1];
+                }
+            })
             .AddJob<Invoices>(Job, configure: static job =>
                 job.Constraint("node.role == worker").RestartOnFailure(delay: TimeSpan.FromSeconds(1))
             );

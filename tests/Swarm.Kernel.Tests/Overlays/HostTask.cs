@@ -11,7 +11,10 @@ internal sealed class HostTask : IDisposable
 {
     public HostTask(string name, int host, IReadOnlyList<IPAddress> addresses, string namespaceName)
     {
-        (Name, Host, Addresses, NamespaceName) = (name, host, addresses, namespaceName);
+        Name = name;
+        Host = host;
+        Addresses = addresses;
+        NamespaceName = namespaceName;
         Namespace = NetworkNamespace.Create(namespaceName);
         using (LinkClient links = Namespace.Run(static () => new LinkClient()))
         {

@@ -126,7 +126,8 @@ public sealed class OverlayTests : IAsyncDisposable
         _hosts.Change = static n => n with { Ports = [.. n.Ports.Select(static p => p with { IsLocal = true })] };
         _hosts.Apply();
 
-        (OverlayHosts.Host client, OverlayHosts.Host host) = (_hosts.Hosts[0], _hosts.Hosts[1]);
+        OverlayHosts.Host client = _hosts.Hosts[0];
+        OverlayHosts.Host host = _hosts.Hosts[1];
         for (int i = 0; i < 4; i++)
         {
             Assert.Equal(

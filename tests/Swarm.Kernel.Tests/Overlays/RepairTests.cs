@@ -115,7 +115,7 @@ public sealed class RepairTests : IAsyncDisposable
     }
 
     [Fact]
-public async Task NextProgram_GoesOnFromWhatIsThere_AndConnectionsLive()
+    public async Task NextProgram_GoesOnFromWhatIsThere_AndConnectionsLive()
     {
         HostTask[] tasks = [_hosts.Start(1), _hosts.Start(1)];
         _hosts.Apply();
@@ -126,7 +126,6 @@ public async Task NextProgram_GoesOnFromWhatIsThere_AndConnectionsLive()
 
         // Simulates kill -9: disposal only releases the ports, and the kernel keeps its configuration.
         await host.Networking.DisposeAsync();
-        
 
         HostNetworking next = host.Networking = host.Namespace.Run(static () => new HostNetworking());
         NetworkingReport report = next.Apply(_hosts.Desired(host));

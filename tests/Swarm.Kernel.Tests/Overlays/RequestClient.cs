@@ -52,7 +52,8 @@ internal sealed class RequestClient
         long answers = Answered;
         if (answers != _seenAnswers || !Volatile.Read(ref _isAsking))
         {
-            (_seenAnswers, _seenAt) = (answers, Stopwatch.GetTimestamp());
+            _seenAnswers = answers;
+            _seenAt = Stopwatch.GetTimestamp();
         }
         else if (Stopwatch.GetElapsedTime(_seenAt) > TestLimits.Hang)
         {

@@ -196,7 +196,8 @@ public sealed class TunnelAttackTests : IAsyncDisposable
         Span<byte> ip = frame[14..];
         ip[0] = 0x45;
         BinaryPrimitives.WriteUInt16BigEndian(ip[2..], (ushort)(28 + text.Length));
-        (ip[8], ip[9]) = (64, 17);
+        ip[8] = 64;
+        ip[9] = 17;
         IPAddress.Parse("10.0.1.99").GetAddressBytes().CopyTo(ip[12..]);
         target.Addresses[0].GetAddressBytes().CopyTo(ip[16..]);
         int sum = 0;

@@ -20,7 +20,8 @@ public sealed class CertificateWritesTests
 
     public CertificateWritesTests()
     {
-        (_worker, _manager) = (_ca.CreateToken(), _ca.CreateToken());
+        _worker = _ca.CreateToken();
+        _manager = _ca.CreateToken();
         Cluster cluster = TestObjects.Cluster();
         cluster.RootCa = new RootCA
         {
@@ -57,8 +58,7 @@ public sealed class CertificateWritesTests
     }
 
     [Fact]
-    public void Join_ManagerToken_MakesAManager() =>
-        Assert.Equal(NodeRole.Manager, Join(_manager.Text).Role);
+    public void Join_ManagerToken_MakesAManager() => Assert.Equal(NodeRole.Manager, Join(_manager.Text).Role);
 
     [Fact]
     public void Join_AskedAgain_IsTheSameNode()

@@ -44,7 +44,9 @@ public sealed class KnownCertificatesTests
     [Fact]
     public void RenewedButNotUsed_BothCertificatesAreKnown()
     {
-        (ByteString used, ByteString lost, ByteString last) = (Issue(), Issue(), Issue());
+        ByteString used = Issue();
+        ByteString lost = Issue();
+        ByteString last = Issue();
         Node node = Renew(Renew(Create(used), used, lost), used, last);
 
         Assert.True(IsKnown(node, used));
@@ -63,7 +65,8 @@ public sealed class KnownCertificatesTests
     [Fact]
     public void SessionWithTheFormerCertificate_CertificateStaysKnown()
     {
-        (ByteString used, ByteString last) = (Issue(), Issue());
+        ByteString used = Issue();
+        ByteString last = Issue();
 
         Node node = OpenSession(Renew(Create(used), used, last), used);
 
@@ -75,7 +78,9 @@ public sealed class KnownCertificatesTests
     [Fact]
     public void RenewedTwiceInOneSession_LastUsedCertificateIsKnown()
     {
-        (ByteString first, ByteString second, ByteString lost) = (Issue(), Issue(), Issue());
+        ByteString first = Issue();
+        ByteString second = Issue();
+        ByteString lost = Issue();
 
         Node node = Renew(Renew(Create(first), first, second), second, lost);
 
@@ -88,7 +93,8 @@ public sealed class KnownCertificatesTests
     [Fact]
     public void SessionWithAnUnknownCertificate_AllPossibleCertificatesAreKnown()
     {
-        (ByteString used, ByteString last) = (Issue(), Issue());
+        ByteString used = Issue();
+        ByteString last = Issue();
         Node node = KnownCertificates.Keep(Create(used), digest: "").WithCertificate(With(last));
 
         node = node.WithDescription(KnownCertificates.Complete(node, KnownCertificates.AddSession(Describe(), digest: "")));
@@ -100,7 +106,8 @@ public sealed class KnownCertificatesTests
     [Fact]
     public void LabelFromTheNode_IsReplaced()
     {
-        (ByteString used, ByteString forged) = (Issue(), Issue());
+        ByteString used = Issue();
+        ByteString forged = Issue();
         var engine = new EngineDescription { Labels = { [KnownCertificates.Label] = PemCertificates.GetDigest(forged) } };
 
         foreach (string digest in (string[])[PemCertificates.GetDigest(used), ""])

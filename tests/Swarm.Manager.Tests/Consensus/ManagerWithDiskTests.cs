@@ -44,13 +44,7 @@ public sealed class ManagerWithDiskTests
                 Addr = "10.0.0.1:4242",
             }
         );
-        var consensus = new ManagerConsensus(
-            new ManagerConsensusOptions(),
-            _disk,
-            network.CreateConnector(RpcTrust.Unverified),
-            _host,
-            1
-        );
+        var consensus = new ManagerConsensus(new ManagerConsensusOptions(), _disk, network.CreateConnector(RpcTrust.Unverified), _host, 1);
         var manager = new SwarmManager(
             new SwarmManagerOptions { AdvertiseAddress = "10.0.0.1:4242" },
             consensus,
@@ -82,7 +76,9 @@ public sealed class ManagerWithDiskTests
         var control = new Control.ControlClient(_local);
         Cluster cluster = Ask(async () => await control.ListClustersAsync(new ListClustersRequest())).Clusters[0];
         ClusterSpec spec = cluster.Spec.Clone();
-        (spec.Raft.SnapshotInterval, spec.Raft.LogEntriesForSlowFollowers, spec.Raft.KeepOldSnapshots) = (10, 3, 1);
+        spec.Raft.SnapshotInterval = 10;
+        spec.Raft.LogEntriesForSlowFollowers = 3;
+        spec.Raft.KeepOldSnapshots = 1;
         var update = new UpdateClusterRequest
         {
             ClusterId = cluster.Id,

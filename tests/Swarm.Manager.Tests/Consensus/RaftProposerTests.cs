@@ -35,7 +35,11 @@ public sealed class RaftProposerTests
     {
         for (ulong seed = 1; seed <= 20; seed++)
         {
-            var group = new ReplicatedStores(seed, 3, static o => (o.SnapshotEntries, o.KeepEntries) = (15, 5));
+            var group = new ReplicatedStores(seed, 3, static o =>
+            {
+                o.SnapshotEntries = 15;
+                o.KeepEntries = 5;
+            });
             HashSet<string> acknowledged = [];
             int next = 0;
             for (int round = 0; round < 5; round++)
@@ -100,7 +104,11 @@ public sealed class RaftProposerTests
     [Fact]
     public void Newcomer_GetsSnapshotAndTableOfMembers_RemovedIdsStayRemoved()
     {
-        var group = new ReplicatedStores(4, 3, static o => (o.SnapshotEntries, o.KeepEntries) = (15, 5));
+        var group = new ReplicatedStores(4, 3, static o =>
+        {
+            o.SnapshotEntries = 15;
+            o.KeepEntries = 5;
+        });
         ReplicatedStores.Member leader = group.Elect();
         for (int i = 0; i < 60; i++)
         {

@@ -248,7 +248,8 @@ public sealed class GatewayRuleTests
     private static ServiceSpec Published(string name, string host, string label = "owner", string value = "me")
     {
         ServiceSpec spec = Specs.Service(name);
-        (spec.Annotations.Labels[GatewayLabels.Host], spec.Annotations.Labels[label]) = (host, value);
+        spec.Annotations.Labels[GatewayLabels.Host] = host;
+        spec.Annotations.Labels[label] = value;
         return spec;
     }
 

@@ -159,7 +159,9 @@ public sealed class ListTests
         foreach ((string node, TaskState state) in ((string, TaskState)[])[("n1", TaskState.Complete), ("n2", TaskState.Running)])
         {
             ClusterTask task = Task("on-" + node, job, node, 0, job.SpecVersion);
-            (task.DesiredState, task.Status.State, task.JobIteration) = (TaskState.Complete, state, job.JobStatus?.JobIteration);
+            task.DesiredState = TaskState.Complete;
+            task.Status.State = state;
+            task.JobIteration = job.JobStatus?.JobIteration;
             await harness.PutAsync(task);
         }
 

@@ -31,13 +31,21 @@ public sealed class NetworkSpecRuleTests
     public void NetworkIngressDriver_Accepted()
     {
         Check(static n => n.Ingress = true);
-        Check(static n => (n.Ingress, n.DriverConfig) = (true, new Driver { Name = "overlay" }));
+        Check(static n =>
+        {
+            n.Ingress = true;
+            n.DriverConfig = new Driver { Name = "overlay" };
+        });
     }
 
     [Fact]
     public void NetworkIngressDriver_Rejected() =>
         SpecRules.NetworkIngressDriver.Rejects(static () =>
-            Check(static n => (n.Ingress, n.DriverConfig) = (true, new Driver { Name = "bridge" }))
+            Check(static n =>
+            {
+                n.Ingress = true;
+                n.DriverConfig = new Driver { Name = "bridge" };
+            })
         );
 
     [Theory]
@@ -56,7 +64,11 @@ public sealed class NetworkSpecRuleTests
 
     [Fact]
     public void NetworkSettingsSource_Accepted() =>
-        Check(static n => (n.DriverConfig, n.Network) = (new Driver { Name = "macvlan" }, "settings"));
+        Check(static n =>
+        {
+            n.DriverConfig = new Driver { Name = "macvlan" };
+            n.Network = "settings";
+        });
 
     [Fact]
     public void NetworkSettingsSource_Rejected() =>
@@ -101,11 +113,10 @@ public sealed class NetworkSpecRuleTests
     {
         CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/29" });
         Check(static n =>
-            (n.DriverConfig, n.Ipam) = (
-                new Driver { Name = "macvlan" },
-                new IPAMOptions { Configs = { new IPAMConfig { Subnet = "10.5.0.0/30" } } }
-            )
-        );
+        {
+            n.DriverConfig = new Driver { Name = "macvlan" };
+            n.Ipam = new IPAMOptions { Configs = { new IPAMConfig { Subnet = "10.5.0.0/30" } } };
+        });
     }
 
     [Theory]
@@ -119,18 +130,17 @@ public sealed class NetworkSpecRuleTests
     {
         CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24" }, new IPAMConfig { Subnet = "fd00:5::/64" });
         Check(static n =>
-            (n.DriverConfig, n.Ipam) = (
-                new Driver { Name = "macvlan" },
-                new IPAMOptions
+        {
+            n.DriverConfig = new Driver { Name = "macvlan" };
+            n.Ipam = new IPAMOptions
+            {
+                Configs =
                 {
-                    Configs =
-                    {
-                        new IPAMConfig { Subnet = "10.5.0.0/24" },
-                        new IPAMConfig { Subnet = "10.5.1.0/24" },
-                    },
-                }
-            )
-        );
+                    new IPAMConfig { Subnet = "10.5.0.0/24" },
+                    new IPAMConfig { Subnet = "10.5.1.0/24" },
+                },
+            };
+        });
     }
 
     [Fact]

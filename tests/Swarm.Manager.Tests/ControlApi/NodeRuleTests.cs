@@ -86,8 +86,6 @@ public sealed class NodeRuleTests
         Assert.Equal(NodeRole.Worker, response.Node.Spec.DesiredRole);
     }
 
-    
-
     [Fact]
     public async Task NodeRemoveManager_Accepted()
     {

@@ -40,7 +40,8 @@ public sealed class RootChangeTests
         RootCA changed = await UpdateAsync(harness, config =>
         {
             config.ForceRotate++;
-            (config.SigningCaCert, config.SigningCaKey) = (before.RootCa.CaCert, before.RootCa.CaKey);
+            config.SigningCaCert = before.RootCa.CaCert;
+            config.SigningCaKey = before.RootCa.CaKey;
         });
 
         Assert.Null(changed.RootRotation);
@@ -55,8 +56,10 @@ public sealed class RootChangeTests
     {
         await RejectsAsync(ControlRules.ClusterSigningKey, static (harness, config) => config.SigningCaKey = CreateRoot(harness).KeyPem);
         await RejectsAsync(ControlRules.ClusterSigningKey, static (harness, config) =>
-            (config.SigningCaCert, config.SigningCaKey) = (CreateRoot(harness).CertificatePem, CreateRoot(harness).KeyPem)
-        );
+        {
+            config.SigningCaCert = CreateRoot(harness).CertificatePem;
+            config.SigningCaKey = CreateRoot(harness).KeyPem;
+        });
     }
 
     [Fact]
@@ -133,7 +136,8 @@ public sealed class RootChangeTests
     private static void Set(CAConfig config, CertificateKeyPair root)
     {
         config.ForceRotate++;
-        (config.SigningCaCert, config.SigningCaKey) = (root.CertificatePem, root.KeyPem);
+        config.SigningCaCert = root.CertificatePem;
+        config.SigningCaKey = root.KeyPem;
     }
 
     // A cluster without a key: an external authority has the key of its root.

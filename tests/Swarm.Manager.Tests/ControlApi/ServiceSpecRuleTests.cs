@@ -183,7 +183,11 @@ public sealed class ServiceSpecRuleTests
     [Fact]
     public void JobUpdate_Rejected() =>
         SpecRules.JobUpdate.Rejects(static () =>
-            Specs.Check(static s => (s.ReplicatedJob, s.Update) = (new ReplicatedJob(), new UpdateConfig()))
+            Specs.Check(static s =>
+            {
+                s.ReplicatedJob = new ReplicatedJob();
+                s.Update = new UpdateConfig();
+            })
         );
 
     [Fact]

@@ -86,7 +86,10 @@ public sealed class DispatcherShutdownTests
     public void Shutdown_WrongSession_IsRejected()
     {
         Lead();
-        Assert.Equal("session invalid", Assert.Throws<SwarmException>(() => _h.Machine.OnNodeShutdown(Call, "n1", "other", _h.Now)).Message);
+        Assert.Equal(
+            "session invalid",
+            Assert.Throws<SwarmException>(() => _h.Machine.OnNodeShutdown(Call, "n1", "other", _h.Now)).Message
+        );
         Assert.Equal(
             SwarmErrorCode.NotFound,
             Assert.Throws<SwarmException>(() => _h.Machine.OnNodeShutdown(Call, "n2", "other", _h.Now)).Code

@@ -62,15 +62,15 @@ public sealed class LeaderLinkTests
     }
 
     private sealed class Group(ReplicatedStores.Member member) : IOtherManagers
-{
-public ILeaderRoutes Leaders => member.Forwarding;
+    {
+        public ILeaderRoutes Leaders => member.Forwarding;
 
-public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => member.Proposer.ReadAsync(cancellationToken);
+        public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => member.Proposer.ReadAsync(cancellationToken);
 
-public Task<string?> FindEndedLeaderAsync() => Task.FromResult<string?>(null);
+        public Task<string?> FindEndedLeaderAsync() => Task.FromResult<string?>(null);
 
-public Task<bool> HasEndedAsync(string nodeId) => Task.FromResult(false);
+        public Task<bool> HasEndedAsync(string nodeId) => Task.FromResult(false);
 
-public Task<bool> HasLostQuorumAsync() => Task.FromResult(false);
-}
+        public Task<bool> HasLostQuorumAsync() => Task.FromResult(false);
+    }
 }

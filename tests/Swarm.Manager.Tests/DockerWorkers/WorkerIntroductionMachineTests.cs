@@ -77,7 +77,8 @@ public sealed class WorkerIntroductionMachineTests
     [Fact]
     public void Open_TooManyConnections_IsRejectedUntilOneEnds()
     {
-        (_options.MaxConnections, _options.MaxConnectionsPerWorker) = (3, 2);
+        _options.MaxConnections = 3;
+        _options.MaxConnectionsPerWorker = 2;
         WorkerIntroduction core = Create(Worker(2), Worker(3));
         IntroductionResult Open(int worker) => core.Open(Address(worker), out _);
 

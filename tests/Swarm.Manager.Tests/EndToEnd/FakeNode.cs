@@ -226,11 +226,24 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
         foreach (ClusterTask task in Tasks.Values.ToList())
         {
             bool run = task.DesiredState == TaskState.Running;
-            TaskState[] states =
-                task.Status.State >= TaskState.Complete ? []
-                : run ? [TaskState.Accepted, TaskState.Preparing, TaskState.Running]
-                : task.DesiredState > TaskState.Running ? [TaskState.Shutdown]
-                : [TaskState.Accepted, TaskState.Ready];
+            TaskState[] states;
+            if (task.Status.State >= TaskState.Complete)
+            {
+                states = [];
+            }
+            else if (run)
+            {
+                states = [TaskState.Accepted, TaskState.Preparing, TaskState.Running];
+            }
+            else if (task.DesiredState > TaskState.Running)
+            {
+                states = [TaskState.Shutdown];
+            }
+            else
+            {
+                states = [TaskState.Accepted, TaskState.Ready];
+            }
+
             foreach (TaskState state in states.Where(state => state > task.Status.State))
             {
                 var status = new ClusterTaskStatus

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Raft.Storage;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Raft.Storage;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
@@ -24,12 +24,7 @@ internal sealed class ManagerWorld
     private readonly List<FakeNode> _fakes = [];
     private int _nodes;
 
-    public ManagerWorld(
-        ulong seed = 1,
-        
-        bool start = true,
-        IReadOnlyList<ManagerFeature>? features = null
-    )
+    public ManagerWorld(ulong seed = 1, bool start = true, IReadOnlyList<ManagerFeature>? features = null)
     {
         Loop = new SimulationLoop(seed);
         _random = Loop.ForkRandom();
@@ -40,15 +35,15 @@ internal sealed class ManagerWorld
         Bootstrap = ClusterBootstrap.Create(Issuer, ids, _managerHost.Time);
         Mailbox = _managerHost.Create("rpc");
         var credentials = new NodeCredentialsSource(Bootstrap.Node);
-InMemoryHost host = Network.AddHost("10.0.0.1", Mailbox);
-var directory = new ManagerStateDirectory("/state", new SimulatedDisk(1));
-IRpcConnector connector = host.CreateConnector(RpcTrust.Mutual(credentials));
+        InMemoryHost host = Network.AddHost("10.0.0.1", Mailbox);
+        var directory = new ManagerStateDirectory("/state", new SimulatedDisk(1));
+        IRpcConnector connector = host.CreateConnector(RpcTrust.Mutual(credentials));
         Manager = new SwarmManager(
             new SwarmManagerOptions
             {
                 AdvertiseAddress = Address,
                 EnabledFeatures = features ?? SwarmManager.AllFeatures,
-                
+
                 Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },
             },
             ManagerConsensus.CreateCluster(directory, Bootstrap, Address, connector, _managerHost, seed),
@@ -59,7 +54,7 @@ IRpcConnector connector = host.CreateConnector(RpcTrust.Mutual(credentials));
             Issuer,
             _random.NextUInt64()
         );
-        
+
         var listen = new InMemoryListenOptions { IsBlacklisted = Manager.IsBlacklisted, WorkerClientRole = Manager.GetWorkerClientRole };
         host.Listen(Address, Manager.RemoteServices, credentials, Mailbox, listen);
         host.Listen("local", Manager.LocalServices, credentials, Mailbox, new InMemoryListenOptions { IsLocal = true });

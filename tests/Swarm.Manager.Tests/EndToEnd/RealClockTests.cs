@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Raft.Storage;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Raft.Storage;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
@@ -22,9 +22,16 @@ public sealed class RealClockTests
         var network = new InMemoryNetwork(new InMemoryNetworkOptions { Issuer = issuer });
         ClusterBootstrap bootstrap = ClusterBootstrap.Create(issuer, SystemIdGenerator.Instance, mailboxes.Time);
         InMemoryHost host = network.AddHost("10.0.0.1", mailboxes.Create("rpc"));
-var credentials = new NodeCredentialsSource(bootstrap.Node);
-await using ManagerConsensus consensus = ManagerConsensus.CreateCluster(new ManagerStateDirectory("/state", new SimulatedDisk(1)), bootstrap, ManagerWorld.Address, host.CreateConnector(RpcTrust.Mutual(credentials)), mailboxes, seed: 1);
-await using var manager = new SwarmManager(
+        var credentials = new NodeCredentialsSource(bootstrap.Node);
+        await using ManagerConsensus consensus = ManagerConsensus.CreateCluster(
+            new ManagerStateDirectory("/state", new SimulatedDisk(1)),
+            bootstrap,
+            ManagerWorld.Address,
+            host.CreateConnector(RpcTrust.Mutual(credentials)),
+            mailboxes,
+            seed: 1
+        );
+        await using var manager = new SwarmManager(
             new SwarmManagerOptions { AdvertiseAddress = ManagerWorld.Address },
             consensus,
             bootstrap.Node.NodeId,
@@ -34,7 +41,7 @@ await using var manager = new SwarmManager(
             issuer,
             seed: 1
         );
-        
+
         await using IAsyncDisposable remote = host.Listen(
             ManagerWorld.Address,
             manager.RemoteServices,

@@ -80,21 +80,17 @@ public sealed class SwarmManagerTests
     }
 
     [Fact]
-    public void Calls_BeforeTheStart_AreAskedToComeAgain()
+    public void Call_BeforeTheStart_WaitsForIt()
     {
         var world = new ManagerWorld(start: false);
         FakeNode node = world.AddNode();
-        var dispatcher = new Dispatcher.DispatcherClient(world.Local.Invoker);
-        var listening = new LogBroker.LogBrokerClient(world.Local.Invoker).ListenSubscriptions(new ListenSubscriptionsRequest());
+        Task joined = node.Mailbox.RunAsync(() => node.JoinAsync(world.Bootstrap.WorkerToken.Text));
+        world.Loop.RunFor(TimeSpan.FromSeconds(1));
+        Assert.False(joined.IsCompleted);
 
-        RpcException[] errors =
-        [
-            Assert.Throws<RpcException>(() => world.Do(node.Mailbox, () => node.JoinAsync(world.Bootstrap.WorkerToken.Text))),
-            Assert.Throws<RpcException>(() => world.Ask(async () => await dispatcher.HeartbeatAsync(new HeartbeatRequest()))),
-            Assert.Throws<RpcException>(() => world.Do(world.Mailbox, async () => await listening.ResponseStream.MoveNext(default))),
-        ];
+        world.Do(world.Mailbox, () => world.Manager.StartAsync());
 
-        Assert.All(errors, e => Assert.Equal(StatusCode.Unavailable, e.StatusCode));
+        world.Until(() => joined.IsCompletedSuccessfully);
     }
 
     [Fact]
@@ -242,7 +238,8 @@ public sealed class SwarmManagerTests
     {
         var world = new ManagerWorld();
         FakeNode node = world.JoinedNode();
-        (string id, ByteString before) = (node.Id, node.Credentials.Pair.CertificatePem);
+        string id = node.Id;
+        ByteString before = node.Credentials.Pair.CertificatePem;
 
         world.Do(node.Mailbox, node.RenewAsync);
 
@@ -360,7 +357,7 @@ public sealed class SwarmManagerTests
     public void LeadershipLost_NodesConnectAgainAndTheServiceRuns(ulong seed)
     {
         var world = new ManagerWorld(seed);
-FakeNode node = world.JoinedNode();
+        FakeNode node = world.JoinedNode();
         Service service = world.CreateService("web", 3);
         world.Until(() => world.Running(service.Id).Count == 3);
         var before = world.Running(service.Id).Select(task => task.Id).ToList();

@@ -27,7 +27,8 @@ public sealed class HostKeeperTests
     {
         using ControlHarness harness = await StartAsync();
         DateTimeOffset now = harness.Time.GetUtcNow();
-        (string old, string issued) = (TestCertificates.Create(Host, now.AddDays(-age)), TestCertificates.Create(Host, now.AddDays(1)));
+        string old = TestCertificates.Create(Host, now.AddDays(-age));
+        string issued = TestCertificates.Create(Host, now.AddDays(1));
         await harness.Writer.SubmitAsync("test", tx => HostSecrets.Put(tx, Name, old, AcmeSettings.LetsEncrypt));
 
         await LeadAsync(harness, Task.FromResult(new AcmeResult(issued)), () => Find(harness)?.Problem.Length > 0);
@@ -58,7 +59,8 @@ public sealed class HostKeeperTests
     {
         using ControlHarness harness = await StartAsync();
         DateTimeOffset now = harness.Time.GetUtcNow();
-        (string old, string issued) = (TestCertificates.Create(Host, now.AddDays(-1)), TestCertificates.Create(Host, now.AddHours(-1)));
+        string old = TestCertificates.Create(Host, now.AddDays(-1));
+        string issued = TestCertificates.Create(Host, now.AddHours(-1));
         await harness.Writer.SubmitAsync("test", tx => HostSecrets.Put(tx, Name, old, AcmeSettings.LetsEncrypt));
         Task<AcmeResult> result = Task.FromResult(new AcmeResult(issued));
         await LeadAsync(harness, result, () => Find(harness)?.NextAttemptAt.ToTime() > now.AddDays(1));

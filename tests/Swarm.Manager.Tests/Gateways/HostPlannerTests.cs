@@ -164,7 +164,12 @@ public sealed class HostPlannerTests
     [InlineData(false, 2, 0)]
     public void FindNext_AnotherNameHasFailed_WaitsOnlyAfterALimit(bool isRateLimit, int requested, int minutes)
     {
-        FailedOrder failure = HostPlanner.Fail(null, Authority, new AcmeResult("", "failed", TimeSpan.FromMinutes(requested), isRateLimit), Start);
+        FailedOrder failure = HostPlanner.Fail(
+            null,
+            Authority,
+            new AcmeResult("", "failed", TimeSpan.FromMinutes(requested), isRateLimit),
+            Start
+        );
         HostStatus due = Plan(Start);
 
         var next = HostPlanner.FindNext(

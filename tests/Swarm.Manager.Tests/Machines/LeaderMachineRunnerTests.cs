@@ -131,9 +131,7 @@ public sealed class LeaderMachineRunnerTests : IDisposable
         var streams = new List<long>();
         Task[] calls =
         [
-            .. Enumerable
-                .Range(0, 1_000)
-                .Select(_ => _runner.ServeAsync(sink, (stream, _) => streams.Add(stream), CancellationToken.None)),
+            .. Enumerable.Range(0, 1_000).Select(_ => _runner.ServeAsync(sink, (stream, _) => streams.Add(stream), CancellationToken.None)),
         ];
         _slow.Pump();
         int before = -1;

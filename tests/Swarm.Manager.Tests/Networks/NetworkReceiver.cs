@@ -42,7 +42,8 @@ internal sealed class NetworkReceiver
 
         if (message.IsComplete && _newState is not null)
         {
-            (Items, _newState) = (_newState, null);
+            Items = _newState;
+            _newState = null;
         }
     }
 

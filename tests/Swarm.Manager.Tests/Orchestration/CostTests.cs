@@ -37,7 +37,8 @@ public sealed class CostTests
             return world.CreateService("web", tasks);
         }
 
-        (Costs few, Costs many) = (Create(Few), Create(Many));
+        Costs few = Create(Few);
+        Costs many = Create(Many);
 
         AssertLinear(40, static c => c.Reads, few, many);
         AssertLinear(1.1, static c => c.Actions, few, many);
@@ -70,7 +71,8 @@ public sealed class CostTests
             );
         }
 
-        (Costs few, Costs many) = (Update(Few), Update(Many));
+        Costs few = Update(Few);
+        Costs many = Update(Many);
 
         AssertLinear(95, static c => c.Reads, few, many);
         AssertLinear(8, static c => c.Actions, few, many);
@@ -97,7 +99,8 @@ public sealed class CostTests
             return RemoveService(world);
         }
 
-        (Costs few, Costs many) = (Remove(Few), Remove(Many));
+        Costs few = Remove(Few);
+        Costs many = Remove(Many);
 
         AssertLinear(10, static c => c.Reads, few, many);
         AssertLinear(3.1, static c => c.Actions, few, many);

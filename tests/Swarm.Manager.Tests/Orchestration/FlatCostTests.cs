@@ -326,7 +326,8 @@ public sealed class FlatCostTests
         /// <summary>Measures some work, and all that follows from it in the next seconds.</summary>
         public void Step(string name, Action work)
         {
-            (long reads, long bytes) = (_reads.Count, GC.GetAllocatedBytesForCurrentThread());
+            long reads = _reads.Count;
+            long bytes = GC.GetAllocatedBytesForCurrentThread();
             work();
             TakeOutputs();
             Advance(seconds: 7);

@@ -182,10 +182,15 @@ public sealed class PlacementPluginTests : IAsyncDisposable
             QueueingHint.For<Config>(static (_, _, now) => now?.Spec.Annotations.Name == Licences),
         ];
 
-        public string? Filter(PlacementContext context, NodeInfo node) =>
-            context.Task.Spec.Container.Image == "forbidden" ? "forbidden image"
-            : Free(context, node) is null ? "no free licence"
-            : null;
+        public string? Filter(PlacementContext context, NodeInfo node)
+        {
+            if (context.Task.Spec.Container.Image == "forbidden")
+            {
+                return "forbidden image";
+            }
+
+            return Free(context, node) is null ? "no free licence" : null;
+        }
 
         public IReadOnlyList<GenericResource> Reserve(PlacementContext context, NodeInfo node) =>
             [PlacementClaim.Named("licence", Free(context, node)!)];

@@ -402,10 +402,19 @@ public sealed partial class UpdateTests : IAsyncDisposable
         {
             if (change.Old is ClusterTask before && change.New is ClusterTask after)
             {
-                away +=
-                    Serves(before) && !Serves(after) ? 1
-                    : !Serves(before) && Serves(after) ? -1
-                    : 0;
+                if (Serves(before) && !Serves(after))
+                {
+                    away += 1;
+                }
+                else if (!Serves(before) && Serves(after))
+                {
+                    away += -1;
+                }
+                else
+                {
+                    away += 0;
+                }
+
                 max = Math.Max(max, away);
             }
         }

@@ -31,7 +31,7 @@ public sealed class ReactorRunnerTests
     public void LeadershipLost_ReactorIsDisposed_AndTheNextTermHasANewOne()
     {
         var world = new ManagerWorld();
-var reactors = new List<Recorder>();
+        var reactors = new List<Recorder>();
         Start(world, () => Add(reactors));
         world.Until(() => reactors.Count == 1 && reactors[0].Events.Count == 1);
 

@@ -103,10 +103,19 @@ internal static class LoadSimulator
                     t,
                     [
                         .. readyAt.Select(ready =>
-                            ready > t ? double.NaN
-                            : ready == t || load < 0 ? (double?)null
-                            : Math.Min(300, load * Target / running)
-                        ),
+                        {
+                            if (ready > t)
+                            {
+                                return double.NaN;
+                            }
+
+                            if (ready == t || load < 0)
+                            {
+                                return (double?)null;
+                            }
+
+                            return Math.Min(300, load * Target / running);
+                        }),
                     ]
                 );
                 readyAt = [.. readyAt.Concat(Enumerable.Repeat(t + StartSeconds, Max)).Take(replicas)];

@@ -132,7 +132,13 @@ public sealed class WatchServiceTests : IAsyncDisposable
     {
         _caller.CancelAfter(TestLimits.Hang);
         var busy = new ManualMailbox(TimeProvider.System);
-        _writer = new StoreWriter(new StoreWriterOptions(), _log, [], new ThreadPoolMailboxFactory(TimeProvider.System).Create("store"), seed: 1);
+        _writer = new StoreWriter(
+            new StoreWriterOptions(),
+            _log,
+            [],
+            new ThreadPoolMailboxFactory(TimeProvider.System).Create("store"),
+            seed: 1
+        );
         var service = new WatchService(_writer, busy);
         service.Start();
         _writer.Start();
@@ -411,10 +417,20 @@ public sealed class WatchServiceTests : IAsyncDisposable
             string id = "c" + (random.NextUInt64() % 6);
             bool isThere = ids.Contains(id);
             bool removes = isThere && random.NextUInt64() % 2 == 0;
-            StoreActionKind kind =
-                removes ? StoreActionKind.StoreActionRemove
-                : isThere ? StoreActionKind.StoreActionUpdate
-                : StoreActionKind.StoreActionCreate;
+            StoreActionKind kind;
+            if (removes)
+            {
+                kind = StoreActionKind.StoreActionRemove;
+            }
+            else if (isThere)
+            {
+                kind = StoreActionKind.StoreActionUpdate;
+            }
+            else
+            {
+                kind = StoreActionKind.StoreActionCreate;
+            }
+
             actions.Add(new StoreAction { Action = kind, Config = Config(id, "n") });
             told.Add(
                 (

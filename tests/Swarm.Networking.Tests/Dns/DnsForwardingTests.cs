@@ -179,7 +179,11 @@ public sealed class DnsForwardingTests : IDisposable
             udp,
             tcp,
             Zone,
-            DnsHost.Options(o => (o.Upstreams, o.Time) = ([(IPEndPoint)udp.LocalEndPoint!], _time))
+            DnsHost.Options(o =>
+            {
+                o.Upstreams = [(IPEndPoint)udp.LocalEndPoint!];
+                o.Time = _time;
+            })
         );
         using var client = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         await client.ConnectAsync(server.UdpEndPoint);
@@ -211,7 +215,8 @@ public sealed class DnsForwardingTests : IDisposable
 
     private DnsHost Host(Action<DnsServerOptions>? set = null) => new(Zone, o =>
         {
-            (o.Upstreams, o.Time) = ([_first.EndPoint, _second.EndPoint], _time);
+            o.Upstreams = [_first.EndPoint, _second.EndPoint];
+            o.Time = _time;
             set?.Invoke(o);
         });
 }

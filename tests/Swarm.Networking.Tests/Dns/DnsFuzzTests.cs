@@ -168,14 +168,32 @@ public sealed class DnsFuzzTests
 
         answered++;
         int room = isStream ? answer.Length : question.UdpBytes;
-        return !DnsMessage.TryRead(answer[..length], out DnsMessage reply)
-                ? "the response is malformed: " + Convert.ToHexStringLower(answer[..length])
-            : length > room ? $"the response has {length} bytes, but the client accepts {room}"
-            : reply.Id != (message[0] << 8 | message[1]) || (reply.Flags & DnsFlags.Response) == 0
-                ? "the response does not belong to the query"
-            : reply.HasQuestion && !reply.Question.Name.Matches(question.Question.Name) ? "the response contains another question"
-            : !AreRecordsFine(reply) ? "the response contains a malformed record"
-            : null;
+        if (!DnsMessage.TryRead(answer[..length], out DnsMessage reply))
+        {
+            return "the response is malformed: " + Convert.ToHexStringLower(answer[..length]);
+        }
+
+        if (length > room)
+        {
+            return $"the response has {length} bytes, but the client accepts {room}";
+        }
+
+        if (reply.Id != (message[0] << 8 | message[1]) || (reply.Flags & DnsFlags.Response) == 0)
+        {
+            return "the response does not belong to the query";
+        }
+
+        if (reply.HasQuestion && !reply.Question.Name.Matches(question.Question.Name))
+        {
+            return "the response contains another question";
+        }
+
+        if (!AreRecordsFine(reply))
+        {
+            return "the response contains a malformed record";
+        }
+
+        return null;
     }
 
     private static bool AreRecordsFine(DnsMessage message)

@@ -238,7 +238,8 @@ public sealed class DnsMessageTests
         }
 
         Assert.False(DnsMessage.TryRead(bytes.ToArray(), out _));
-        (bytes[6], bytes[7]) = (0, 100);
+        bytes[6] = 0;
+        bytes[7] = 100;
         Assert.True(DnsMessage.TryRead(bytes.ToArray(), out DnsMessage message));
         Assert.Equal(100, message.Answers.Count);
     }
@@ -248,10 +249,20 @@ public sealed class DnsMessageTests
         var texts = new List<string>();
         foreach (DnsRecord record in message.Answers)
         {
-            string data =
-                record.TryGetAddress(out IPAddress? address) ? address.ToString()
-                : record.TryGetName(out DnsName name) ? name.ToString()
-                : "?";
+            string data;
+            if (record.TryGetAddress(out IPAddress? address))
+            {
+                data = address.ToString();
+            }
+            else if (record.TryGetName(out DnsName name))
+            {
+                data = name.ToString();
+            }
+            else
+            {
+                data = "?";
+            }
+
             texts.Add($"{record.Name.ToString()} {record.Type} {data}");
         }
 

@@ -81,7 +81,11 @@ public sealed class DnsServerTests
     public async Task Connection_ThatIsIdle_IsClosed_AndMakesRoomForAnother()
     {
         var time = new ManualTime();
-        await using var host = new DnsHost(Zone, o => (o.Time, o.MaxConnections) = (time, 1));
+        await using var host = new DnsHost(Zone, o =>
+        {
+            o.Time = time;
+            o.MaxConnections = 1;
+        });
         using Socket first = host.Connect(ProtocolType.Tcp),
             second = host.Connect(ProtocolType.Tcp);
         byte[] question = DnsHost.Framed(DnsText.Query("web"));

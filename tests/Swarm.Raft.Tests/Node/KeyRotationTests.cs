@@ -19,7 +19,11 @@ public sealed class KeyRotationTests
             var group = new SimulatedGroup(
                 seed,
                 members,
-                static o => (o.SnapshotEntries, o.KeepEntries) = (7, 5),
+                static o =>
+                {
+                    o.SnapshotEntries = 7;
+                    o.KeepEntries = 5;
+                },
                 (id, begin) => disks[id] = new Encrypted(id, seed, begin)
             );
             foreach ((ulong id, Encrypted disk) in disks)
@@ -161,7 +165,8 @@ public sealed class KeyRotationTests
 
         public void Crash()
         {
-            (_disk, Ended) = (null, 0);
+            _disk = null;
+            Ended = 0;
             _files.CutPower();
         }
 

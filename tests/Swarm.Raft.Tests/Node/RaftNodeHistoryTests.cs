@@ -35,7 +35,8 @@ public sealed class RaftNodeHistoryTests
                 seed % 2 == 0 ? 3 : 5,
                 o =>
                 {
-                    (o.SnapshotEntries, o.KeepEntries) = (20, 5);
+                    o.SnapshotEntries = 20;
+                    o.KeepEntries = 5;
                     o.Core.ReadMode = lease ? ReadMode.Lease : ReadMode.Quorum;
                     o.Core.MaxMessageBytes = 200;
                     o.Core.MaxInflightMessages = 4;

@@ -169,7 +169,11 @@ public sealed class RaftNodeTests
     [Fact]
     public void Snapshots_AreTaken_TheLogStaysShort_AndANewcomerGetsOne()
     {
-        var group = new SimulatedGroup(9, 3, o => (o.SnapshotEntries, o.KeepEntries) = (50, 10));
+        var group = new SimulatedGroup(9, 3, o =>
+        {
+            o.SnapshotEntries = 50;
+            o.KeepEntries = 10;
+        });
         SimulatedGroup.Member leader = group.Elect();
         Say(group, leader, 300);
         group.Until(() => leader.Storage.SnapshotIndex >= 250 && leader.Storage.EntryCount < 120);
@@ -188,7 +192,11 @@ public sealed class RaftNodeTests
     [Fact]
     public void Restart_FromSnapshotAndLog_StateIsTheSame()
     {
-        var group = new SimulatedGroup(10, 3, o => (o.SnapshotEntries, o.KeepEntries) = (50, 10));
+        var group = new SimulatedGroup(10, 3, o =>
+        {
+            o.SnapshotEntries = 50;
+            o.KeepEntries = 10;
+        });
         SimulatedGroup.Member leader = group.Elect();
         Say(group, leader, 130);
         group.Until(() => group.Members.Values.All(static m => m.Storage.SnapshotIndex > 0));
@@ -289,7 +297,11 @@ public sealed class RaftNodeTests
     [Fact]
     public void SetSnapshots_CountsFromThenOn()
     {
-        var group = new SimulatedGroup(17, 1, static o => (o.SnapshotEntries, o.KeepEntries) = (1000, 100));
+        var group = new SimulatedGroup(17, 1, static o =>
+        {
+            o.SnapshotEntries = 1000;
+            o.KeepEntries = 100;
+        });
         SimulatedGroup.Member leader = group.Elect();
         Say(group, leader, 100);
         Assert.Equal(0UL, leader.Storage.SnapshotIndex);

@@ -21,7 +21,11 @@ public sealed class ThesisTests
     [Fact]
     public void T310_TimeoutNow_StartsAnElectionThatNoLeaseHolds()
     {
-        var subject = new TestMember([1, 2, 3], [1], set: static o => (o.PreVote, o.CheckQuorum) = (true, true));
+        var subject = new TestMember([1, 2, 3], [1], set: static o =>
+        {
+            o.PreVote = true;
+            o.CheckQuorum = true;
+        });
         subject.Step(
             new RaftMessage
             {

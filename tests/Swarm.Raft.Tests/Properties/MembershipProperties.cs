@@ -13,14 +13,24 @@ public sealed class MembershipProperties
         Gen.Int[0, 9],
         Gen.Select(Gen.Int[0, 3], Gen.ULong[0, 6]).Array[0, 4],
         static (kind, singles) =>
-            kind == 0 ? ConfChangeV2.Leave
-            : kind <= 4 && singles.Length > 0 ? new ConfChange((ConfChangeType)singles[0].Item1, singles[0].Item2).AsV2()
-            : new ConfChangeV2(
+        {
+            if (kind == 0)
+            {
+                return ConfChangeV2.Leave;
+            }
+
+            if (kind <= 4 && singles.Length > 0)
+            {
+                return new ConfChange((ConfChangeType)singles[0].Item1, singles[0].Item2).AsV2();
+            }
+
+            return new ConfChangeV2(
                 singles.Select(static s => new ConfChangeSingle((ConfChangeType)s.Item1, s.Item2)),
                 kind <= 6 ? ConfChangeTransition.Auto
                     : kind <= 8 ? ConfChangeTransition.JointImplicit
                     : ConfChangeTransition.JointExplicit
-            )
+            );
+        }
     );
 
     [Fact]

@@ -49,10 +49,20 @@ public sealed class QuorumProperties
                     var configuration = new ConfState(incoming, votersOutgoing: outgoing);
                     VoteResult ifAllNo = Count(configuration, id => votes[id] == 1);
                     VoteResult ifAllYes = Count(configuration, id => votes[id] != 2);
-                    VoteResult expected =
-                        ifAllNo == VoteResult.Won ? VoteResult.Won
-                        : ifAllYes == VoteResult.Lost ? VoteResult.Lost
-                        : VoteResult.Pending;
+                    VoteResult expected;
+                    if (ifAllNo == VoteResult.Won)
+                    {
+                        expected = VoteResult.Won;
+                    }
+                    else if (ifAllYes == VoteResult.Lost)
+                    {
+                        expected = VoteResult.Lost;
+                    }
+                    else
+                    {
+                        expected = VoteResult.Pending;
+                    }
+
                     return Majority.Vote(configuration, id => votes[id] == 0 ? null : votes[id] == 1) == expected;
                 },
                 iter: 20_000

@@ -34,13 +34,13 @@ internal sealed class RandomGroup
         bool checkQuorum = Chance(2),
             preVote = Chance(2);
         _lease = checkQuorum && Chance(2);
-        (long message, int window, long windowBytes) = (Pick<long>(0, 60, 1000), Pick(1, 2, 8), Pick<long>(1, 200, 100_000));
-        (long uncommitted, long apply, int pace, bool forward) = (
-            Pick<long>(40, 1_000_000),
-            Pick<long>(0, 1_000_000),
-            Pick(0, 5),
-            Chance(2)
-        );
+        long message = Pick<long>(0, 60, 1000);
+        int window = Pick(1, 2, 8);
+        long windowBytes = Pick<long>(1, 200, 100_000);
+        long uncommitted = Pick<long>(40, 1_000_000);
+        long apply = Pick<long>(0, 1_000_000);
+        int pace = Pick(0, 5);
+        bool forward = Chance(2);
         RaftInitialState begin = RaftInitialState.Bootstrap([
             .. Enumerable.Range(1, 3).Select(static id => new ConfChange(ConfChangeType.AddNode, (ulong)id)),
         ]);
@@ -385,10 +385,20 @@ internal sealed class RandomGroup
         }
     }
 
-    private static ulong? Previous(Member member, ulong index) =>
-        index == 1 ? 0
-        : member.Snapshot.Index == index - 1 ? member.Snapshot.Term
-        : member.Log.Where(e => e.Index == index - 1).Select(static e => (ulong?)e.Term).FirstOrDefault();
+    private static ulong? Previous(Member member, ulong index)
+    {
+        if (index == 1)
+        {
+            return 0;
+        }
+
+        if (member.Snapshot.Index == index - 1)
+        {
+            return member.Snapshot.Term;
+        }
+
+        return member.Log.Where(e => e.Index == index - 1).Select(static e => (ulong?)e.Term).FirstOrDefault();
+    }
 
     /// <summary>Stops all faults. Checks that all members get all entries, and that a new entry can be committed (liveness).</summary>
     private void Recover()

@@ -178,7 +178,8 @@ public sealed class RealFileTests : IDisposable
     public void LargeEntries_WithSnapshots_LeaveMemoryAndDiskFlat()
     {
         RaftDiskOptions options = Options(8 * 1024 * 1024);
-        (options.SnapshotBytes, options.LogBytesForSlowFollowers) = (16 * 1024 * 1024, 4 * 1024 * 1024);
+        options.SnapshotBytes = 16 * 1024 * 1024;
+        options.LogBytesForSlowFollowers = 4 * 1024 * 1024;
         using RaftDisk disk = RaftDisk.Open(options, DiskTestBase.Me, out _);
         byte[] data = DiskTestBase.Data(1, 1, 1024 * 1024);
         long disked = 0;

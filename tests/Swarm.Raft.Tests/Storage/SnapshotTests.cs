@@ -77,7 +77,8 @@ public sealed class SnapshotTests : DiskTestBase
     [InlineData(500, 10_000_000, 1)]
     public void UseSnapshot_KeepsATailBoundedInEntriesAndBytes(int entries, long bytes, ulong keepFrom)
     {
-        (Options.LogEntriesForSlowFollowers, Options.LogBytesForSlowFollowers) = (entries, bytes);
+        Options.LogEntriesForSlowFollowers = entries;
+        Options.LogBytesForSlowFollowers = bytes;
         using RaftDisk disk = Open();
         disk.Write(Entries(1, 1, 110, 2000), new HardState(1, 0, 0));
 
@@ -277,7 +278,8 @@ public sealed class SnapshotTests : DiskTestBase
     [Fact]
     public void IsSnapshotDue_ByEntriesOrBytes_ButNotWhileOneIsWritten()
     {
-        (Options.SnapshotInterval, Options.SnapshotBytes) = (20, 10_000);
+        Options.SnapshotInterval = 20;
+        Options.SnapshotBytes = 10_000;
         using RaftDisk disk = Open();
         disk.Write(Entries(1, 1, 100, 1), new HardState(1, 0, 0));
 

@@ -171,11 +171,25 @@ internal sealed partial class Transcript
         }
     }
 
-    private static bool Fits(in RaftMessage m, string filter) =>
-        filter.StartsWith("->", StringComparison.Ordinal) ? filter == $"->{m.To}"
-        : filter.EndsWith("->", StringComparison.Ordinal) ? filter == $"{m.From}->"
-        : filter.Contains("->", StringComparison.Ordinal) ? filter == $"{m.From}->{m.To}"
-        : TranscriptFormat.Of(m).Split(' ')[1] == filter;
+    private static bool Fits(in RaftMessage m, string filter)
+    {
+        if (filter.StartsWith("->", StringComparison.Ordinal))
+        {
+            return filter == $"->{m.To}";
+        }
+
+        if (filter.EndsWith("->", StringComparison.Ordinal))
+        {
+            return filter == $"{m.From}->";
+        }
+
+        if (filter.Contains("->", StringComparison.Ordinal))
+        {
+            return filter == $"{m.From}->{m.To}";
+        }
+
+        return TranscriptFormat.Of(m).Split(' ')[1] == filter;
+    }
 
     private bool Deliver(RaftMessage m)
     {

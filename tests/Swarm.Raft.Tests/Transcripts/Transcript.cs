@@ -343,7 +343,8 @@ internal sealed partial class Transcript
     /// </summary>
     private void TickElection(ulong id, RawNode node)
     {
-        (RaftRole role, ulong term) = (node.Role, node.Term);
+        RaftRole role = node.Role;
+        ulong term = node.Term;
         int ticks = 0;
         for (; node.Role == role && node.Term == term && ticks < 1000; ticks++)
         {

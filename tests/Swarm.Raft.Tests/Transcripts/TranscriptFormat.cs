@@ -23,15 +23,25 @@ internal static class TranscriptFormat
 
         ConfChangeV2 change =
             entry.Type == EntryType.ConfChange ? ConfChange.Decode(entry.Data.Span).AsV2() : ConfChangeV2.Decode(entry.Data.Span);
-        string kind =
-            change.IsLeave ? "leave"
-            : entry.Type == EntryType.ConfChange ? "v1"
-            : change.Transition switch
+        string kind;
+        if (change.IsLeave)
+        {
+            kind = "leave";
+        }
+        else if (entry.Type == EntryType.ConfChange)
+        {
+            kind = "v1";
+        }
+        else
+        {
+            kind = change.Transition switch
             {
                 ConfChangeTransition.JointImplicit => "implicit",
                 ConfChangeTransition.JointExplicit => "explicit",
                 _ => "auto",
             };
+        }
+
         return $"<{string.Join(' ', change.Changes.Select(Of).Prepend(kind))}>";
     }
 
@@ -44,10 +54,20 @@ internal static class TranscriptFormat
             _ => $"={change.NodeId}",
         };
 
-    private static string Short(string data) =>
-        data.Length == 0 ? "(empty)"
-        : data.Length > 12 && data.All(c => c == data[0]) ? $"{data[0]}*{data.Length}"
-        : data;
+    private static string Short(string data)
+    {
+        if (data.Length == 0)
+        {
+            return "(empty)";
+        }
+
+        if (data.Length > 12 && data.All(c => c == data[0]))
+        {
+            return $"{data[0]}*{data.Length}";
+        }
+
+        return data;
+    }
 
     private static string Name(MessageType type) =>
         type switch

@@ -27,7 +27,10 @@ public sealed class AcmeClientTests : IDisposable
         await RespondAsync(400, """{"type":"urn:ietf:params:acme:error:badNonce"}""");
         await RespondAsync(429, """{"type":"urn:ietf:params:acme:error:rateLimited","detail":"too many\nrequests."}""", retryAfter);
 
-        Assert.Equal(new AcmeResult("", "a limit of the authority is reached: too many requests", TimeSpan.FromHours(2), IsRateLimit: true), await order);
+        Assert.Equal(
+            new AcmeResult("", "a limit of the authority is reached: too many requests", TimeSpan.FromHours(2), IsRateLimit: true),
+            await order
+        );
     }
 
     [Fact]
@@ -172,12 +175,11 @@ public sealed class AcmeClientTests : IDisposable
     private async Task RespondAsync(int status, string body, string retryAfter = "1")
     {
         HttpListenerResponse response = await ReceiveAsync();
-        (response.StatusCode, response.ContentType) = (status, status < 400 ? "application/json" : "application/problem+json");
-        (response.Headers["Date"], response.Headers["Replay-Nonce"], response.Headers["Retry-After"]) = (
-            "Tue, 01 Jan 2030 00:00:00 GMT",
-            "n",
-            retryAfter
-        );
+        response.StatusCode = status;
+        response.ContentType = status < 400 ? "application/json" : "application/problem+json";
+        response.Headers["Date"] = "Tue, 01 Jan 2030 00:00:00 GMT";
+        response.Headers["Replay-Nonce"] = "n";
+        response.Headers["Retry-After"] = retryAfter;
         response.RedirectLocation = _url + "created";
         response.Close(Encoding.UTF8.GetBytes(body), willBlock: true);
     }

@@ -18,7 +18,13 @@ public class ContainerPlannerTests
     [Fact]
     public void Plan_Names_AreThoseDockerGives()
     {
-        ContainerPlan plan = Tasks.Plan(Tasks.Of(static s => (s.Labels["own"], s.Labels["com.docker.swarm.task.id"]) = ("x", "forged")));
+        ContainerPlan plan = Tasks.Plan(
+            Tasks.Of(static s =>
+            {
+                s.Labels["own"] = "x";
+                s.Labels["com.docker.swarm.task.id"] = "forged";
+            })
+        );
         Assert.Equal("web.3.taskid", plan.Name);
         Assert.Equal("busybox:latest", plan.Create.Image);
         Assert.Equal(
@@ -411,7 +417,6 @@ public class ContainerPlannerTests
                     Target = "/m",
                     TmpfsOptions = new Api.Mount.Types.TmpfsOptions { SizeBytes = 64, Mode = 0x3ff },
                 },
-                
             ])
         );
         EngineParameters old = Tasks.Plan(task, "1.24").Create;

@@ -134,7 +134,8 @@ internal sealed class FakeCall
 
     private FakeCall(Stream stream, string head, CancellationToken stop)
     {
-        (_stream, Stop) = (stream, stop);
+        _stream = stream;
+        Stop = stop;
         string[] lines = head.Split("\r\n");
         string[] first = lines[0].Split(' ');
         Method = first[0];

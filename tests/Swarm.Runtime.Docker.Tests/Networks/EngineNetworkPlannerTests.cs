@@ -61,7 +61,8 @@ public class EngineNetworkPlannerTests
         ContainerNetwork users = _back with { IsAttachable = true };
         ContainerNetwork task = users with { Addresses = [IPAddress.Parse("10.0.1.9")] };
         NetworkResponse renamed = Created(_back);
-        (renamed.ID, renamed.Name) = ("renamed", "back-swarm-n1");
+        renamed.ID = "renamed";
+        renamed.Name = "back-swarm-n1";
         NetworkResponse old = Created(ClusterNetworks.Of("back", 7));
 
         Assert.Equal(new EngineNetworkPlan("back-swarm-n1"), Plan(task, renamed, old));

@@ -47,7 +47,8 @@ internal sealed class EngineWithNetworks
             var labels = new JsonObject();
             if (owner is not null)
             {
-                (labels["swarm.owner.node.id"], labels["swarm.ext.v1.network.id"]) = (owner, networkId);
+                labels["swarm.owner.node.id"] = owner;
+                labels["swarm.ext.v1.network.id"] = networkId;
             }
 
             _networks.Add(

@@ -62,11 +62,24 @@ public class TaskEndTests
             FinishedAt = "2026-01-01T00:00:01Z",
         };
         await using var fake = new FakeEngine(call =>
-            call.Path == "/events" ? EventsAsync(call)
-            : looks++ == 0 ? call.JsonAsync(OneContainer.Inspection(OneContainer.Running, memory: 4096))
-            : status is null ? call.RejectAsync(404, "No such container: c1")
-            : call.JsonAsync(OneContainer.Inspection(killed, memory: 4096))
-        );
+        {
+            if (call.Path == "/events")
+            {
+                return EventsAsync(call);
+            }
+
+            if (looks++ == 0)
+            {
+                return call.JsonAsync(OneContainer.Inspection(OneContainer.Running, memory: 4096));
+            }
+
+            if (status is null)
+            {
+                return call.RejectAsync(404, "No such container: c1");
+            }
+
+            return call.JsonAsync(OneContainer.Inspection(killed, memory: 4096));
+        });
 
         TaskExitException end = await EndAsync(fake);
         Assert.Equal(Removed, end.Message);
@@ -96,9 +109,17 @@ public class TaskEndTests
         await using var fake = new FakeEngine(call =>
         {
             state = call.Path == "/containers/c1/kill" ? OneContainer.Ended(137) : state;
-            return call.Path == "/events" ? EventsAsync(call)
-                : call.Method == "POST" ? call.NoContentAsync()
-                : call.JsonAsync(OneContainer.Inspection(state));
+            if (call.Path == "/events")
+            {
+                return EventsAsync(call);
+            }
+
+            if (call.Method == "POST")
+            {
+                return call.NoContentAsync();
+            }
+
+            return call.JsonAsync(OneContainer.Inspection(state));
         });
         await using var executor = new DockerExecutor(fake.Options());
         await using ITaskController controller = OneContainer.ControllerOf(executor, OneContainer.Task());
@@ -183,21 +204,29 @@ public class TaskEndTests
                 drained = [.. networks.DrainedTasks];
             }
 
-            return call.Method == "POST" ? call.NoContentAsync()
-                : call.Path == "/events" ? HangAsync(call)
-                : call.JsonAsync(
-                    OneContainer.Inspection(
-                        stopped
-                            ? OneContainer.Ended(143)
-                            : new
-                            {
-                                Status = "running",
-                                Running = true,
-                                StartedAt = "2026-01-01T00:00:00Z",
-                                Health = new { Status = "unhealthy", Log = log },
-                            }
-                    )
-                );
+            if (call.Method == "POST")
+            {
+                return call.NoContentAsync();
+            }
+
+            if (call.Path == "/events")
+            {
+                return HangAsync(call);
+            }
+
+            return call.JsonAsync(
+                OneContainer.Inspection(
+                    stopped
+                        ? OneContainer.Ended(143)
+                        : new
+                        {
+                            Status = "running",
+                            Running = true,
+                            StartedAt = "2026-01-01T00:00:00Z",
+                            Health = new { Status = "unhealthy", Log = log },
+                        }
+                )
+            );
         });
         await using var executor = new DockerExecutor(fake.Options());
         await using ITaskController controller = executor.CreateController(
@@ -221,11 +250,24 @@ public class TaskEndTests
     {
         int reads = 0;
         await using var fake = new FakeEngine(call =>
-            call.Path == "/events" ? EventsAsync(call)
-            : call.Path == "/containers/json" ? call.JsonAsync(_list)
-            : reads++ % 2 == 0 ? call.RejectAsync(500, "input/output error")
-            : call.JsonAsync(OneContainer.Inspection(OneContainer.Ended(3)))
-        );
+        {
+            if (call.Path == "/events")
+            {
+                return EventsAsync(call);
+            }
+
+            if (call.Path == "/containers/json")
+            {
+                return call.JsonAsync(_list);
+            }
+
+            if (reads++ % 2 == 0)
+            {
+                return call.RejectAsync(500, "input/output error");
+            }
+
+            return call.JsonAsync(OneContainer.Inspection(OneContainer.Ended(3)));
+        });
 
         Assert.Equal(3, (await EndAsync(fake)).ExitCode);
     }
@@ -291,10 +333,22 @@ public class TaskEndTests
         await using var fake = new FakeEngine(call =>
         {
             exists = exists && call.Method != "DELETE";
-            return call.Path == "/events" ? HangAsync(call)
-                : call.Path == "/containers/json" ? call.JsonAsync(_list)
-                : call.Method != "GET" ? call.NoContentAsync()
-                : call.RejectAsync(exists ? 500 : 404, "the layer is damaged");
+            if (call.Path == "/events")
+            {
+                return HangAsync(call);
+            }
+
+            if (call.Path == "/containers/json")
+            {
+                return call.JsonAsync(_list);
+            }
+
+            if (call.Method != "GET")
+            {
+                return call.NoContentAsync();
+            }
+
+            return call.RejectAsync(exists ? 500 : 404, "the layer is damaged");
         });
         await using var executor = new DockerExecutor(fake.Options());
         await using ITaskController controller = OneContainer.ControllerOf(executor, OneContainer.Task());

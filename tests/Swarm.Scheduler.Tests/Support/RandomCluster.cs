@@ -72,11 +72,16 @@ internal sealed class RandomCluster(ulong seed)
         spec.Placement.Constraints.AddRange(OneIn(4) ? [Pick(["node.role==worker", "node.labels.zone!=a", "node.labels.rack==b"])] : []);
         spec.Placement.Platforms.AddRange(OneIn(6) ? [new Platform { Os = "linux" }] : []);
         spec.Placement.MaxReplicas = OneIn(4) ? 1UL + (ulong)_random.Next(2) : 0;
-        string[] labels = OneIn(3)
-            ? OneIn(2)
-                ? ["node.labels.zone", "node.labels.rack"]
-                : ["node.labels.zone"]
-            : [];
+        string[] labels;
+        if (OneIn(3))
+        {
+            labels = OneIn(2) ? ["node.labels.zone", "node.labels.rack"] : ["node.labels.zone"];
+        }
+        else
+        {
+            labels = [];
+        }
+
         spec.Placement.Preferences.AddRange(
             labels.Select(l => new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = l } })
         );

@@ -17,7 +17,9 @@ internal sealed class FixedEndpoints : ISwarmEndpoints, IDisposable
         CancellationTokenSource changed;
         lock (_lock)
         {
-            (changed, _changed, _endpoints) = (_changed, new CancellationTokenSource(), endpoints);
+            changed = _changed;
+            _changed = new CancellationTokenSource();
+            _endpoints = endpoints;
         }
 
         changed.Cancel();

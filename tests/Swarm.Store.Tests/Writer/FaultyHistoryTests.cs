@@ -377,7 +377,8 @@ public sealed class FaultyHistoryTests
         private static void Decide(IStoreTransaction tx, Sent sent)
         {
             Service? old = tx.GetByName<Service>(sent.Name);
-            (sent.Saw, sent.SawVersion) = (old?.Mark() ?? "", old?.Meta.Version.Index ?? 0);
+            sent.Saw = old?.Mark() ?? "";
+            sent.SawVersion = old?.Meta.Version.Index ?? 0;
             switch (sent.Kind)
             {
                 case Kind.Create:

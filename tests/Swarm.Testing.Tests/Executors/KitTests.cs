@@ -12,12 +12,14 @@ public sealed class KitTests
         var seen = new HashSet<(Phase, CallerAction?, CallerAction)>();
         foreach (CallerAction[] walk in OrderCover.CreateSequences(adopts))
         {
-            (Phase phase, CallerAction? last) = (Phase.New, null);
+            Phase phase = Phase.New;
+            CallerAction? last = null;
             foreach (CallerAction move in walk)
             {
                 Assert.NotEqual(CallEndKind.None, OrderRules.Expected(phase, move));
                 seen.Add((phase, last, move));
-                (phase, last) = (OrderRules.After(phase, move), move);
+                phase = OrderRules.After(phase, move);
+                last = move;
             }
         }
 

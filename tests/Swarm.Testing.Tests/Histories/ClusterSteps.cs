@@ -35,9 +35,17 @@ internal static class ClusterSteps
     {
         RebalanceStatus? moves = null;
         history.TryCall(async () => moves = await history.Client.Rebalancing.GetStatusAsync());
-        return moves!.InProgress.Count > 0 ? $"{moves.InProgress.Count} moves end"
-            : GetCluster(history).RootCa.RootRotation is not null ? "the new root certificate replaces the former one"
-            : null;
+        if (moves!.InProgress.Count > 0)
+        {
+            return $"{moves.InProgress.Count} moves end";
+        }
+
+        if (GetCluster(history).RootCa.RootRotation is not null)
+        {
+            return "the new root certificate replaces the former one";
+        }
+
+        return null;
     }
 
     private static Cluster GetCluster(HistoryCluster history) => history.State.GetByName<Cluster>(SwarmDefaults.ClusterName)!;

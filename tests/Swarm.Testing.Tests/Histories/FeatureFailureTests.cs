@@ -31,9 +31,17 @@ public sealed class FeatureFailureTests
             FindProblem = static history =>
             {
                 int completed = history.State.All<ClusterTask>().Count(static t => t.ObservedState() == TaskState.Complete);
-                return completed != 5 ? $"{completed} of 5 parts are complete"
-                    : history.Cluster.Workload.Started != 5 ? $"{history.Cluster.Workload.Started} tasks were started for 5 parts"
-                    : null;
+                if (completed != 5)
+                {
+                    return $"{completed} of 5 parts are complete";
+                }
+
+                if (history.Cluster.Workload.Started != 5)
+                {
+                    return $"{history.Cluster.Workload.Started} tasks were started for 5 parts";
+                }
+
+                return null;
             },
         }.Run();
 
@@ -57,9 +65,17 @@ public sealed class FeatureFailureTests
                         .OrderBy(static t => t.GetRun())
                         .Select(static t => t.Meta.CreatedAt.ToDateTimeOffset()),
                 ];
-                return runs.Length < 3 ? $"only {runs.Length} runs have started"
-                    : runs.Zip(runs.Skip(1)).All(static pair => MinuteOf(pair.Second) - MinuteOf(pair.First) == 1) ? null
-                    : $"the runs started at {string.Join(", ", runs.Select(static r => $"{r:HH:mm:ss}"))}";
+                if (runs.Length < 3)
+                {
+                    return $"only {runs.Length} runs have started";
+                }
+
+                if (runs.Zip(runs.Skip(1)).All(static pair => MinuteOf(pair.Second) - MinuteOf(pair.First) == 1))
+                {
+                    return null;
+                }
+
+                return $"the runs started at {string.Join(", ", runs.Select(static r => $"{r:HH:mm:ss}"))}";
             },
         }.Run();
 
@@ -95,9 +111,17 @@ public sealed class FeatureFailureTests
                 int updated = history
                     .State.All<ClusterTask>()
                     .Count(t => t.ObservedState() == TaskState.Running && t.Spec.ResourceReferences.Any(r => r.ResourceId == next));
-                return updated != 3 ? $"{updated} of 3 tasks have the new version"
-                    : history.Cluster.Workload.Started != 6 ? $"{history.Cluster.Workload.Started} tasks were started instead of 6"
-                    : ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
+                if (updated != 3)
+                {
+                    return $"{updated} of 3 tasks have the new version";
+                }
+
+                if (history.Cluster.Workload.Started != 6)
+                {
+                    return $"{history.Cluster.Workload.Started} tasks were started instead of 6";
+                }
+
+                return ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
             },
         }.Run();
 
@@ -125,9 +149,17 @@ public sealed class FeatureFailureTests
             FindProblem = static history =>
             {
                 int[] tasks = [.. history.Cluster.Workload.Running.GroupBy(static t => t.Node).Select(static node => node.Count())];
-                return !tasks.SequenceEqual([3, 3, 3]) ? $"the nodes have {string.Join(", ", tasks)} tasks"
-                    : history.Cluster.Workload.Started != 12 ? $"{history.Cluster.Workload.Started} tasks were started instead of 12"
-                    : ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
+                if (!tasks.SequenceEqual([3, 3, 3]))
+                {
+                    return $"the nodes have {string.Join(", ", tasks)} tasks";
+                }
+
+                if (history.Cluster.Workload.Started != 12)
+                {
+                    return $"{history.Cluster.Workload.Started} tasks were started instead of 12";
+                }
+
+                return ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
             },
         }.Run();
 
@@ -155,11 +187,27 @@ public sealed class FeatureFailureTests
             FindProblem = history =>
             {
                 IReadOnlyList<string> nodes = history.Storage.NodesOf(data);
-                return history.Cluster.Workload.Running is not [{ } task] ? $"{history.Cluster.Workload.Running.Count} tasks run"
-                    : task.Node == first ? "the task still runs on the drained node"
-                    : nodes is not [{ } node] || node != task.Node ? $"the volume is available on {string.Join(", ", nodes)}"
-                    : history.Cluster.Workload.Started != 2 ? $"{history.Cluster.Workload.Started} tasks were started instead of 2"
-                    : ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
+                if (history.Cluster.Workload.Running is not [{ } task])
+                {
+                    return $"{history.Cluster.Workload.Running.Count} tasks run";
+                }
+
+                if (task.Node == first)
+                {
+                    return "the task still runs on the drained node";
+                }
+
+                if (nodes is not [{ } node] || node != task.Node)
+                {
+                    return $"the volume is available on {string.Join(", ", nodes)}";
+                }
+
+                if (history.Cluster.Workload.Started != 2)
+                {
+                    return $"{history.Cluster.Workload.Started} tasks were started instead of 2";
+                }
+
+                return ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
             },
         }.Run();
     }
@@ -178,10 +226,22 @@ public sealed class FeatureFailureTests
             FindProblem = static history =>
             {
                 RootCA root = history.State.GetByName<Cluster>(SwarmDefaults.ClusterName)!.RootCa;
-                return root.LastForcedRotation != 1 || root.RootRotation is not null ? "the former root is still in use"
-                    : history.State.All<Node>().Any(static n => n.Status.State != NodeStatus.Types.State.Ready) ? "a node is not READY"
-                    : history.Cluster.Workload.Started != 3 ? "a task was started again"
-                    : ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
+                if (root.LastForcedRotation != 1 || root.RootRotation is not null)
+                {
+                    return "the former root is still in use";
+                }
+
+                if (history.State.All<Node>().Any(static n => n.Status.State != NodeStatus.Types.State.Ready))
+                {
+                    return "a node is not READY";
+                }
+
+                if (history.Cluster.Workload.Started != 3)
+                {
+                    return "a task was started again";
+                }
+
+                return ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
             },
         }.Run();
 

@@ -34,11 +34,22 @@ public sealed class LeaderFailureTests
                 Service service = history.State.GetByName<Service>(Web)!;
                 int updated = history.State.TasksByService(service.Id).Count(static t => t.IsActive() && t.Spec.ForceUpdate == 1);
                 int started = history.Cluster.Workload.Started;
-                return service.UpdateStatus is { State: not UpdateStatus.Types.UpdateState.Completed } update
-                        ? $"the update is {update.State}"
-                    : updated != 4 ? $"{updated} of 4 tasks have the new spec"
-                    : started != 8 ? $"{started} tasks were started instead of 8"
-                    : FindDifference(history, tasks: 4);
+                if (service.UpdateStatus is { State: not UpdateStatus.Types.UpdateState.Completed } update)
+                {
+                    return $"the update is {update.State}";
+                }
+
+                if (updated != 4)
+                {
+                    return $"{updated} of 4 tasks have the new spec";
+                }
+
+                if (started != 8)
+                {
+                    return $"{started} tasks were started instead of 8";
+                }
+
+                return FindDifference(history, tasks: 4);
             },
         }.Run();
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Internal;
 using Swarm.Agent.Tasks;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Runtime;
 
@@ -23,7 +23,8 @@ namespace Swarm.Agent.Requests;
 internal sealed partial class ExecRunner(
     SwarmAgentOptions options,
     Func<IEnumerable<TaskRunner>> getRunning,
-    IRpcConnector connector, Mailbox mailbox,
+    IRpcConnector connector,
+    Mailbox mailbox,
     ILogger logger,
     CancellationToken stopping
 )
@@ -35,7 +36,7 @@ internal sealed partial class ExecRunner(
     /// <param name="execId">The id of the request.</param>
     internal void Run(string manager, string execId) => mailbox.Observe(RunInBackgroundAsync(manager, execId));
 
-private async Task RunInBackgroundAsync(string manager, string execId)
+    private async Task RunInBackgroundAsync(string manager, string execId)
     {
         _running++;
         try

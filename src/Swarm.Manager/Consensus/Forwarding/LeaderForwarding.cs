@@ -27,12 +27,12 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         + "Make sure more than half of the managers are online.";
 
     /// <summary>The <see cref="SwarmException.Reason"/> of an error with the message <see cref="NoLeader"/>.</summary>
-public const string NoLeaderReason = "no-leader";
+    public const string NoLeaderReason = "no-leader";
 
-/// <summary>The <see cref="SwarmException.Reason"/> if the managers have lost their quorum. The message then says what to do.</summary>
-public const string NoQuorumReason = "no-quorum";
+    /// <summary>The <see cref="SwarmException.Reason"/> if the managers have lost their quorum. The message then says what to do.</summary>
+    public const string NoQuorumReason = "no-quorum";
 
-/// <summary>Says what to do if the missing managers cannot return.</summary>
+    /// <summary>Says what to do if the missing managers cannot return.</summary>
     public const string HowToRecover =
         "If they have lost their state, start a remaining manager once with --force-new-cluster "
         + "(in a host program: SwarmNodeOptions.ForceNewCluster)";
@@ -196,9 +196,9 @@ public const string NoQuorumReason = "no-quorum";
 
     /// <summary>Describes why there is no leader, and what to do.</summary>
     internal SwarmException CreateNoLeaderError(Exception? cause = null) =>
-GetQuorumAdvice() is { Length: > 0 } advice
-? new SwarmException(SwarmErrorCode.Unavailable, $"{NoLeader} {advice}", cause) { Reason = NoQuorumReason }
-: new SwarmException(SwarmErrorCode.Unavailable, NoLeader, cause) { Reason = NoLeaderReason };
+        GetQuorumAdvice() is { Length: > 0 } advice
+            ? new SwarmException(SwarmErrorCode.Unavailable, $"{NoLeader} {advice}", cause) { Reason = NoQuorumReason }
+            : new SwarmException(SwarmErrorCode.Unavailable, NoLeader, cause) { Reason = NoLeaderReason };
 
     /// <summary>Adds a task that completes at the next leadership change.</summary>
     internal void AddWaiter(TaskCompletionSource waiter)
@@ -206,14 +206,14 @@ GetQuorumAdvice() is { Length: > 0 } advice
         lock (_gate)
         {
             if (_disposed)
-{
-throw new SwarmException(SwarmErrorCode.Unavailable, "this manager is stopping. Try another manager");
-}
+            {
+                throw new SwarmException(SwarmErrorCode.Unavailable, "this manager is stopping. Try another manager");
+            }
 
-if (_waiting.Count >= Options.MaxWaiting)
-{
-throw CreateNoLeaderError();
-}
+            if (_waiting.Count >= Options.MaxWaiting)
+            {
+                throw CreateNoLeaderError();
+            }
 
             _waiting.Add(waiter);
         }

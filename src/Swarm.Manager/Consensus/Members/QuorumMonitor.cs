@@ -34,7 +34,7 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
     /// <param name="hasLeader">True if this manager is the leader, or knows the leader.</param>
     public void Check(bool hasLeader) => mailbox.Observe(CheckAsync(hasLeader));
 
-private async Task CheckAsync(bool hasLeader)
+    private async Task CheckAsync(bool hasLeader)
     {
         DateTimeOffset now = _clock.Now;
         if (hasLeader)

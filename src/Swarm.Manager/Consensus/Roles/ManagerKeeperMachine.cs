@@ -405,7 +405,7 @@ internal sealed record ManagerChange(ManagerChangeKind Kind, Node Node, string R
 
         NodeSpec spec = node.Spec.Clone();
         spec.DesiredRole = Kind is ManagerChangeKind.Promote or ManagerChangeKind.CancelDemotion ? NodeRole.Manager : NodeRole.Worker;
-        NodeCommands.CheckRole(tx, node, spec.DesiredRole,  members);
+        NodeCommands.CheckRole(tx, node, spec.DesiredRole, members);
         tx.Update(node.WithSpec(spec));
         return true;
     }

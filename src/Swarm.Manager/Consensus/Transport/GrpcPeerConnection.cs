@@ -62,7 +62,7 @@ internal sealed class PeerHealth(GrpcPeerConnection peer)
     /// <param name="isNative">Gets whether the member uses this software.</param>
     public void Check(Func<bool> isNative) => peer.Transport.Mailbox.Observe(CheckAsync(isNative));
 
-private async Task CheckAsync(Func<bool> isNative)
+    private async Task CheckAsync(Func<bool> isNative)
     {
         DateTimeOffset now = peer.Transport.Clock.Now;
         if (_isChecking || now - _checked < RaftTransportLimits.RetryDelay)

@@ -97,7 +97,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     /// </summary>
     internal void SendSnapshot(RaftMessage message, Func<Stream?> open) => _owner.Mailbox.Observe(SendSnapshotAsync(message, open));
 
-private async Task SendSnapshotAsync(RaftMessage message, Func<Stream?> open)
+    private async Task SendSnapshotAsync(RaftMessage message, Func<Stream?> open)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         CancellationTokenSource? before = _sending;

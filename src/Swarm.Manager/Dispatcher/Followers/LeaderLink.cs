@@ -26,7 +26,7 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
     /// <summary>Reports to the leader as long as it is another manager. Call it after each change of the leader.</summary>
     public void Run() => runner.Mailbox.Observe(RunAsync());
 
-private async Task RunAsync()
+    private async Task RunAsync()
     {
         if (_isRunning)
         {
@@ -46,7 +46,7 @@ private async Task RunAsync()
     /// <summary>Checks the quorum while a node waits for a leader before it stops. Otherwise, the last manager of a cluster would stop slowly.</summary>
     public void WatchQuorum(Task announcement) => runner.Mailbox.Observe(WatchQuorumAsync(announcement));
 
-private async Task WatchQuorumAsync(Task announcement)
+    private async Task WatchQuorumAsync(Task announcement)
     {
         _announcements.Add(announcement);
         if (_watchesQuorum)

@@ -27,7 +27,8 @@ public sealed class GossipGroupTests
     {
         SimulatedGroup group = Create(seed, members);
         group.RunUntil(() => group.FindDifference().Length == 0, Quiet);
-        (group.Loss, group.MaxDelay) = (10, TimeSpan.FromMilliseconds(200));
+        group.Loss = 10;
+        group.MaxDelay = TimeSpan.FromMilliseconds(200);
         for (int i = 0; i < 50; i++)
         {
             ChangeContent(group);

@@ -25,14 +25,18 @@ public sealed class GossipSafetyTests
                 SimulatedGroup group = GossipGroupTests.Create((int)seed, 3 + (int)(seed % 4), static o =>
                     o.SyncInterval = TimeSpan.FromSeconds(5)
                 );
-                (group.Loss, group.Damage, group.Replay) = (group.Next(20), group.Next(8), group.Next(10));
+                group.Loss = group.Next(20);
+                group.Damage = group.Next(8);
+                group.Replay = group.Next(10);
                 for (int step = 0; step < 12; step++)
                 {
                     Disturb(group);
                     group.Run(TimeSpan.FromSeconds(group.Next(5)));
                 }
 
-                (group.Loss, group.Damage, group.Replay) = (0, 0, 0);
+                group.Loss = 0;
+                group.Damage = 0;
+                group.Replay = 0;
                 group.Sides.Clear();
                 for (int second = 0; group.FindDifference().Length > 0; second++)
                 {

@@ -63,7 +63,10 @@ public sealed class LzwTests
         const int end = 257;
         var output = new List<byte>();
         var codes = new Dictionary<int, int>();
-        (uint bits, int bitCount, int width, int last) = (0, 0, 9, end);
+        uint bits = 0;
+        int bitCount = 0;
+        int width = 9;
+        int last = end;
         void Write(int code)
         {
             bits |= (uint)code << bitCount;
@@ -84,7 +87,8 @@ public sealed class LzwTests
             }
 
             Write(clear);
-            (width, last) = (9, end);
+            width = 9;
+            last = end;
             codes.Clear();
             return false;
         }

@@ -52,7 +52,12 @@ public sealed class MetricsPageTests
     public async Task Measure_PageWithTotals_ReportsGaugesRatesAndErrors()
     {
         var time = new FakeTimeProvider();
-        var usage = new UsageReporter(new SwarmAgentOptions(), static () => [], new ThreadPoolMailboxFactory(time).Create("agent"), NullLogger.Instance);
+        var usage = new UsageReporter(
+            new SwarmAgentOptions(),
+            static () => [],
+            new ThreadPoolMailboxFactory(time).Create("agent"),
+            NullLogger.Instance
+        );
         var meter = new LoadMeter(new Dictionary<string, (ProgramMetric, Mailbox)>(), usage, static () => [], time) { IsManager = true };
         using var server = new TcpListener(IPAddress.Loopback, 0);
         server.Start();

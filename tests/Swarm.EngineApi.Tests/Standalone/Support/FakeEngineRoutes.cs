@@ -204,7 +204,8 @@ internal static class FakeEngineRoutes
 
     private static Task WriteAsync(HttpContext http, JsonNode json, int status = 200)
     {
-        (http.Response.StatusCode, http.Response.ContentType) = (status, "application/json");
+        http.Response.StatusCode = status;
+        http.Response.ContentType = "application/json";
         return http.Response.WriteAsync(json.ToJsonString(), http.RequestAborted);
     }
 }

@@ -24,7 +24,8 @@ internal sealed class StandaloneApp : IAsyncDisposable
         builder.Services.AddStandaloneSwarm(options =>
         {
             Array.ForEach(engines, engine => options.Engines.Add(engine.Address));
-            (options.ResponseTimeout, options.RetryDelay) = (TestLimits.Hang, TimeSpan.FromMilliseconds(50));
+            options.ResponseTimeout = TestLimits.Hang;
+            options.RetryDelay = TimeSpan.FromMilliseconds(50);
             configure?.Invoke(options);
         });
         _app = builder.Build();

@@ -114,7 +114,11 @@ public sealed class AnonymousCallerTests
     [Fact]
     public async Task Calls_MoreThanTheLimit_AreRejected()
     {
-        await using RpcServer server = await ServeAsync(static l => (l.MaxCallsPerConnection, l.MinRequestRate) = (2, 0.001));
+        await using RpcServer server = await ServeAsync(static l =>
+        {
+            l.MaxCallsPerConnection = 2;
+            l.MinRequestRate = 0.001;
+        });
         await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem));
         await TestCluster.CallAsync(connection, RootMethod);
 
@@ -171,7 +175,11 @@ public sealed class AnonymousCallerTests
     [Fact]
     public async Task Handshakes_MoreThanTheLimit_EndAndNodesCanConnect()
     {
-        await using RpcServer server = await ServeAsync(set: o => (o.MaxHandshakes, o.HandshakeTimeout) = (3, TimeSpan.FromMinutes(5)));
+        await using RpcServer server = await ServeAsync(set: o =>
+        {
+            o.MaxHandshakes = 3;
+            o.HandshakeTimeout = TimeSpan.FromMinutes(5);
+        });
         TcpClient[] silent = [.. Enumerable.Range(0, 20).Select(_ => new TcpClient())];
         try
         {

@@ -22,7 +22,8 @@ internal sealed class AnonymousClient : IDisposable
 
     public AnonymousClient(RpcServer server, NodeCredentials? credentials = null)
     {
-        (_server, _credentials) = (server, credentials);
+        _server = server;
+        _credentials = credentials;
         _invoker = new HttpMessageInvoker(new SocketsHttpHandler { ConnectCallback = ConnectAsync, MaxConnectionsPerServer = 1 });
     }
 

@@ -41,7 +41,8 @@ public sealed class HpackFuzzTests
             for (ReadOnlySpan<byte> rest = output.WrittenSpan; rest.Length >= HeadBytes; )
             {
                 int end = Math.Min(rest.Length, HeadBytes + ((rest[0] << 16) | (rest[1] << 8) | rest[2]));
-                (bool hasHeaders, bool isLast) = (rest[3] is 1 or 9, (rest[4] & 4) != 0);
+                bool hasHeaders = rest[3] is 1 or 9;
+                bool isLast = (rest[4] & 4) != 0;
                 block.AddRange(hasHeaders ? rest[HeadBytes..end] : []);
                 if (hasHeaders && isLast)
                 {

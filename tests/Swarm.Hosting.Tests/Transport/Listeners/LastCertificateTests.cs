@@ -22,7 +22,11 @@ public sealed class LastCertificateTests
         var clock = new FakeTimeProvider(DateTimeOffset.UtcNow);
         NodeCredentials node = _cluster.Issue("w1", NodeRole.Worker);
         clock.Advance(TimeSpan.FromDays(2));
-        await using RpcServer server = await _cluster.ServeAsync(o => (o.Time, o.IsLastCertificate) = (clock, Accept(node)));
+        await using RpcServer server = await _cluster.ServeAsync(o =>
+        {
+            o.Time = clock;
+            o.IsLastCertificate = Accept(node);
+        });
         await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(node)));
 
         Assert.StartsWith("Worker|w1|", await TestCluster.CallAsync(connection, RenewalMethod), StringComparison.Ordinal);

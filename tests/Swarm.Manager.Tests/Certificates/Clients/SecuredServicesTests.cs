@@ -16,7 +16,7 @@ public sealed class SecuredServicesTests
     {
         var world = new ManagerWorld();
 
-        Dictionary<string, string> errors = CallAll(world.Manager.LocalServices, static callers =>
+        Dictionary<string, string> errors = CallAll(world, world.Manager.LocalServices, static callers =>
             callers.HasFlag(AllowedCallers.Client) && !callers.HasFlag(AllowedCallers.Anyone)
         );
 
@@ -37,7 +37,7 @@ public sealed class SecuredServicesTests
             )
             .Build();
 
-        Dictionary<string, string> errors = CallAll(new SecuredServices(world.Manager, [service]), static _ => true);
+        Dictionary<string, string> errors = CallAll(world, new SecuredServices(world.Manager, [service]), static _ => true);
 
         Assert.Contains(Revoked, Assert.Single(errors).Value, StringComparison.Ordinal);
     }
@@ -48,6 +48,7 @@ public sealed class SecuredServicesTests
         var world = new ManagerWorld();
 
         Dictionary<string, string> errors = CallAll(
+            world,
             new SecuredServices(world.Manager, [Api.Ext.Peer.BindService(new PeerService("1", []))]),
             static _ => true
         );
@@ -55,9 +56,13 @@ public sealed class SecuredServicesTests
         Assert.Equal("", Assert.Single(errors).Value);
     }
 
-    private static Dictionary<string, string> CallAll(IEnumerable<ServerServiceDefinition> services, Func<AllowedCallers, bool> select)
+    private static Dictionary<string, string> CallAll(
+        ManagerWorld world,
+        IEnumerable<ServerServiceDefinition> services,
+        Func<AllowedCallers, bool> select
+    )
     {
-        var caller = new UnknownClient(select);
+        var caller = new UnknownClient(world, select);
         foreach (ServerServiceDefinition service in services)
         {
             service.BindService(caller);
@@ -67,7 +72,7 @@ public sealed class SecuredServicesTests
     }
 
     // Calls methods without a request. The rules must reject the call before the service reads it.
-    private sealed class UnknownClient(Func<AllowedCallers, bool> select) : ServiceBinderBase
+    private sealed class UnknownClient(ManagerWorld world, Func<AllowedCallers, bool> select) : ServiceBinderBase
     {
         public Dictionary<string, string> Errors { get; } = [];
 
@@ -89,16 +94,8 @@ public sealed class SecuredServicesTests
             {
                 var context = new ControlApi.TestCallContext(CancellationToken.None);
                 context.SetCaller(new CallerIdentity(CallerRole.Client, "unknown", "cluster", IsLocal: false));
-                Errors.Add(
-                    method.FullName,
-                    Record
-                        .Exception(() =>
-                        {
-                            _ = call(context);
-                        })
-                        ?.Message
-                        ?? ""
-                );
+                Exception? error = Record.Exception(() => world.Do(world.Mailbox, () => call(context)));
+                Errors.Add(method.FullName, error?.Message ?? "");
             }
         }
     }

@@ -119,10 +119,20 @@ public sealed class LargeSnapshotTests
         public override int Read(byte[] buffer, int offset, int count)
         {
             long inLast = _position - first.Length - skipped;
-            int read =
-                _position < first.Length ? Copy(first, _position)
-                : inLast < 0 ? (int)Math.Min(count, -inLast)
-                : Copy(last, inLast);
+            int read;
+            if (_position < first.Length)
+            {
+                read = Copy(first, _position);
+            }
+            else if (inLast < 0)
+            {
+                read = (int)Math.Min(count, -inLast);
+            }
+            else
+            {
+                read = Copy(last, inLast);
+            }
+
             _position += read;
             return read;
 

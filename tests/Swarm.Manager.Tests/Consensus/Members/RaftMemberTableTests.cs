@@ -15,7 +15,8 @@ public sealed class RaftMemberTableTests
     [Fact]
     public void Snapshot_KeepsWhetherAMajorityAgreedToARemoval()
     {
-        var (sender, receiver) = (new RaftMemberTable(), new RaftMemberTable());
+        var sender = new RaftMemberTable();
+        var receiver = new RaftMemberTable();
         sender.Remove(8);
         sender.Remove(9, byMajority: true);
 

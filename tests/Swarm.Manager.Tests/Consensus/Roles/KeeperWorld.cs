@@ -108,7 +108,10 @@ internal sealed class KeeperWorld(int wanted)
     public void Elect(string id)
     {
         Machine.StopLeading();
-        (Machine, Leader, _members, _observedSince) = (id == Leader ? Machine : new ManagerKeeperMachine(wanted, id), id, [], State.Now);
+        Machine = id == Leader ? Machine : new ManagerKeeperMachine(wanted, id);
+        Leader = id;
+        _members = [];
+        _observedSince = State.Now;
         Machine.OnChanges(State.View, State.TakeChanges(), State.Now);
         Machine.OnMembers(_members, State.Now);
         Machine.StartLeading(State.View, State.Now);

@@ -54,7 +54,11 @@ public sealed class RaftTransportTests
     [Fact]
     public void NewMember_FarBehind_GetsASnapshotInChunks()
     {
-        var group = new WireGroup(7, 3, static o => (o.SnapshotEntries, o.KeepEntries) = (50, 10));
+        var group = new WireGroup(7, 3, static o =>
+        {
+            o.SnapshotEntries = 50;
+            o.KeepEntries = 10;
+        });
         WireGroup.Member leader = group.Elect();
         string big = new('x', 30_000);
         Task<object?>[] answers = [.. Enumerable.Range(1, 120).Select(n => leader.Node.ProposeAsync(Encoding.UTF8.GetBytes($"{n}{big}")))];

@@ -106,7 +106,9 @@ internal sealed class WireGroup
 
         public Member(WireGroup group, ulong id, MemoryStorage storage)
         {
-            (_group, Id, Storage) = (group, id, storage);
+            _group = group;
+            Id = id;
+            Storage = storage;
             Host = group.Loop.AddHost($"host{id}");
             Mailbox rpc = Host.Create("rpc");
             Disk = Host.Create("disk");
@@ -174,7 +176,11 @@ internal sealed class WireGroup
 
         public void SetKind(ulong id, RaftPeerKind kind) => Kinds[id] = kind;
 
-        public void ReportRemoved(ulong by, bool withNode) => (ToldItIsRemoved, ToldItsNodeIsRemoved) = (true, withNode);
+        public void ReportRemoved(ulong by, bool withNode)
+        {
+            ToldItIsRemoved = true;
+            ToldItsNodeIsRemoved = withNode;
+        }
 
         private IRaftWorkQueue WorkQueue(string name) => new MailboxWorkQueue(Host.Create(name));
     }

@@ -14,11 +14,13 @@ public sealed class AllocationCostTests
     [Fact]
     public void NewTask_WithANetwork_NeedsAsManyReadsAndBytesAmongManyTasks()
     {
-        (Costs reads, Costs manyReads) = (Create(Few, countReads: true), Create(Many, countReads: true));
+        Costs reads = Create(Few, countReads: true);
+        Costs manyReads = Create(Many, countReads: true);
         Assert.InRange(PerTask(manyReads.Reads, Many), 1, 2 * PerTask(reads.Reads, Few));
         Assert.InRange(PerTask(manyReads.Actions, Many), 1, 2 * PerTask(reads.Actions, Few));
 
-        (Costs bytes, Costs manyBytes) = (Create(Few, countReads: false), Create(Many, countReads: false));
+        Costs bytes = Create(Few, countReads: false);
+        Costs manyBytes = Create(Many, countReads: false);
         Assert.InRange(PerTask(manyBytes.Bytes, Many), 1, 2 * PerTask(bytes.Bytes, Few));
     }
 

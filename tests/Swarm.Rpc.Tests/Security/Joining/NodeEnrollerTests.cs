@@ -187,10 +187,20 @@ public class NodeEnrollerTests
             }
 
             Callers.Add(caller.Role);
-            string id =
-                caller.Role != CallerRole.None ? caller.NodeId
-                : JoinToken.FixedTimeEquals(token.Text, request.Token) ? "new-node"
-                : throw new SwarmException(SwarmErrorCode.InvalidArgument, "A valid join token is necessary to join this cluster");
+            string id;
+            if (caller.Role != CallerRole.None)
+            {
+                id = caller.NodeId;
+            }
+            else if (JoinToken.FixedTimeEquals(token.Text, request.Token))
+            {
+                id = "new-node";
+            }
+            else
+            {
+                throw new SwarmException(SwarmErrorCode.InvalidArgument, "A valid join token is necessary to join this cluster");
+            }
+
             ByteString certificate = net.Ca.IssueNodeCertificate(
                 request.Csr,
                 id,

@@ -45,7 +45,8 @@ public sealed class EncryptedDirectoryTests : IDisposable
 
         foreach ((bool on, byte mask) in new[] { (true, (byte)1), (true, (byte)2), (false, (byte)2), (true, (byte)3) })
         {
-            (_protector.IsOn, _protector.Mask) = (on, mask);
+            _protector.IsOn = on;
+            _protector.Mask = mask;
             _directory.Reprotect();
 
             // Repeat this with the remaining file of an interrupted write.

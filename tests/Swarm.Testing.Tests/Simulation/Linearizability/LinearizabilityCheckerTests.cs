@@ -107,7 +107,9 @@ public sealed class LinearizabilityCheckerTests
     {
         var random = new Swarm.Core.SeededRandom((ulong)seed);
         int Next(int n) => (int)(random.NextUInt64() % (ulong)n);
-        var (values, history, open) = (new long[keys], new List<Op>(), new (int Phase, Op? Operation)[clients]);
+        var values = new long[keys];
+        var history = new List<Op>();
+        var open = new (int Phase, Op? Operation)[clients];
         for (long stamp = 1; history.Count < operations; stamp++)
         {
             var c = Next(clients);

@@ -13,7 +13,8 @@ public sealed class SwarmKitMemberTests(ITestOutputHelper output)
     [InlineData(5, 3)]
     public void OneHourWithoutFaults_EitherKindLeading_LeaderStays(int members, int swarmKit)
     {
-        (bool ours, bool theirs) = (false, false);
+        bool ours = false;
+        bool theirs = false;
         for (ulong seed = 1; seed <= 30 && !(ours && theirs && seed > 4); seed++)
         {
             RaftSimulationReport report = new RaftSimulation(
@@ -31,7 +32,8 @@ public sealed class SwarmKitMemberTests(ITestOutputHelper output)
             Assert.True(report.Acknowledged > 500, $"only {report.Acknowledged} operations had a response");
             Assert.Equal(swarmKit, report.SwarmKitMembers.Count);
             bool swarmKitLeads = report.SwarmKitMembers.Contains(report.Leader);
-            (ours, theirs) = (ours || !swarmKitLeads, theirs || swarmKitLeads);
+            ours = ours || !swarmKitLeads;
+            theirs = theirs || swarmKitLeads;
         }
 
         Assert.True(ours && theirs, $"one kind of member never led: native {ours}, SwarmKit {theirs}");

@@ -254,10 +254,20 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
     private void Connect(SimulatedMember from, GossipMachine machine, GossipOutput.Connect connect) => After(Delay(), () =>
         {
             SimulatedMember[] others = [.. Running.Where(m => m != from && IsConnected(from, m))];
-            SimulatedMember? to =
-                !connect.To.Equals(Manager) ? Find(connect.To)
-                : others.Length > 0 ? others[_random.Next(others.Length)]
-                : from;
+            SimulatedMember? to;
+            if (!connect.To.Equals(Manager))
+            {
+                to = Find(connect.To);
+            }
+            else if (others.Length > 0)
+            {
+                to = others[_random.Next(others.Length)];
+            }
+            else
+            {
+                to = from;
+            }
+
             ReadOnlyMemory<byte>? response = null;
             if (to?.Machine is not null && IsConnected(from, to) && _random.Next(100) >= Loss)
             {

@@ -212,7 +212,8 @@ internal sealed class RaftInvariants
             Removed.Add(gone);
         }
 
-        (Members, _membersAt) = (members, index);
+        Members = members;
+        _membersAt = index;
     }
 
     /// <summary>Gets the members that were in force after an entry, and after all later changes.</summary>

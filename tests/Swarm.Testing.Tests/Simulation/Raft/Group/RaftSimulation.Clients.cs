@@ -49,10 +49,20 @@ public sealed partial class RaftSimulation
         }
 
         string key = Keys[_random.Next(Chance(50) ? 2 : Keys.Length)];
-        RegisterInput input =
-            kind < 4 ? new RegisterInput(key, RegisterAction.Read)
-            : kind < 8 ? new RegisterInput(key, RegisterAction.Write, ++_nextValue)
-            : new RegisterInput(key, RegisterAction.CompareAndSet, ++_nextValue, _lastSeen.GetValueOrDefault((client, key)));
+        RegisterInput input;
+        if (kind < 4)
+        {
+            input = new RegisterInput(key, RegisterAction.Read);
+        }
+        else if (kind < 8)
+        {
+            input = new RegisterInput(key, RegisterAction.Write, ++_nextValue);
+        }
+        else
+        {
+            input = new RegisterInput(key, RegisterAction.CompareAndSet, ++_nextValue, _lastSeen.GetValueOrDefault((client, key)));
+        }
+
         long call = _history.Call(client, input);
         Task task =
             input.Action == RegisterAction.Read

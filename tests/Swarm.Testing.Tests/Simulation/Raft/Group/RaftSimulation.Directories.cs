@@ -149,7 +149,8 @@ public sealed partial class RaftSimulation
 
     private void Ask(SimulatedMember member, MemberStart start, ulong peer, HashSet<string> responded)
     {
-        (int life, int version) = (member.Generation, start.Version);
+        int life = member.Generation;
+        int version = start.Version;
         if (IsLostOnTheWay(member.Id, _processes[peer].Id))
         {
             return;

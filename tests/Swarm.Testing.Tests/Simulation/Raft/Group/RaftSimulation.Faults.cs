@@ -17,11 +17,25 @@ public sealed partial class RaftSimulation
     private int _newLeaderCrashPercent;
     private bool _newLeadersWrite;
 
-    private double DrawRate() =>
-        _mixed || !_options.Faults ? 1
-        : _leaseReads ? 0.905 + (0.19 * _random.NextDouble())
-        : _preVote ? 0.7 + (0.7 * _random.NextDouble())
-        : 0.85 + (0.3 * _random.NextDouble());
+    private double DrawRate()
+    {
+        if (_mixed || !_options.Faults)
+        {
+            return 1;
+        }
+
+        if (_leaseReads)
+        {
+            return 0.905 + (0.19 * _random.NextDouble());
+        }
+
+        if (_preVote)
+        {
+            return 0.7 + (0.7 * _random.NextDouble());
+        }
+
+        return 0.85 + (0.3 * _random.NextDouble());
+    }
 
     private void PlanFaults()
     {
@@ -94,10 +108,15 @@ public sealed partial class RaftSimulation
     {
         _recovering = true;
         _network.Cut.Clear();
-        (_network.Loss, _network.Duplicates, _network.Spikes) = (0, 0, 0);
+        _network.Loss = 0;
+        _network.Duplicates = 0;
+        _network.Spikes = 0;
         foreach (SimulatedMember member in _members.Values.Concat(_processes.Values).Distinct().ToArray())
         {
-            (member.PowerLossIn, member.FailureIn, member.Files.Capacity, member.DiskSlowness) = (0, 0, long.MaxValue, 1);
+            member.PowerLossIn = 0;
+            member.FailureIn = 0;
+            member.Files.Capacity = long.MaxValue;
+            member.DiskSlowness = 1;
             Start(member);
         }
     }

@@ -113,7 +113,8 @@ public sealed partial class RaftSimulation
         if (SelectMemberToFail() is { } member)
         {
             Fault(kind);
-            (member.FailureIn, member.FailingOperation) = (Between(1, 10), operation);
+            member.FailureIn = Between(1, 10);
+            member.FailingOperation = operation;
         }
     }
 
@@ -148,7 +149,8 @@ public sealed partial class RaftSimulation
             return;
         }
 
-        (member.FailureIn, member.PowerLossIn) = (0, 0);
+        member.FailureIn = 0;
+        member.PowerLossIn = 0;
         string[] files =
         [
             .. member.Files.List("/raft").Select(static name => "/raft/" + name).Where(path => member.Files.ReadAll(path).Length > 0),

@@ -239,7 +239,9 @@ public sealed partial class RaftSimulation
     private void Compose(SimulatedMember member, RaftInitialState state)
     {
         member.Generation++;
-        (member.Failure, member.PowerLost, member.StalledUntil) = (null, false, 0);
+        member.Failure = null;
+        member.PowerLost = false;
+        member.StalledUntil = 0;
         member.Clock = new MemberClock(_loop, DrawRate());
         member.WorkQueues =
         [
@@ -273,9 +275,12 @@ public sealed partial class RaftSimulation
             KeepEntries = _keepEntries,
         };
         RaftOptions core = options.Core;
-        (core.Id, core.Seed, core.ForwardProposals) = (member.Id, _random.NextUInt64(), false);
+        core.Id = member.Id;
+        core.Seed = _random.NextUInt64();
+        core.ForwardProposals = false;
         core.ReadMode = _leaseReads ? ReadMode.Lease : ReadMode.Quorum;
-        (core.PreVote, core.CheckQuorum) = (_preVote && !member.IsSwarmKit, _checkQuorum || member.IsSwarmKit);
+        core.PreVote = _preVote && !member.IsSwarmKit;
+        core.CheckQuorum = _checkQuorum || member.IsSwarmKit;
         (core.MaxMessageBytes, core.MaxInflightMessages) = member.IsSwarmKit ? (65535, 256) : (_messageBytes, _inflight);
         core.MinHeartbeatIntervals = member.IsSwarmKit ? 0 : 5;
         return options;
@@ -294,8 +299,14 @@ public sealed partial class RaftSimulation
         }
 
         member.Generation++;
-        (member.Node, member.Disk, member.Machine, member.Start) = (null, null, null, null);
-        (member.PowerLossIn, member.FailureIn, member.PowerLost, member.Failure) = (0, 0, false, null);
+        member.Node = null;
+        member.Disk = null;
+        member.Machine = null;
+        member.Start = null;
+        member.PowerLossIn = 0;
+        member.FailureIn = 0;
+        member.PowerLost = false;
+        member.Failure = null;
         if (power)
         {
             member.Files.CutPower();

@@ -24,11 +24,20 @@ internal sealed class ShadowLog(RaftInvariants invariants, ulong member)
     internal ulong Committed => _hard.Commit;
 
     /// <summary>Gets the term of an entry; 0 if the log does not contain it; null if a snapshot replaced it.</summary>
-    internal ulong? TermAt(ulong index) =>
-        index < _base ? null
-        : index == _base ? _baseTerm
-        : index <= LastIndex ? _terms[(int)(index - _base) - 1]
-        : 0;
+    internal ulong? TermAt(ulong index)
+    {
+        if (index < _base)
+        {
+            return null;
+        }
+
+        if (index == _base)
+        {
+            return _baseTerm;
+        }
+
+        return index <= LastIndex ? _terms[(int)(index - _base) - 1] : 0;
+    }
 
     internal void BeginWrite(ReadOnlySpan<Ready> batches)
     {
@@ -65,7 +74,10 @@ internal sealed class ShadowLog(RaftInvariants invariants, ulong member)
     internal void EndInstall(SnapshotMetadata snapshot, HardState? hard)
     {
         _terms.Clear();
-        (_base, _baseTerm, _uncertainSnapshot, _uncertainFrom) = (snapshot.Index, snapshot.Term, false, ulong.MaxValue);
+        _base = snapshot.Index;
+        _baseTerm = snapshot.Term;
+        _uncertainSnapshot = false;
+        _uncertainFrom = ulong.MaxValue;
         _hard = hard ?? _hard;
     }
 
@@ -106,8 +118,11 @@ internal sealed class ShadowLog(RaftInvariants invariants, ulong member)
     {
         _terms.Clear();
         ReadOnlySpan<LogEntry> entries = state.Entries.Span;
-        (_base, _baseTerm) = (state.Snapshot.Index, state.Snapshot.Term);
-        (_uncertainFrom, _uncertainSnapshot, _hard) = (ulong.MaxValue, false, state.HardState);
+        _base = state.Snapshot.Index;
+        _baseTerm = state.Snapshot.Term;
+        _uncertainFrom = ulong.MaxValue;
+        _uncertainSnapshot = false;
+        _hard = state.HardState;
         while (entries.Length > 0 && entries[0].Index <= _base)
         {
             entries = entries[1..];

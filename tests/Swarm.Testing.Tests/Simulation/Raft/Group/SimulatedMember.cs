@@ -12,7 +12,10 @@ internal sealed class SimulatedMember
 
     internal SimulatedMember(RaftSimulation simulation, RaftInvariants invariants, ulong id, bool isSwarmKit, ulong seed)
     {
-        (_simulation, Id, ConfiguredId, IsSwarmKit) = (simulation, id, id, isSwarmKit);
+        _simulation = simulation;
+        Id = id;
+        ConfiguredId = id;
+        IsSwarmKit = isSwarmKit;
         Files = new SimulatedDisk(seed) { Fault = OnDiskCall };
         Shadow = new ShadowLog(invariants, id);
     }
@@ -78,7 +81,11 @@ internal sealed class SimulatedMember
     internal bool IsUp => Node is not null;
 
     /// <summary>Sets the id in the group. The process got this id after it had asked the other members.</summary>
-    internal void Identify(RaftInvariants invariants, ulong id) => (Id, Shadow) = (id, new ShadowLog(invariants, id));
+    internal void Identify(RaftInvariants invariants, ulong id)
+    {
+        Id = id;
+        Shadow = new ShadowLog(invariants, id);
+    }
 
     internal void Trace(string what) => _simulation.TraceLine(Id, what);
 
