@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Options;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Internal;
@@ -23,11 +24,11 @@ public static class SwarmBuilderNetworksExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(configure);
+builder.Services.Configure(configure);
         builder.Services.Replace(
             ServiceDescriptor.Singleton<INodeNetworks>(services =>
             {
-                var options = new NodeNetworksOptions();
-                configure(options);
+                NodeNetworksOptions options = services.GetRequiredService<IOptions<NodeNetworksOptions>>().Value;
                 return new NodeNetworks(options, services.GetService<ILoggerFactory>(), services.GetService<TimeProvider>());
             })
         );

@@ -41,14 +41,14 @@ public abstract class ObjectOperations<T, TFilters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The object.</returns>
     /// <exception cref="SwarmException">The object does not exist, or the call failed.</exception>
-    public Task<T> GetAsync(string id, CancellationToken cancellationToken = default) => SendGetAsync(id, cancellationToken);
+    public virtual Task<T> GetAsync(string id, CancellationToken cancellationToken = default) => SendGetAsync(id, cancellationToken);
 
     /// <summary>Finds an object by its id, its full name or at least the first 4 characters of its id, in this order.</summary>
     /// <param name="reference">An id, a name or at least the first 4 characters of an id.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The object.</returns>
     /// <exception cref="SwarmException">No object matches, or more than one.</exception>
-    public async Task<T> ResolveAsync(string reference, CancellationToken cancellationToken = default)
+    public virtual async Task<T> ResolveAsync(string reference, CancellationToken cancellationToken = default)
     {
         if (reference.Length == 0)
         {
@@ -92,7 +92,7 @@ public abstract class ObjectOperations<T, TFilters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The objects, in any order.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
-    public async Task<IReadOnlyList<T>> ListAsync(TFilters? filters = null, CancellationToken cancellationToken = default)
+    public virtual async Task<IReadOnlyList<T>> ListAsync(TFilters? filters = null, CancellationToken cancellationToken = default)
     {
         filters ??= new TFilters();
         try

@@ -5,7 +5,7 @@ using Swarm.Rpc;
 namespace Swarm.Client;
 
 /// <content>Connects to a cluster from any machine.</content>
-public sealed partial class SwarmClient
+public partial class SwarmClient
 {
     // With several managers, do not wait long for a manager that does not respond.
     private static readonly TimeSpan ShortConnectTimeout = TimeSpan.FromSeconds(3);

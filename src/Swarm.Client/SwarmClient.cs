@@ -14,7 +14,7 @@ namespace Swarm.Client;
 /// <remarks>
 /// Most methods require ids. To find an object by a name or by at least the first 4 characters of its id, use the <c>ResolveAsync</c> methods.
 /// </remarks>
-public sealed partial class SwarmClient : IAsyncDisposable
+public partial class SwarmClient : IAsyncDisposable
 {
     /// <summary>The default time limit for one response of a manager: 1 minute.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -46,8 +46,10 @@ public sealed partial class SwarmClient : IAsyncDisposable
         _time = time;
         var calls = new ApiCalls(invoker, time);
         Nodes = new NodeOperations(calls);
-        Tasks = new TaskOperations(calls);
-        Services = new ServiceOperations(calls, Tasks, time ?? TimeProvider.System);
+        var tasks = new TaskOperations(calls);
+var services = new ServiceOperations(calls, tasks, time ?? TimeProvider.System);
+Tasks = tasks;
+Services = services;
         Secrets = new SecretOperations(calls);
         Configs = new ConfigOperations(calls);
         Clusters = new ClusterOperations(calls);
@@ -56,7 +58,7 @@ public sealed partial class SwarmClient : IAsyncDisposable
         Logs = new LogOperations(calls);
         Backups = new BackupOperations(calls);
         Clients = new ClientOperations(calls);
-        Rebalancing = new RebalanceOperations(calls, Services);
+        Rebalancing = new RebalanceOperations(calls, services);
         Events = new EventOperations(calls, this);
         Images = new ImageOperations(calls);
         Jobs = new JobOperations(calls);
@@ -69,59 +71,64 @@ public sealed partial class SwarmClient : IAsyncDisposable
     public SwarmClient(string controlSocketPath, TimeProvider? time = null, TimeSpan? callTimeout = null)
         : this(ConnectSocket(controlSocketPath), time, callTimeout ?? DefaultCallTimeout) { }
 
-    private SwarmClient(IRpcConnection connection, TimeProvider? time, TimeSpan callTimeout)
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+#pragma warning disable CS8618 // The test overrides the properties.
+protected SwarmClient() { }
+#pragma warning restore CS8618
+
+private SwarmClient(IRpcConnection connection, TimeProvider? time, TimeSpan callTimeout)
         : this(connection.Invoker, time, callTimeout) => _connection = connection;
 
     /// <summary>
     /// Gets the object that sends the calls. Use it with the generated clients of <c>Swarm.Api</c> for calls that have no method here. Its
     /// errors are <see cref="RpcException"/>.
     /// </summary>
-    public CallInvoker Invoker { get; }
+    public virtual CallInvoker Invoker { get; }
 
     /// <summary>Gets the operations for nodes.</summary>
-    public NodeOperations Nodes { get; }
+    public virtual NodeOperations Nodes { get; }
 
     /// <summary>Gets the operations for services.</summary>
-    public ServiceOperations Services { get; }
+    public virtual ServiceOperations Services { get; }
 
     /// <summary>Gets the operations for tasks.</summary>
-    public TaskOperations Tasks { get; }
+    public virtual TaskOperations Tasks { get; }
 
     /// <summary>Gets the operations for secrets.</summary>
-    public SecretOperations Secrets { get; }
+    public virtual SecretOperations Secrets { get; }
 
     /// <summary>Gets the operations for configs.</summary>
-    public ConfigOperations Configs { get; }
+    public virtual ConfigOperations Configs { get; }
 
     /// <summary>Gets the operations for the cluster object.</summary>
-    public ClusterOperations Clusters { get; }
+    public virtual ClusterOperations Clusters { get; }
 
     /// <summary>Gets the operations for networks.</summary>
-    public NetworkOperations Networks { get; }
+    public virtual NetworkOperations Networks { get; }
 
     /// <summary>Gets the operations for cluster volumes.</summary>
-    public VolumeOperations Volumes { get; }
+    public virtual VolumeOperations Volumes { get; }
 
     /// <summary>Gets the operations for the output of tasks.</summary>
-    public LogOperations Logs { get; }
+    public virtual LogOperations Logs { get; }
 
     /// <summary>Gets the operations for backups of the desired state.</summary>
-    public BackupOperations Backups { get; }
+    public virtual BackupOperations Backups { get; }
 
     /// <summary>Gets the operations for programs that use this cluster from other machines.</summary>
-    public ClientOperations Clients { get; }
+    public virtual ClientOperations Clients { get; }
 
     /// <summary>Gets the operations that move running tasks to other nodes.</summary>
-    public RebalanceOperations Rebalancing { get; }
+    public virtual RebalanceOperations Rebalancing { get; }
 
     /// <summary>Gets the operations for the events of the cluster.</summary>
-    public EventOperations Events { get; }
+    public virtual EventOperations Events { get; }
 
     /// <summary>Gets the operations for the container images of the nodes.</summary>
-    public ImageOperations Images { get; }
+    public virtual ImageOperations Images { get; }
 
     /// <summary>Gets the operations that start the jobs of host programs.</summary>
-    public JobOperations Jobs { get; }
+    public virtual JobOperations Jobs { get; }
 
     /// <summary>
     /// Creates a client whose reads also work while the managers have no leader, for example after the loss of their majority. Then nobody
@@ -134,10 +141,14 @@ public sealed partial class SwarmClient : IAsyncDisposable
     /// </param>
     /// <returns>A client with the same connection. Dispose only this object, not the new client.</returns>
     /// <remarks>If the client knows several managers, it prefers a manager that has a leader.</remarks>
-    public SwarmClient AcceptEarlierState(Action<DateTimeOffset>? onEarlierState = null) =>
+    public virtual SwarmClient AcceptEarlierState(Action<DateTimeOffset>? onEarlierState = null) =>
         new(Invoker.Intercept(new EarlierStateInterceptor(onEarlierState)), _time);
 
     /// <summary>Closes the connection if this client created it.</summary>
     /// <returns>Completes when the connection is closed.</returns>
-    public ValueTask DisposeAsync() => _connection?.DisposeAsync() ?? ValueTask.CompletedTask;
+    public virtual ValueTask DisposeAsync()
+{
+GC.SuppressFinalize(this);
+return _connection?.DisposeAsync() ?? ValueTask.CompletedTask;
+}
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Options;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Http;
@@ -63,7 +64,8 @@ public static class SwarmDashboardEndpointExtensions
         }
 
         DashboardLogin? login = services.GetService<DashboardLogin>();
-        var options = new SwarmDashboardOptions { ChangePolicy = login is null ? null : DashboardLogin.Scheme };
+        SwarmDashboardOptions options = services.GetService<IOptionsFactory<SwarmDashboardOptions>>()?.Create(Options.DefaultName) ?? new();
+options.ChangePolicy ??= login is null ? null : DashboardLogin.Scheme;
         configure?.Invoke(options);
         options.Validate();
         ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(DashboardServer).FullName!);

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Options;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using Swarm.Client;
@@ -25,15 +26,12 @@ public static class SwarmGatewayServiceCollectionExtensions
     public static IServiceCollection AddSwarmGateway(this IServiceCollection services, Action<SwarmGatewayOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
-        var options = new SwarmGatewayOptions();
-        configure?.Invoke(options);
-        options.Validate();
+        services.AddOptions<SwarmGatewayOptions>().Configure(configure ?? (static _ => { })).PostConfigure(static options => options.Validate()).ValidateOnStart();
         if (services.All(static s => s.ServiceType != typeof(GatewayTraffic)))
         {
             services.AddSingleton(static s => new GatewayTraffic(s.GetService<TimeProvider>() ?? TimeProvider.System));
             services.AddSingleton<ITrafficSource>(static s => s.GetRequiredService<GatewayTraffic>());
-            services.AddHostedService(s => new GatewayServer(
-                options,
+            services.AddHostedService(s => new GatewayServer(s.GetRequiredService<IOptions<SwarmGatewayOptions>>().Value,
                 s.GetService<SwarmClient>()
                     ?? throw new SwarmException(
                         SwarmErrorCode.InvalidArgument,

@@ -15,7 +15,7 @@ namespace Swarm.Hosting;
 /// manager part. The node exists until it is stopped: it can leave its cluster, and then create or join another one. All public methods are
 /// thread-safe.
 /// </summary>
-public sealed class SwarmNode : IAsyncDisposable
+public class SwarmNode : IAsyncDisposable
 {
     private readonly NodeContext _context;
     private readonly NodeTelemetry _telemetry;
@@ -44,23 +44,28 @@ public sealed class SwarmNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Gets the id of the node. Empty until it is known.</summary>
-    public string NodeId => _context.Credentials.Current?.NodeId ?? "";
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+#pragma warning disable CS8618 // The test overrides the members that use these fields.
+protected SwarmNode() { }
+#pragma warning restore CS8618
+
+/// <summary>Gets the id of the node. Empty until it is known.</summary>
+    public virtual string NodeId => _context.Credentials.Current?.NodeId ?? "";
 
     /// <summary>Gets the id of the cluster. Empty until it is known.</summary>
-    public string ClusterId => _context.Credentials.Current?.Organization ?? "";
+    public virtual string ClusterId => _context.Credentials.Current?.Organization ?? "";
 
     /// <summary>Gets the role in the certificate of the node.</summary>
-    public NodeRole Role => _context.Credentials.Current?.Role ?? NodeRole.Worker;
+    public virtual NodeRole Role => _context.Credentials.Current?.Role ?? NodeRole.Worker;
 
     /// <summary>
     /// Gets the source of the node's credentials. It contains the new certificate after each renewal. When the node enters another cluster,
     /// it gets a new source.
     /// </summary>
-    public NodeCredentialsSource Credentials => _context.Credentials;
+    public virtual NodeCredentialsSource Credentials => _context.Credentials;
 
     /// <summary>Gets the manager part. Null on a worker, and while the manager part is not running.</summary>
-    public SwarmManager? Manager => _life.Manager;
+    public virtual SwarmManager? Manager => _life.Manager;
 
     /// <summary>Gets the replicated log of the manager part, also while the manager part is starting. Null if there is none.</summary>
     internal ManagerConsensus? Consensus => _life.Consensus;
@@ -70,16 +75,16 @@ public sealed class SwarmNode : IAsyncDisposable
     /// manager in this process. On a worker, it calls any manager. The calls then fail with PermissionDenied unless the cluster allows them
     /// with the setting <see cref="WorkerClients.Label"/>.
     /// </summary>
-    public SwarmClient Client => _life.Client;
+    public virtual SwarmClient Client => _life.Client;
 
     /// <summary>
     /// Gets the IP address or host name of this node for other nodes, without a port. It comes from the options, or from the call that
     /// created or joined the cluster. Empty if they contain no such address. Also known while the node is locked.
     /// </summary>
-    public string AdvertisedHost => NodeAddresses.FindHost(_context.Options.Advertise, _context.Options.Listen);
+    public virtual string AdvertisedHost => NodeAddresses.FindHost(_context.Options.Advertise, _context.Options.Listen);
 
     /// <summary>Gets the current status of the node.</summary>
-    public SwarmNodeStatus Status => _telemetry.Status();
+    public virtual SwarmNodeStatus Status => _telemetry.Status();
 
     /// <summary>Gets a task that completes when a start of the node depends on other machines. Such a start can take minutes.</summary>
     internal Task NeedsOthers => _context.NeedsOthers;
@@ -114,7 +119,7 @@ public sealed class SwarmNode : IAsyncDisposable
     /// The start was cancelled, or the node was stopped during the start. Everything was stopped again.
     /// </exception>
     /// <exception cref="InvalidOperationException">The node was already started or stopped.</exception>
-    public Task StartAsync(CancellationToken cancellationToken = default) =>
+    public virtual Task StartAsync(CancellationToken cancellationToken = default) =>
         _context.Mailbox.RunAsync(async () =>
         {
             if (_isStarted || _stopped is not null)
@@ -153,7 +158,7 @@ public sealed class SwarmNode : IAsyncDisposable
     /// use.
     /// </exception>
     /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
-    public Task CreateClusterAsync(CancellationToken cancellationToken = default) => CreateClusterAsync(static _ => { }, cancellationToken);
+    public virtual Task CreateClusterAsync(CancellationToken cancellationToken = default) => CreateClusterAsync(static _ => { }, cancellationToken);
 
     /// <summary>Creates a cluster with other options than those of the node. This node is its first manager.</summary>
     /// <param name="configure">
@@ -167,7 +172,7 @@ public sealed class SwarmNode : IAsyncDisposable
     /// start, for example because the port is in use.
     /// </exception>
     /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
-    public Task CreateClusterAsync(Action<SwarmNodeOptions> configure, CancellationToken cancellationToken = default)
+    public virtual Task CreateClusterAsync(Action<SwarmNodeOptions> configure, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(configure);
         return EnterAsync(
@@ -199,7 +204,7 @@ public sealed class SwarmNode : IAsyncDisposable
     /// FailedPrecondition: the node is not a manager with a log on disk, or it is locked: continue with <see cref="UnlockAsync"/>. Other
     /// codes: the node cannot start again. The message says why.
     /// </exception>
-    public Task ForceNewClusterAsync(Action<SwarmNodeOptions>? configure = null, CancellationToken cancellationToken = default) =>
+    public virtual Task ForceNewClusterAsync(Action<SwarmNodeOptions>? configure = null, CancellationToken cancellationToken = default) =>
         _context.Mailbox.RunAsync(async () =>
         {
             if (_life.State != SwarmNodeState.Manager || !_context.Dependencies.ManagerState.HasKeys)
@@ -250,7 +255,7 @@ public sealed class SwarmNode : IAsyncDisposable
     /// <see cref="SwarmNodeState.Failed"/>, as after a cancellation.
     /// </exception>
     /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
-    public Task JoinAsync(string manager, string token, CancellationToken cancellationToken = default) =>
+    public virtual Task JoinAsync(string manager, string token, CancellationToken cancellationToken = default) =>
         JoinAsync(manager, token, static _ => { }, cancellationToken);
 
     /// <summary>Joins a cluster with other options than those of the node.</summary>
@@ -266,7 +271,7 @@ public sealed class SwarmNode : IAsyncDisposable
     /// InvalidArgument: the address, the token or an option is not valid. Other codes: as without options.
     /// </exception>
     /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
-    public Task JoinAsync(string manager, string token, Action<SwarmNodeOptions> configure, CancellationToken cancellationToken = default)
+    public virtual Task JoinAsync(string manager, string token, Action<SwarmNodeOptions> configure, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(manager);
         ArgumentNullException.ThrowIfNull(token);
@@ -295,7 +300,7 @@ public sealed class SwarmNode : IAsyncDisposable
     /// InvalidArgument: the key is not valid. FailedPrecondition: the node is not locked, or this is not the right key.
     /// </exception>
     /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
-    public Task UnlockAsync(string unlockKey, CancellationToken cancellationToken = default)
+    public virtual Task UnlockAsync(string unlockKey, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(unlockKey);
         _ = UnlockKey.Parse(unlockKey);
@@ -318,7 +323,7 @@ public sealed class SwarmNode : IAsyncDisposable
     /// FailedPrecondition: the node is not running, it is the last manager, or too few of the remaining managers are reachable. The node
     /// continues to run.
     /// </exception>
-    public Task LeaveAsync(bool force = false, CancellationToken cancellationToken = default) =>
+    public virtual Task LeaveAsync(bool force = false, CancellationToken cancellationToken = default) =>
         _context.Mailbox.RunAsync(() => _life.LeaveAsync(force, cancellationToken));
 
     /// <summary>
@@ -326,11 +331,12 @@ public sealed class SwarmNode : IAsyncDisposable
     /// starting, the start is cancelled first. A second call waits for the first.
     /// </summary>
     /// <returns>Completes when all parts of the node have stopped.</returns>
-    public Task StopAsync() => _context.Mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(_context.StopsTasks));
+    public virtual Task StopAsync() => _context.Mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(_context.StopsTasks));
 
     /// <inheritdoc/>
-    public async ValueTask DisposeAsync()
-    {
+    public virtual async ValueTask DisposeAsync()
+{
+GC.SuppressFinalize(this);
         await StopAsync();
         if (_context.Dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
         {

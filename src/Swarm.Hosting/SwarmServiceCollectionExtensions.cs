@@ -100,11 +100,7 @@ public static class SwarmServiceCollectionExtensions
             throw NoExecutor();
         }
 
-        SwarmManagerOptions manager = services.GetService<SwarmManagerOptions>()
-            ?? services.GetRequiredService<IOptions<SwarmManagerOptions>>().Value;
-        ManagerExtensions.AddTo(manager, services);
-        IVolumePlugins? volumePlugins = services.GetService<IVolumePlugins>();
-        manager.VolumePlugins ??= volumePlugins;
+        SwarmManagerOptions manager = CreateManagerOptions(services);
         INodeIdentityStore identity = services.GetRequiredService<INodeIdentityStore>();
         IExecutor[] executors = [.. services.GetServices<IExecutor>()];
         if (executors.Length == 0)
@@ -134,28 +130,44 @@ public static class SwarmServiceCollectionExtensions
 
             Meters = services.GetService<IMeterFactory>(),
             Network = services.GetService<MachineNetwork>() ?? new MachineNetwork(),
-            Agent = new SwarmAgentOptions
-            {
-                Networks = services.GetService<INodeNetworks>(),
-                TrafficSources = services.GetServices<ITrafficSource>,
-                Metrics = [.. services.GetServices<Swarm.Agent.Internal.ProgramMetric>()],
-                VolumePlugins = volumePlugins,
-
-                // Storage plugins have another working directory.
-                VolumeDirectory = Path.Combine(Path.GetFullPath(options.StateDirectory), "volumes"),
-            },
+            Agent = CreateAgentOptions(services, options),
         };
 
-        // When the time limit of the host has passed, the process ends and everything that still runs is killed. Stop the tasks after 90 %
-        // of this time, so that the node can still report to the manager.
-        TimeSpan shutdownTimeout = services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout ?? Timeout.InfiniteTimeSpan;
-        if (shutdownTimeout > TimeSpan.Zero && shutdownTimeout * 0.9 < dependencies.Agent.DrainTimeout)
-        {
-            dependencies.Agent.DrainTimeout = shutdownTimeout * 0.9;
-        }
+        // A worker must report wrong options now, and not at its promotion.
+dependencies.Consensus.Validate();
+manager.ValidateLimits();
+return new SwarmNode(options, dependencies);
+}
 
-        return new SwarmNode(options, dependencies);
-    }
+private static SwarmManagerOptions CreateManagerOptions(IServiceProvider services)
+{
+SwarmManagerOptions manager = services.GetService<SwarmManagerOptions>() ?? services.GetRequiredService<IOptions<SwarmManagerOptions>>().Value;
+ManagerExtensions.AddTo(manager, services);
+manager.VolumePlugins ??= services.GetService<IVolumePlugins>();
+return manager;
+}
+
+private static SwarmAgentOptions CreateAgentOptions(IServiceProvider services, SwarmNodeOptions node)
+{
+SwarmAgentOptions agent = services.GetRequiredService<IOptions<SwarmAgentOptions>>().Value;
+agent.Networks ??= services.GetService<INodeNetworks>();
+agent.TrafficSources = services.GetServices<ITrafficSource>;
+agent.Metrics = [.. services.GetServices<Swarm.Agent.Internal.ProgramMetric>()];
+agent.VolumePlugins ??= services.GetService<IVolumePlugins>();
+
+// Storage plugins have another working directory.
+agent.VolumeDirectory = Path.Combine(Path.GetFullPath(node.StateDirectory), "volumes");
+
+// After the shutdown timeout of the host, the process ends and everything that still runs is killed. Stop the tasks after 90 % of
+// this time, so that the node can still report to the manager.
+TimeSpan shutdownTimeout = services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout ?? Timeout.InfiniteTimeSpan;
+if (shutdownTimeout > TimeSpan.Zero && shutdownTimeout * 0.9 < agent.DrainTimeout)
+{
+agent.DrainTimeout = shutdownTimeout * 0.9;
+}
+
+return agent;
+}
 
     private static SwarmException NoExecutor() =>
         new(SwarmErrorCode.InvalidArgument, "the node has no executor. Add at least one to the result of AddSwarmNode(…).");

@@ -34,7 +34,13 @@ public static class RaftServiceCollectionExtensions
             throw new ArgumentException($"There is already a Raft group with the name '{name}'. Use another name.", nameof(name));
         }
 
-        configure ??= options => options.Directory = GetDefaultDirectory(name);
+        configure ??= options =>
+{
+if (options.Directory.Length == 0)
+{
+options.Directory = GetDefaultDirectory(name);
+}
+};
         services.AddOptions<RaftGroupOptions>(name).Configure(configure).ValidateOnStart();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<RaftGroupOptions>, RaftGroupOptionsValidator>());
         services.AddKeyedSingleton(name, static (services, name) => Create(services, (string)name!));

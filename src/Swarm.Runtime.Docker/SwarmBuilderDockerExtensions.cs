@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Logging;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
@@ -15,10 +16,11 @@ public static class SwarmBuilderDockerExtensions
     public static ISwarmBuilder UseDockerExecutor(this ISwarmBuilder builder, Action<DockerExecutorOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
+builder.Services.AddOptions<DockerExecutorOptions>().Configure(configure ?? (static _ => { }));
+
         return builder.UseExecutor(services =>
         {
-            var options = new DockerExecutorOptions();
-            configure?.Invoke(options);
+            DockerExecutorOptions options = services.GetRequiredService<IOptions<DockerExecutorOptions>>().Value;
             return new DockerExecutor(options, services.GetService<TimeProvider>(), services.GetService<ILogger<DockerExecutor>>());
         });
     }

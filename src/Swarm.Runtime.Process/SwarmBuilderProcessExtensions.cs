@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Logging;
 using Swarm.Runtime;
 using Swarm.Runtime.Process;
@@ -18,10 +19,10 @@ public static class SwarmBuilderProcessExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(configure);
+builder.Services.Configure(configure);
         return builder.UseExecutor(services =>
         {
-            var options = new ProcessExecutorOptions();
-            configure(options);
+            ProcessExecutorOptions options = services.GetRequiredService<IOptions<ProcessExecutorOptions>>().Value;
             return new ProcessExecutor(options, services.GetService<ILogger<ProcessExecutor>>(), services.GetService<TimeProvider>());
         });
     }

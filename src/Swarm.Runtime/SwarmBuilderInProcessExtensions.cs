@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Options;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
@@ -37,7 +38,8 @@ public static class SwarmBuilderInProcessExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(register);
-        builder.Services.AddSingleton(new InProcessSetup(register, configure));
+        builder.Services.AddOptions<InProcessExecutorOptions>().Configure(configure ?? (static _ => { }));
+builder.Services.AddSingleton(new InProcessSetup(register));
         if (builder.Services.Any(static s => s.ServiceType == typeof(InProcessExecutor)))
         {
             return builder;
@@ -51,13 +53,13 @@ public static class SwarmBuilderInProcessExtensions
     private static InProcessExecutor CreateInProcessExecutor(IServiceProvider services)
     {
         InProcessSetup[] setups = [.. services.GetServices<InProcessSetup>()];
-        var options = new InProcessExecutorOptions { Services = services };
-        Array.ForEach(setups, setup => setup.Configure?.Invoke(options));
+        InProcessExecutorOptions options = services.GetRequiredService<IOptions<InProcessExecutorOptions>>().Value;
+options.Services ??= services;
         var executor = new InProcessExecutor(services.GetRequiredService<IMailboxFactory>(), options);
         Array.ForEach(setups, setup => setup.Register(executor));
         return executor;
     }
 
     /// <summary>The arguments of one call of <see cref="UseInProcessExecutor"/>.</summary>
-    private sealed record InProcessSetup(Action<InProcessExecutor> Register, Action<InProcessExecutorOptions>? Configure);
+    private sealed record InProcessSetup(Action<InProcessExecutor> Register);
 }

@@ -29,7 +29,7 @@ public static class SwarmEndpointsServiceCollectionExtensions
     public static IServiceCollection AddSwarmEndpoints(this IServiceCollection services, Action<SwarmEndpointsOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
-        services.AddOptions<SwarmEndpointsOptions>();
+        services.AddOptions<SwarmEndpointsOptions>().PostConfigure(static options => options.Validate()).ValidateOnStart();
         services.TryAddSingleton<ISwarmEndpoints>(Create);
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IServiceEndpointProviderFactory, SwarmEndpointProviderFactory>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IHttpMessageHandlerBuilderFilter, RefusedConnectionFilter>());

@@ -9,11 +9,14 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Client;
 
 /// <summary>Creates and restores backups of the desired state of a cluster. Thread-safe.</summary>
-public sealed class BackupOperations
+public class BackupOperations
 {
     private const string NoBackups =
         "this manager does not support backups, because it is a SwarmKit manager or an older version of this program";
     private readonly ApiCalls _calls;
+
+/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected BackupOperations() : this(null!) { }
 
     internal BackupOperations(ApiCalls calls) => _calls = calls;
 
@@ -32,7 +35,7 @@ public sealed class BackupOperations
     /// AlreadyExists: the file already exists, or it can belong to another cluster. ResourceExhausted: the file cannot be written.
     /// Unimplemented: the manager does not support backups. Other codes: the call failed. No file remains.
     /// </exception>
-    public async Task<BackupSummary> SaveAsync(
+    public virtual async Task<BackupSummary> SaveAsync(
         string path,
         SaveBackupOptions? options = null,
         CancellationToken cancellationToken = default
@@ -83,7 +86,7 @@ public sealed class BackupOperations
     /// <see cref="BackupFile.CheckAsync(string, BackupKey?, CancellationToken)"/>. Other codes: the call failed. Nothing was restored
     /// unless the message says so.
     /// </exception>
-    public async Task<RestoreSummary> RestoreAsync(
+    public virtual async Task<RestoreSummary> RestoreAsync(
         string path,
         RestoreBackupOptions? options = null,
         CancellationToken cancellationToken = default

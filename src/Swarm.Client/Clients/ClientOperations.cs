@@ -12,9 +12,12 @@ namespace Swarm.Client;
 /// Creates and revokes clients. A client is a program that may call the control API from any machine, but is not a node. These calls work
 /// only on a manager, and not with the certificate of a client. Thread-safe.
 /// </summary>
-public sealed class ClientOperations
+public class ClientOperations
 {
     private readonly ApiCalls _calls;
+
+/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected ClientOperations() : this(null!) { }
 
     internal ClientOperations(ApiCalls calls) => _calls = calls;
 
@@ -30,7 +33,7 @@ public sealed class ClientOperations
     /// InvalidArgument: the name or the validity is not valid. AlreadyExists: there is a client with this name. Unimplemented: the manager
     /// does not support clients. Other codes: the call failed.
     /// </exception>
-    public async Task<ClientFile> CreateAsync(
+    public virtual async Task<ClientFile> CreateAsync(
         string name,
         bool isReadOnly = false,
         TimeSpan? validity = null,
@@ -60,7 +63,7 @@ public sealed class ClientOperations
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The clients, ordered by name.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
-    public async Task<IReadOnlyList<ClientInfo>> ListAsync(CancellationToken cancellationToken = default) =>
+    public virtual async Task<IReadOnlyList<ClientInfo>> ListAsync(CancellationToken cancellationToken = default) =>
         (await CallAsync(_calls.Clients.ListAsync(new ListClientsRequest(), cancellationToken: cancellationToken))).Clients;
 
     /// <summary>Revokes a client. All managers then reject its calls. Its open streams end before their next message.</summary>
@@ -68,7 +71,7 @@ public sealed class ClientOperations
     /// <param name="cancellationToken">Cancels the call. The client can still be revoked.</param>
     /// <returns>The revoked client.</returns>
     /// <exception cref="SwarmException">NotFound: there is no such client. Other codes: the call failed.</exception>
-    public async Task<ClientInfo> RevokeAsync(string client, CancellationToken cancellationToken = default)
+    public virtual async Task<ClientInfo> RevokeAsync(string client, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
         return (

@@ -10,9 +10,12 @@ using Filters = Swarm.Api.ListClustersRequest.Types.Filters;
 namespace Swarm.Client;
 
 /// <summary>Reads and changes the cluster object with its settings and join tokens. Thread-safe.</summary>
-public sealed class ClusterOperations : ObjectOperations<Cluster, Filters>
+public class ClusterOperations : ObjectOperations<Cluster, Filters>
 {
     private static readonly TimeSpan _rootInterval = TimeSpan.FromSeconds(1);
+
+/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected ClusterOperations() : this(null!) { }
 
     internal ClusterOperations(ApiCalls calls)
         : base(calls, ObjectKind.Cluster) { }
@@ -27,7 +30,7 @@ public sealed class ClusterOperations : ObjectOperations<Cluster, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The cluster as stored, without its keys.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The new spec is not valid, or the call failed.</exception>
-    public Task<Cluster> UpdateAsync(
+    public virtual Task<Cluster> UpdateAsync(
         string id,
         Action<ClusterSpec> change,
         KeyRotation? rotation = null,
@@ -60,7 +63,7 @@ public sealed class ClusterOperations : ObjectOperations<Cluster, Filters>
     /// <param name="cancellationToken">Stops the wait. The change continues.</param>
     /// <returns>The cluster with the new root certificate and the new join tokens.</returns>
     /// <exception cref="Swarm.Core.SwarmException">A call failed.</exception>
-    public async Task<Cluster> WaitForRootAsync(
+    public virtual async Task<Cluster> WaitForRootAsync(
         string id,
         IProgress<RootRotationProgress>? progress = null,
         CancellationToken cancellationToken = default
@@ -87,7 +90,7 @@ public sealed class ClusterOperations : ObjectOperations<Cluster, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The key. Null if managers are not locked.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The call failed.</exception>
-    public async Task<UnlockKey?> GetUnlockKeyAsync(CancellationToken cancellationToken = default)
+    public virtual async Task<UnlockKey?> GetUnlockKeyAsync(CancellationToken cancellationToken = default)
     {
         GetUnlockKeyResponse answer = await CallAsync(
             Calls.Ca.GetUnlockKeyAsync(new GetUnlockKeyRequest(), cancellationToken: cancellationToken)
@@ -103,7 +106,7 @@ public sealed class ClusterOperations : ObjectOperations<Cluster, Filters>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="Swarm.Core.SwarmException">No manager was reachable for too long, or the call failed.</exception>
-    public IAsyncEnumerable<ObjectChange<Cluster>> WatchAsync(
+    public virtual IAsyncEnumerable<ObjectChange<Cluster>> WatchAsync(
         ObjectWatchOptions? options = null,
         CancellationToken cancellationToken = default
     ) => WatchByNameAsync(reference: null, namePrefix: null, options, cancellationToken);

@@ -7,7 +7,7 @@ using Swarm.Client.Internal;
 namespace Swarm.Client;
 
 /// <summary>Reads the events of the cluster. Thread-safe.</summary>
-public sealed class EventOperations
+public class EventOperations
 {
     private static readonly ObjectKind[] _kinds =
     [
@@ -23,6 +23,9 @@ public sealed class EventOperations
 
     private readonly ApiCalls _calls;
     private readonly SwarmClient _client;
+
+/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected EventOperations() : this(null!, null!) { }
 
     internal EventOperations(ApiCalls calls, SwarmClient client)
     {
@@ -43,7 +46,7 @@ public sealed class EventOperations
     /// <exception cref="Swarm.Core.SwarmException">
     /// No manager was reachable for too long, or the client does not have the permission.
     /// </exception>
-    public async IAsyncEnumerable<ClusterEvent> WatchAsync(
+    public virtual async IAsyncEnumerable<ClusterEvent> WatchAsync(
         ObjectWatchOptions? options = null,
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Client;
 
 /// <summary>Compares names, to suggest the right one after a spelling mistake. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class EditDistance
 {
     /// <summary>

@@ -13,11 +13,14 @@ namespace Swarm.Client;
 /// Brings container images to nodes without a registry, and lists and removes images there. Each method returns the result of each node. A
 /// problem of one node is part of its result, and the other nodes continue. Thread-safe.
 /// </summary>
-public sealed class ImageOperations
+public class ImageOperations
 {
     private const int ChunkBytes = 256 * 1024;
 
     private readonly ApiCalls _calls;
+
+/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected ImageOperations() : this(null!) { }
 
     internal ImageOperations(ApiCalls calls) => _calls = calls;
 
@@ -31,7 +34,7 @@ public sealed class ImageOperations
     /// <param name="cancellationToken">Cancels the call. Nodes that have not received everything discard the archive.</param>
     /// <returns>The result of each node, with the names of its new images. Empty if the cluster has no node that runs containers.</returns>
     /// <exception cref="SwarmException">The call was rejected or interrupted. The nodes do not have the images then.</exception>
-    public async IAsyncEnumerable<NodeImagesResult> LoadAsync(
+    public virtual async IAsyncEnumerable<NodeImagesResult> LoadAsync(
         Stream archive,
         IReadOnlyList<string>? nodeIds = null,
         IProgress<long>? sentBytes = null,
@@ -58,7 +61,7 @@ public sealed class ImageOperations
     /// <returns>The result of each node, as for <see cref="LoadAsync"/>.</returns>
     /// <exception cref="SwarmException">The file is not an archive, or the call was rejected or interrupted.</exception>
     /// <exception cref="IOException">The file cannot be read, or the disk for temporary files is full.</exception>
-    public async IAsyncEnumerable<NodeImagesResult> LoadFileAsync(
+    public virtual async IAsyncEnumerable<NodeImagesResult> LoadFileAsync(
         string path,
         IReadOnlyList<string>? nodeIds = null,
         IProgress<long>? sentBytes = null,
@@ -119,7 +122,7 @@ public sealed class ImageOperations
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The images of each node.</returns>
     /// <exception cref="SwarmException">The call was rejected or interrupted.</exception>
-    public IAsyncEnumerable<NodeImagesResult> ListAsync(
+    public virtual IAsyncEnumerable<NodeImagesResult> ListAsync(
         string? name = null,
         IReadOnlyList<string>? nodeIds = null,
         CancellationToken cancellationToken = default
@@ -140,7 +143,7 @@ public sealed class ImageOperations
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The result of each node. It has no images if the node did not have the image.</returns>
     /// <exception cref="SwarmException">The call was rejected or interrupted.</exception>
-    public IAsyncEnumerable<NodeImagesResult> RemoveAsync(
+    public virtual IAsyncEnumerable<NodeImagesResult> RemoveAsync(
         string name,
         bool force = false,
         IReadOnlyList<string>? nodeIds = null,

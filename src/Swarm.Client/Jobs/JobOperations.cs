@@ -16,7 +16,7 @@ namespace Swarm.Client;
 /// Programs on managers and on workers can use these methods. Client files cannot. If the managers do not respond, for example during an
 /// election, the methods try again for 5 minutes. This never starts a second run.
 /// </remarks>
-public sealed class JobOperations
+public class JobOperations
 {
     /// <summary>The <see cref="SwarmException.Reason"/> of the error that reports a failed run.</summary>
     public const string FailedReason = "job-failed";
@@ -27,6 +27,9 @@ public sealed class JobOperations
 
     private readonly ApiCalls _calls;
 
+/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected JobOperations() : this(null!) { }
+
     internal JobOperations(ApiCalls calls) => _calls = calls;
 
     /// <summary>Requests a run of a job, and waits for its end.</summary>
@@ -35,7 +38,7 @@ public sealed class JobOperations
     /// <param name="cancellationToken">Cancels the wait, but not the run.</param>
     /// <returns>Completes when the run has ended without an error.</returns>
     /// <exception cref="SwarmException">The errors of <see cref="StartAsync"/> and <see cref="WaitAsync"/>.</exception>
-    public async Task RunAsync(string name, string argument = "", CancellationToken cancellationToken = default) =>
+    public virtual async Task RunAsync(string name, string argument = "", CancellationToken cancellationToken = default) =>
         await WaitAsync(name, await StartAsync(name, argument, cancellationToken), cancellationToken);
 
     /// <summary>Requests a run of a job, and does not wait for it. The managers store the request, so the caller can end.</summary>
@@ -47,7 +50,7 @@ public sealed class JobOperations
     /// NotFound: no program has added this job. InvalidArgument: the argument is too long. ResourceExhausted: 100 requested runs of the job
     /// have not ended. Other codes: the call failed, and the run can still start.
     /// </exception>
-    public async Task<string> StartAsync(string name, string argument = "", CancellationToken cancellationToken = default)
+    public virtual async Task<string> StartAsync(string name, string argument = "", CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(argument);
@@ -70,7 +73,7 @@ public sealed class JobOperations
     /// FailedPrecondition with <see cref="FailedReason"/>: the run has failed. The message contains the error of its last attempt. NotFound:
     /// the job was removed, or the request is not among its last 200 requests. Other codes: the call failed, and the result is unknown.
     /// </exception>
-    public async Task WaitAsync(string name, string id, CancellationToken cancellationToken = default)
+    public virtual async Task WaitAsync(string name, string id, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentException.ThrowIfNullOrEmpty(id);

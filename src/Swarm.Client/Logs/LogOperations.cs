@@ -8,12 +8,15 @@ using Swarm.Core;
 namespace Swarm.Client;
 
 /// <summary>Reads the output of tasks. Thread-safe.</summary>
-public sealed class LogOperations
+public class LogOperations
 {
     // Enough for about 200,000 lines.
     private const long MaxSortedBytes = 64 * 1024 * 1024;
 
     private readonly ApiCalls _calls;
+
+/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected LogOperations() : this(null!) { }
 
     internal LogOperations(ApiCalls calls) => _calls = calls;
 
@@ -32,7 +35,7 @@ public sealed class LogOperations
     /// one task are in order. The lines of several tasks are mixed in the order of their arrival.
     /// </returns>
     /// <exception cref="SwarmException">The subscription was rejected or interrupted.</exception>
-    public async IAsyncEnumerable<LogMessage> ReadAsync(
+    public virtual async IAsyncEnumerable<LogMessage> ReadAsync(
         LogSelector selector,
         LogSubscriptionOptions? options = null,
         [EnumeratorCancellation] CancellationToken cancellationToken = default
@@ -63,7 +66,7 @@ public sealed class LogOperations
     /// <param name="cancellationToken">Stops reading.</param>
     /// <returns>The log lines.</returns>
     /// <exception cref="SwarmException">The subscription was rejected or interrupted.</exception>
-    public IAsyncEnumerable<LogMessage> ReadSortedAsync(
+    public virtual IAsyncEnumerable<LogMessage> ReadSortedAsync(
         LogSelector selector,
         LogSubscriptionOptions? options = null,
         CancellationToken cancellationToken = default

@@ -9,8 +9,11 @@ using Filters = Swarm.Api.ListNetworksRequest.Types.Filters;
 namespace Swarm.Client;
 
 /// <summary>Reads and changes networks. Thread-safe.</summary>
-public sealed class NetworkOperations : ObjectOperations<Network, Filters>
+public class NetworkOperations : ObjectOperations<Network, Filters>
 {
+/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected NetworkOperations() : this(null!) { }
+
     internal NetworkOperations(ApiCalls calls)
         : base(calls, ObjectKind.Network) { }
 
@@ -19,7 +22,7 @@ public sealed class NetworkOperations : ObjectOperations<Network, Filters>
     /// <param name="cancellationToken">Cancels the call. The network can still be created.</param>
     /// <returns>The network as stored.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
-    public async Task<Network> CreateAsync(NetworkSpec spec, CancellationToken cancellationToken = default) =>
+    public virtual async Task<Network> CreateAsync(NetworkSpec spec, CancellationToken cancellationToken = default) =>
         (
             await CallAsync(Control.CreateNetworkAsync(new CreateNetworkRequest { Spec = spec }, cancellationToken: cancellationToken))
         ).Network;
@@ -29,7 +32,7 @@ public sealed class NetworkOperations : ObjectOperations<Network, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the network is removed.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The network does not exist or is in use, or the call failed.</exception>
-    public Task RemoveAsync(string id, CancellationToken cancellationToken = default) =>
+    public virtual Task RemoveAsync(string id, CancellationToken cancellationToken = default) =>
         CallAsync(Control.RemoveNetworkAsync(new RemoveNetworkRequest { NetworkId = id }, cancellationToken: cancellationToken));
 
     /// <summary>
@@ -41,7 +44,7 @@ public sealed class NetworkOperations : ObjectOperations<Network, Filters>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The network does not exist, or no manager was reachable for too long.</exception>
-    public IAsyncEnumerable<ObjectChange<Network>> WatchAsync(
+    public virtual IAsyncEnumerable<ObjectChange<Network>> WatchAsync(
         string? network = null,
         string? namePrefix = null,
         ObjectWatchOptions? options = null,

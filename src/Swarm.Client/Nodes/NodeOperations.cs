@@ -9,8 +9,11 @@ using Filters = Swarm.Api.ListNodesRequest.Types.Filters;
 namespace Swarm.Client;
 
 /// <summary>Reads and changes the nodes of the cluster. Thread-safe.</summary>
-public sealed class NodeOperations : ObjectOperations<Node, Filters>
+public class NodeOperations : ObjectOperations<Node, Filters>
 {
+/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected NodeOperations() : this(null!) { }
+
     internal NodeOperations(ApiCalls calls)
         : base(calls, ObjectKind.Node) { }
 
@@ -23,7 +26,7 @@ public sealed class NodeOperations : ObjectOperations<Node, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The node as stored.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The new spec is not valid, or the call failed.</exception>
-    public Task<Node> UpdateAsync(string id, Action<NodeSpec> change, CancellationToken cancellationToken = default) =>
+    public virtual Task<Node> UpdateAsync(string id, Action<NodeSpec> change, CancellationToken cancellationToken = default) =>
         ChangeAsync(
             id,
             static stored => stored.Spec,
@@ -47,7 +50,7 @@ public sealed class NodeOperations : ObjectOperations<Node, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the node is removed.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The node is a manager, is READY or does not exist, or the call failed.</exception>
-    public Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) =>
+    public virtual Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) =>
         CallAsync(Control.RemoveNodeAsync(new RemoveNodeRequest { NodeId = id, Force = force }, cancellationToken: cancellationToken));
 
     /// <summary>
@@ -58,7 +61,7 @@ public sealed class NodeOperations : ObjectOperations<Node, Filters>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The node does not exist, or no manager was reachable for too long.</exception>
-    public IAsyncEnumerable<ObjectChange<Node>> WatchAsync(
+    public virtual IAsyncEnumerable<ObjectChange<Node>> WatchAsync(
         string? node = null,
         ObjectWatchOptions? options = null,
         CancellationToken cancellationToken = default

@@ -11,12 +11,15 @@ namespace Swarm.Client;
 /// Moves running tasks from nodes with many tasks to nodes with few tasks, for example after a node was added. Nothing moves without a
 /// request. Thread-safe.
 /// </summary>
-public sealed class RebalanceOperations
+public class RebalanceOperations
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly ApiCalls _calls;
     private readonly ServiceOperations _services;
+
+/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected RebalanceOperations() : this(null!, null!) { }
 
     internal RebalanceOperations(ApiCalls calls, ServiceOperations services)
     {
@@ -30,7 +33,7 @@ public sealed class RebalanceOperations
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The moves, the number of tasks on each node before and after them, and the services whose tasks do not move.</returns>
     /// <exception cref="SwarmException">A service does not exist, the leader does not support this, or a call failed.</exception>
-    public async Task<RebalancePlan> GetPlanAsync(
+    public virtual async Task<RebalancePlan> GetPlanAsync(
         IEnumerable<string>? services = null,
         int maxMoves = 100,
         CancellationToken cancellationToken = default
@@ -59,7 +62,7 @@ public sealed class RebalanceOperations
     /// <exception cref="SwarmException">
     /// FailedPrecondition: earlier moves have not ended. InvalidArgument: the plan has no moves. Other codes: the call failed.
     /// </exception>
-    public Task<RebalanceStatus> StartAsync(RebalancePlan plan, int maxParallel = 1, CancellationToken cancellationToken = default)
+    public virtual Task<RebalanceStatus> StartAsync(RebalancePlan plan, int maxParallel = 1, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(plan);
         ArgumentOutOfRangeException.ThrowIfLessThan(maxParallel, 1);
@@ -71,14 +74,14 @@ public sealed class RebalanceOperations
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The progress. Its state is <c>None</c> if there was no request.</returns>
     /// <exception cref="SwarmException">The leader does not support this, or the call failed.</exception>
-    public Task<RebalanceStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
+    public virtual Task<RebalanceStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
         CallAsync(_calls.Rebalancing.GetStatusAsync(new GetRebalanceStatusRequest(), cancellationToken: cancellationToken));
 
     /// <summary>Prevents that more moves start. Moves in progress continue.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The progress.</returns>
     /// <exception cref="SwarmException">The leader does not support this, or the call failed.</exception>
-    public Task<RebalanceStatus> StopAsync(CancellationToken cancellationToken = default) =>
+    public virtual Task<RebalanceStatus> StopAsync(CancellationToken cancellationToken = default) =>
         CallAsync(_calls.Rebalancing.StopAsync(new StopRebalanceRequest(), cancellationToken: cancellationToken));
 
     /// <summary>Waits until all moves have ended.</summary>
@@ -86,7 +89,7 @@ public sealed class RebalanceOperations
     /// <param name="cancellationToken">Cancels the wait. The moves continue.</param>
     /// <returns>The progress at the end.</returns>
     /// <exception cref="SwarmException">The leader does not support this, or a call failed.</exception>
-    public async Task<RebalanceStatus> WaitAsync(IProgress<RebalanceStatus>? progress = null, CancellationToken cancellationToken = default)
+    public virtual async Task<RebalanceStatus> WaitAsync(IProgress<RebalanceStatus>? progress = null, CancellationToken cancellationToken = default)
     {
         RebalanceStatus? last = null;
         while (true)

@@ -58,7 +58,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="SwarmException">The object does not exist, or no manager was reachable for too long.</exception>
-    public IAsyncEnumerable<ObjectChange<T>> WatchAsync(
+    public virtual IAsyncEnumerable<ObjectChange<T>> WatchAsync(
         string? reference = null,
         string? namePrefix = null,
         ObjectWatchOptions? options = null,
@@ -74,7 +74,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     /// <param name="cancellationToken">Cancels the calls. The version can still be created.</param>
     /// <returns>The new version as stored. The name of version 2 of <c>password</c> is <c>password.v2</c>.</returns>
     /// <exception cref="SwarmException">The object does not exist, the data is not valid, or a call failed.</exception>
-    public Task<T> CreateVersionAsync(string reference, ByteString data, CancellationToken cancellationToken = default)
+    public virtual Task<T> CreateVersionAsync(string reference, ByteString data, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(reference);
         ArgumentNullException.ThrowIfNull(data);
@@ -86,7 +86,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The versions, the latest last. There is at least one.</returns>
     /// <exception cref="SwarmException">The object does not exist, or a call failed.</exception>
-    public async Task<IReadOnlyList<T>> ListVersionsAsync(string reference, CancellationToken cancellationToken = default)
+    public virtual async Task<IReadOnlyList<T>> ListVersionsAsync(string reference, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(reference);
         T? found;
@@ -129,7 +129,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     /// <param name="cancellationToken">Cancels the calls. Some versions can be removed already.</param>
     /// <returns>The names of the removed versions.</returns>
     /// <exception cref="SwarmException">The object does not exist, or a call failed.</exception>
-    public async Task<IReadOnlyList<string>> RemoveOldVersionsAsync(
+    public virtual async Task<IReadOnlyList<string>> RemoveOldVersionsAsync(
         string reference,
         int keep,
         CancellationToken cancellationToken = default
@@ -157,7 +157,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     /// <summary>Creates the next version with other labels and settings. The spec does not change: the version gets a copy of it.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<T> CreateVersionAsync(string reference, TSpec spec, CancellationToken cancellationToken) =>
+    public virtual Task<T> CreateVersionAsync(string reference, TSpec spec, CancellationToken cancellationToken) =>
         CreateNextAsync(
             reference,
             (_, annotations) =>

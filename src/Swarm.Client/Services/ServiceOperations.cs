@@ -15,11 +15,14 @@ namespace Swarm.Client;
 /// <summary>
 /// Reads, changes and watches services. The specs can contain the names of secrets, configs and networks instead of their ids. Thread-safe.
 /// </summary>
-public sealed class ServiceOperations : ObjectOperations<Service, Filters>
+public class ServiceOperations : ObjectOperations<Service, Filters>
 {
     private readonly ObjectOperations<ClusterTask, TaskFilters> _tasks;
     private readonly ServiceWaiter _waiter;
     private readonly ReferenceResolver _references;
+
+/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected ServiceOperations() : this(null!, null!, TimeProvider.System) { }
 
     internal ServiceOperations(ApiCalls calls, ObjectOperations<ClusterTask, TaskFilters> tasks, TimeProvider time)
         : base(calls, ObjectKind.Service)
@@ -35,7 +38,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The service.</returns>
     /// <exception cref="SwarmException">The service does not exist, or the call failed.</exception>
-    public async Task<Service> GetAsync(string id, bool insertDefaults = false, CancellationToken cancellationToken = default)
+    public virtual async Task<Service> GetAsync(string id, bool insertDefaults = false, CancellationToken cancellationToken = default)
     {
         var request = new GetServiceRequest { ServiceId = id, InsertDefaults = insertDefaults };
         return (await CallAsync(Control.GetServiceAsync(request, cancellationToken: cancellationToken))).Service;
@@ -46,7 +49,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The handle.</returns>
     /// <exception cref="SwarmException">No service matches, or more than one.</exception>
-    public async Task<ServiceHandle> GetHandleAsync(string reference, CancellationToken cancellationToken = default) =>
+    public virtual async Task<ServiceHandle> GetHandleAsync(string reference, CancellationToken cancellationToken = default) =>
         new(this, await ResolveAsync(reference, cancellationToken));
 
     /// <summary>Creates a service.</summary>
@@ -54,7 +57,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the call. The service can still be created.</param>
     /// <returns>A handle for the new service. Use it to wait until the service runs.</returns>
     /// <exception cref="SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
-    public async Task<ServiceHandle> CreateAsync(ServiceSpec spec, CancellationToken cancellationToken = default)
+    public virtual async Task<ServiceHandle> CreateAsync(ServiceSpec spec, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(spec);
         var request = new CreateServiceRequest { Spec = await _references.ResolveAsync(spec, cancellationToken) };
@@ -73,7 +76,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A handle for the service with its new spec.</returns>
     /// <exception cref="SwarmException">The new spec is not valid, or the call failed.</exception>
-    public Task<ServiceHandle> UpdateAsync(string id, Action<ServiceSpec> change, CancellationToken cancellationToken = default)
+    public virtual Task<ServiceHandle> UpdateAsync(string id, Action<ServiceSpec> change, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
         return UpdateAsync(
@@ -98,7 +101,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A handle for the service with its new spec.</returns>
     /// <exception cref="SwarmException">The new spec is not valid, or the call failed.</exception>
-    public Task<ServiceHandle> UpdateAsync(string id, Func<ServiceSpec, ServiceSpec> change, CancellationToken cancellationToken = default)
+    public virtual Task<ServiceHandle> UpdateAsync(string id, Func<ServiceSpec, ServiceSpec> change, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
         return ReadModifyWriteAsync(async () =>
@@ -126,7 +129,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>False if there was nothing to change.</returns>
     /// <exception cref="SwarmException">The new spec is not valid, or a call failed.</exception>
-    public async Task<bool> UpdateIfChangedAsync(Service service, Action<ServiceSpec> change, CancellationToken cancellationToken = default)
+    public virtual async Task<bool> UpdateIfChangedAsync(Service service, Action<ServiceSpec> change, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(service);
         ArgumentNullException.ThrowIfNull(change);
@@ -148,7 +151,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A handle for the service with its previous spec.</returns>
     /// <exception cref="SwarmException">There is no previous spec, or the call failed.</exception>
-    public Task<ServiceHandle> RollBackAsync(string id, CancellationToken cancellationToken = default) =>
+    public virtual Task<ServiceHandle> RollBackAsync(string id, CancellationToken cancellationToken = default) =>
         ReadModifyWriteAsync(async () =>
         {
             Service service = await ResolveAsync(id, cancellationToken);
@@ -184,7 +187,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// FailedPrecondition: the history does not contain the revision. Other codes: an object that the spec needs was removed, or the call
     /// failed.
     /// </exception>
-    public Task<ServiceHandle> RollBackAsync(string id, ulong revision, CancellationToken cancellationToken = default) =>
+    public virtual Task<ServiceHandle> RollBackAsync(string id, ulong revision, CancellationToken cancellationToken = default) =>
         ReadModifyWriteAsync(async () =>
         {
             Service service = await ResolveAsync(id, cancellationToken);
@@ -213,7 +216,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The revisions.</returns>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
-    public async Task<ServiceHistory> GetHistoryAsync(string id, CancellationToken cancellationToken = default) =>
+    public virtual async Task<ServiceHistory> GetHistoryAsync(string id, CancellationToken cancellationToken = default) =>
         await ReadHistoryAsync(await ResolveAsync(id, cancellationToken), cancellationToken);
 
     /// <summary>Counts the running tasks of services.</summary>
@@ -221,7 +224,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The counts, in the order of the ids. The counts are zero for a service that does not exist.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
-    public async Task<IReadOnlyList<ListServiceStatusesResponse.Types.ServiceStatus>> GetStatusesAsync(
+    public virtual async Task<IReadOnlyList<ListServiceStatusesResponse.Types.ServiceStatus>> GetStatusesAsync(
         IEnumerable<string> ids,
         CancellationToken cancellationToken = default
     )
@@ -235,7 +238,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the service is removed.</returns>
     /// <exception cref="SwarmException">The service does not exist, or the call failed.</exception>
-    public async Task RemoveAsync(string id, CancellationToken cancellationToken = default)
+    public virtual async Task RemoveAsync(string id, CancellationToken cancellationToken = default)
     {
         var request = new RemoveServiceRequest { ServiceId = await FindIdAsync(id, cancellationToken) };
         await CallAsync(Control.RemoveServiceAsync(request, cancellationToken: cancellationToken));
@@ -250,7 +253,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// DeadlineExceeded: a task has not ended in time. The message contains its node. Other codes: the service does not exist, or a call
     /// failed.
     /// </exception>
-    public async Task RemoveAsync(string id, ServiceWaitOptions options, CancellationToken cancellationToken = default)
+    public virtual async Task RemoveAsync(string id, ServiceWaitOptions options, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
@@ -264,7 +267,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The current progress.</returns>
     /// <exception cref="SwarmException">The service does not exist, or the call failed.</exception>
-    public async Task<ServiceProgress> GetProgressAsync(string id, CancellationToken cancellationToken = default)
+    public virtual async Task<ServiceProgress> GetProgressAsync(string id, CancellationToken cancellationToken = default)
     {
         Service service = await ResolveAsync(id, cancellationToken);
         IReadOnlyList<ClusterTask> tasks = await _tasks.ListAsync(new() { ServiceIds = { service.Id } }, cancellationToken);
@@ -278,7 +281,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The story. <see cref="ServiceStory.Of"/> creates it from objects that your program already has.</returns>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
-    public async Task<ServiceStory> ExplainAsync(string id, CancellationToken cancellationToken = default)
+    public virtual async Task<ServiceStory> ExplainAsync(string id, CancellationToken cancellationToken = default)
     {
         Service service = await ResolveAsync(id, cancellationToken);
         IReadOnlyList<ClusterTask> tasks = await _tasks.ListAsync(cancellationToken: cancellationToken);
@@ -311,7 +314,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>One text for each problem: what happened, then what to do, without the last full stop. Empty if all ports work.</returns>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
-    public async Task<IReadOnlyList<string>> FindPortProblemsAsync(string id, CancellationToken cancellationToken = default)
+    public virtual async Task<IReadOnlyList<string>> FindPortProblemsAsync(string id, CancellationToken cancellationToken = default)
     {
         Service service = await ResolveAsync(id, cancellationToken);
         return service.Endpoint is { Ports.Count: > 0 }
@@ -329,7 +332,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// FailedPrecondition: the update is paused. DeadlineExceeded: the time limit has passed. The message contains the last reason. Other
     /// codes: the service was removed, or a call failed.
     /// </exception>
-    public async Task<ServiceProgress> WaitAsync(
+    public virtual async Task<ServiceProgress> WaitAsync(
         string id,
         ServiceWaitOptions? options = null,
         IProgress<ServiceProgress>? progress = null,
@@ -351,7 +354,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="SwarmException">The service does not exist, or no manager was reachable for too long.</exception>
-    public IAsyncEnumerable<ObjectChange<Service>> WatchAsync(
+    public virtual IAsyncEnumerable<ObjectChange<Service>> WatchAsync(
         string? service = null,
         string? namePrefix = null,
         ObjectWatchOptions? options = null,

@@ -13,8 +13,11 @@ using Filters = Swarm.Api.ListTasksRequest.Types.Filters;
 namespace Swarm.Client;
 
 /// <summary>Reads and removes tasks, measures them, and starts programs in them. Thread-safe.</summary>
-public sealed class TaskOperations : ObjectOperations<ClusterTask, Filters>
+public class TaskOperations : ObjectOperations<ClusterTask, Filters>
 {
+/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected TaskOperations() : this(null!) { }
+
     internal TaskOperations(ApiCalls calls)
         : base(calls, ObjectKind.Task) { }
 
@@ -23,7 +26,7 @@ public sealed class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the task is removed.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The task does not exist or is in use, or the call failed.</exception>
-    public Task RemoveAsync(string id, CancellationToken cancellationToken = default) =>
+    public virtual Task RemoveAsync(string id, CancellationToken cancellationToken = default) =>
         CallAsync(Control.RemoveTaskAsync(new RemoveTaskRequest { TaskId = id }, cancellationToken: cancellationToken));
 
     /// <summary>
@@ -35,7 +38,7 @@ public sealed class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The story.</returns>
     /// <exception cref="Swarm.Core.SwarmException">No task matches, or more than one, or a call failed.</exception>
-    public async Task<SlotStory> ExplainAsync(string reference, CancellationToken cancellationToken = default)
+    public virtual async Task<SlotStory> ExplainAsync(string reference, CancellationToken cancellationToken = default)
     {
         ClusterTask task = await ResolveAsync(reference, cancellationToken);
         var operations = new ServiceOperations(Calls, this, Calls.Time);
@@ -59,7 +62,7 @@ public sealed class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// <exception cref="SwarmException">
     /// The task does not run, its node does not support this, the program cannot start, the client may only read, or the call failed.
     /// </exception>
-    public Task<TaskExec> ExecAsync(
+    public virtual Task<TaskExec> ExecAsync(
         string id,
         IReadOnlyList<string> command,
         ExecOptions? options = null,
@@ -92,7 +95,7 @@ public sealed class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// when the caller stops reading.
     /// </returns>
     /// <exception cref="SwarmException">The call was rejected or interrupted, for example by a change of the leader.</exception>
-    public async IAsyncEnumerable<UsageReport> ReadUsageAsync(
+    public virtual async IAsyncEnumerable<UsageReport> ReadUsageAsync(
         ReadUsageRequest? selection = null,
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
@@ -118,7 +121,7 @@ public sealed class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// <exception cref="Swarm.Core.SwarmException">
     /// The service or node does not exist, or no manager was reachable for too long.
     /// </exception>
-    public IAsyncEnumerable<ObjectChange<ClusterTask>> WatchAsync(
+    public virtual IAsyncEnumerable<ObjectChange<ClusterTask>> WatchAsync(
         string? service = null,
         string? node = null,
         ObjectWatchOptions? options = null,

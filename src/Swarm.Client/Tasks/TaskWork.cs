@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
@@ -7,6 +8,7 @@ using Swarm.Api.Ext;
 namespace Swarm.Client;
 
 /// <summary>Describes what a task runs, for tables.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TaskWork
 {
     /// <summary>

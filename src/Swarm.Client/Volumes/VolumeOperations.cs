@@ -9,8 +9,11 @@ using Filters = Swarm.Api.ListVolumesRequest.Types.Filters;
 namespace Swarm.Client;
 
 /// <summary>Reads and changes cluster volumes. Thread-safe.</summary>
-public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
+public class VolumeOperations : ObjectOperations<Volume, Filters>
 {
+/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected VolumeOperations() : this(null!) { }
+
     internal VolumeOperations(ApiCalls calls)
         : base(calls, ObjectKind.Volume) { }
 
@@ -19,7 +22,7 @@ public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
     /// <param name="cancellationToken">Cancels the call. The volume can still be created.</param>
     /// <returns>The volume as stored. The storage plugin creates it after this call.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
-    public async Task<Volume> CreateAsync(VolumeSpec spec, CancellationToken cancellationToken = default) =>
+    public virtual async Task<Volume> CreateAsync(VolumeSpec spec, CancellationToken cancellationToken = default) =>
         (await CallAsync(Control.CreateVolumeAsync(new CreateVolumeRequest { Spec = spec }, cancellationToken: cancellationToken))).Volume;
 
     /// <summary>
@@ -31,7 +34,7 @@ public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The volume as stored.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The new spec is not valid, or the call failed.</exception>
-    public Task<Volume> UpdateAsync(string id, Action<VolumeSpec> change, CancellationToken cancellationToken = default) =>
+    public virtual Task<Volume> UpdateAsync(string id, Action<VolumeSpec> change, CancellationToken cancellationToken = default) =>
         ChangeAsync(
             id,
             static stored => stored.Spec,
@@ -58,7 +61,7 @@ public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the removal is stored.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The volume does not exist or is in use, or the call failed.</exception>
-    public Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) =>
+    public virtual Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) =>
         CallAsync(
             Control.RemoveVolumeAsync(new RemoveVolumeRequest { VolumeId = id, Force = force }, cancellationToken: cancellationToken)
         );
@@ -72,7 +75,7 @@ public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The volume does not exist, or no manager was reachable for too long.</exception>
-    public IAsyncEnumerable<ObjectChange<Volume>> WatchAsync(
+    public virtual IAsyncEnumerable<ObjectChange<Volume>> WatchAsync(
         string? volume = null,
         string? namePrefix = null,
         ObjectWatchOptions? options = null,

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
 
@@ -30,7 +31,9 @@ public sealed class ManagerConsensusOptions
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-    internal void Validate()
+    /// <remarks>Only for other Swarm packages.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public void Validate()
     {
         Forwarding.Validate();
         OptionCheck.Range(TickInterval.TotalMilliseconds, 1, 60_000, nameof(TickInterval) + " in ms");

@@ -16,7 +16,7 @@ public sealed class DnsServer : IAsyncDisposable
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private readonly Socket _udp;
     private readonly Socket _tcp;
-    private readonly DnsResponder _responder;
+    private readonly DnsServerState _responder;
     private readonly DnsTcpServer _tcpServer;
     private int _isDisposed;
 
@@ -37,7 +37,7 @@ public sealed class DnsServer : IAsyncDisposable
         _tcp = tcp;
         UdpEndPoint = udp.LocalEndPoint as IPEndPoint ?? throw new ArgumentException(NotBound, nameof(udp));
         TcpEndPoint = tcp.LocalEndPoint as IPEndPoint ?? throw new ArgumentException(NotBound, nameof(tcp));
-        _responder = new DnsResponder(zone, options);
+        _responder = new DnsServerState(zone, options);
         _tcpServer = new DnsTcpServer(tcp, _responder);
 
         // If the caller runs in a mailbox, the tasks of the server must not run there. So the synchronization context is removed.

@@ -5,7 +5,7 @@ using System.Net.Sockets;
 namespace Swarm.Networking.Dns;
 
 /// <summary>The TCP part of a DNS server (RFC 7766). A connection can send any number of queries. The server responds in order.</summary>
-internal sealed class DnsTcpServer(Socket listener, DnsResponder responder) : IDisposable
+internal sealed class DnsTcpServer(Socket listener, DnsServerState responder) : IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private readonly SemaphoreSlim _free = new(responder.Options.MaxConnections);

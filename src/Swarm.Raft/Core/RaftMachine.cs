@@ -195,11 +195,7 @@ internal sealed partial class RaftMachine
         }
     }
 
-    private void DrawElectionTimeout()
-    {
-        int min = Math.Max(_options.ElectionTicks, _options.MinHeartbeatIntervals * _heartbeatInterval);
-        _electionTimeout = min + _random.Next(min);
-    }
+    
 
     private void Send(in RaftMessage message) => Stamp(message, _now);
 

@@ -12,13 +12,16 @@ namespace Swarm.Runtime;
 /// <summary>
 /// Gives work inside the host program access to its task: arguments, configuration, secrets, log, ports and health. Thread-safe.
 /// </summary>
-public sealed class InProcessTaskContext
+public class InProcessTaskContext
 {
     private readonly InProcessRun _run;
     private readonly ITaskDependencies _dependencies;
     private Lazy<ConfigurationRoot>? _configuration;
 
-    internal InProcessTaskContext(ClusterTask task, InProcessSpec spec, InProcessRun run, ITaskDependencies dependencies, TimeProvider time)
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+protected InProcessTaskContext() : this(new ClusterTask(), new InProcessSpec(), null!, null!, TimeProvider.System) { }
+
+internal InProcessTaskContext(ClusterTask task, InProcessSpec spec, InProcessRun run, ITaskDependencies dependencies, TimeProvider time)
     {
         Task = task;
         _run = run;
@@ -30,46 +33,46 @@ public sealed class InProcessTaskContext
     }
 
     /// <summary>The definition of the task at its start. Do not change it.</summary>
-    public ClusterTask Task { get; }
+    public virtual ClusterTask Task { get; }
 
     /// <summary>The name of the task. It contains the service, the slot or node, and the task id.</summary>
-    public string TaskName => TaskNaming.Name(Task);
+    public virtual string TaskName => TaskNaming.Name(Task);
 
     /// <summary>The number of the task's slot, from 1 to the number of replicas. 0 for a global service.</summary>
-    public ulong Slot => Task.Slot;
+    public virtual ulong Slot => Task.Slot;
 
     /// <summary>The registered name of the work.</summary>
-    public string WorkName { get; }
+    public virtual string WorkName { get; }
 
     /// <summary>The arguments from the specification.</summary>
-    public IReadOnlyList<string> Arguments { get; }
+    public virtual IReadOnlyList<string> Arguments { get; }
 
     /// <summary>The settings from the specification.</summary>
-    public IReadOnlyDictionary<string, string> Settings { get; }
+    public virtual IReadOnlyDictionary<string, string> Settings { get; }
 
     /// <summary>
     /// The services of the host program, in a scope that ends with the work. Examples are its configuration, its loggers and the cluster
     /// client. If the executor has no services, each request returns null.
     /// </summary>
-    public IServiceProvider Services { get; internal set; } = NoServices.Instance;
+    public virtual IServiceProvider Services { get; internal set; } = NoServices.Instance;
 
     /// <summary>
     /// The configuration of the work. It contains the host's section with the name of the work, below
     /// <see cref="InProcessExecutorOptions.ConfigurationSection"/>. <see cref="Settings"/> override its values. Changes of the host's
     /// configuration apply while the work runs. Without a host program, the configuration contains only the settings.
     /// </summary>
-    public IConfiguration Configuration => _configuration?.Value ?? InProcessConfiguration.Empty;
+    public virtual IConfiguration Configuration => _configuration?.Value ?? InProcessConfiguration.Empty;
 
     /// <summary>The clock of the task. Use it instead of the system clock, because simulations use virtual time.</summary>
-    public TimeProvider Time { get; }
+    public virtual TimeProvider Time { get; }
 
     /// <summary>Writes text to the standard output of the task. Text with line breaks becomes several lines.</summary>
     /// <param name="text">The text.</param>
-    public void WriteLine(string text) => _run.Log.Append(LogStream.Stdout, Encoding.UTF8.GetBytes(text));
+    public virtual void WriteLine(string text) => _run.Log.Append(LogStream.Stdout, Encoding.UTF8.GetBytes(text));
 
     /// <summary>Writes text to the error output of the task. Text with line breaks becomes several lines.</summary>
     /// <param name="text">The text.</param>
-    public void WriteErrorLine(string text) => _run.Log.Append(LogStream.Stderr, Encoding.UTF8.GetBytes(text));
+    public virtual void WriteErrorLine(string text) => _run.Log.Append(LogStream.Stderr, Encoding.UTF8.GetBytes(text));
 
     /// <summary>
     /// Reports to the cluster that the work listens on a port of the node. A second report for the same port and protocol replaces the
@@ -80,7 +83,7 @@ public sealed class InProcessTaskContext
     /// <param name="protocol">The protocol of the port.</param>
     /// <exception cref="ArgumentOutOfRangeException">The port is not from 1 to 65535.</exception>
     /// <exception cref="SwarmException">ResourceExhausted: the task has already reported the maximum number of ports.</exception>
-    public void ReportPort(int port, string name = "", PortConfig.Types.Protocol protocol = PortConfig.Types.Protocol.Tcp)
+    public virtual void ReportPort(int port, string name = "", PortConfig.Types.Protocol protocol = PortConfig.Types.Protocol.Tcp)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(port, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(port, 65535);
@@ -102,7 +105,7 @@ public sealed class InProcessTaskContext
     /// </summary>
     /// <param name="isHealthy">True if the work is healthy.</param>
     /// <param name="reason">The reason why the work is unhealthy, in one line. It becomes part of the task's error.</param>
-    public void ReportHealth(bool isHealthy, string reason = "")
+    public virtual void ReportHealth(bool isHealthy, string reason = "")
     {
         if (isHealthy)
         {
@@ -117,7 +120,7 @@ public sealed class InProcessTaskContext
     /// <summary>Gets the content of a secret that the task uses.</summary>
     /// <param name="name">The name of the secret. For a later version of a secret, the name of the first version also works.</param>
     /// <returns>The content. Null if the task uses no secret with this name.</returns>
-    public ReadOnlyMemory<byte>? GetSecret(string name) =>
+    public virtual ReadOnlyMemory<byte>? GetSecret(string name) =>
         TaskReferences
             .Secrets(Task, _dependencies)
             .Where(secret => DataVersion.IsNamed(secret.Spec?.Annotations, name))
@@ -128,7 +131,7 @@ public sealed class InProcessTaskContext
     /// <summary>Gets the content of a config that the task uses.</summary>
     /// <param name="name">The name of the config. For a later version of a config, the name of the first version also works.</param>
     /// <returns>The content. Null if the task uses no config with this name.</returns>
-    public ReadOnlyMemory<byte>? GetConfig(string name) =>
+    public virtual ReadOnlyMemory<byte>? GetConfig(string name) =>
         TaskReferences
             .Configs(Task, _dependencies)
             .Where(config => DataVersion.IsNamed(config.Spec?.Annotations, name))
@@ -139,7 +142,7 @@ public sealed class InProcessTaskContext
     /// <summary>Gets the path of a cluster volume that the task uses.</summary>
     /// <param name="name">The name of the volume, or <c>group:NAME</c> if the service requests any volume of a group.</param>
     /// <returns>The path on this node. Null if the task uses no volume with this name.</returns>
-    public string? GetVolumePath(string name) =>
+    public virtual string? GetVolumePath(string name) =>
         Task.GetVolumes()
             .Where(volume => string.Equals(volume.Source, name, StringComparison.OrdinalIgnoreCase))
             .Select(volume => _dependencies.GetVolumePath(volume.Id))

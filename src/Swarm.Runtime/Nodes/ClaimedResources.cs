@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -6,6 +7,7 @@ using Swarm.Api.Objects;
 namespace Swarm.Runtime;
 
 /// <summary>The generic resources that the managers reserved for a task, for example its GPUs.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClaimedResources
 {
     /// <summary>The first part of the names of the variables. Docker uses the same names.</summary>

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Store.Internal;
 
 namespace Swarm.Store.Testing;
 
 /// <summary>Options for <see cref="FaultyProposer"/>: the kinds and number of faults.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FaultyProposerOptions
 {
     /// <summary>Gets or sets the number of leadership terms that end with a fault. After them, the log has no faults.</summary>

@@ -59,7 +59,7 @@ public sealed class EngineMachineTests
     }
 
     [Fact]
-    public void ConnectionsThatEndAtOnce_AreOpenedAgain_WithGrowingDelays()
+    public void ConnectionsThatEndAtOnce_AreOpenedAgain_WithBackoffs()
     {
         double[] expected = [0, 2, 4, 8, 10, 10];
         double[] delays = new double[expected.Length];

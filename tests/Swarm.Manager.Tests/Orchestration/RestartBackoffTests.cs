@@ -87,7 +87,7 @@ public sealed class RestartBackoffTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Restart_WindowAndGrowingDelay_CountsOnlyTheTimeBetweenDelays()
+    public void Restart_WindowAndBackoff_CountsOnlyTheTimeBetweenDelays()
     {
         _world.AddNodes(1);
         string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s =>

@@ -83,7 +83,7 @@ public sealed class ClusterVolumesMachineTests
     }
 
     [Fact]
-    public void FailedCall_IsRepeatedWithGrowingDelay()
+    public void FailedCall_IsRepeatedWithBackoff()
     {
         Lead(TestObjects.Volume("v1", Status("n1", State.PendingPublish)));
         var delays = new List<double>();

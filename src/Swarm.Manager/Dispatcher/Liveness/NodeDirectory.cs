@@ -15,7 +15,7 @@ namespace Swarm.Manager;
 /// Deterministic state machine without clock or I/O. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// Somebody waits for each node that is not DOWN: the manager that serves it waits for heartbeats, otherwise <see cref="NodeLiveness"/> waits
+/// Somebody waits for each node that is not DOWN: the manager that serves it waits for heartbeats, otherwise <see cref="AbsentNodeTimers"/> waits
 /// for a connection. Each follower reports on one stream, its <i>link</i>. The sessions of the leader have a link without a stream.
 /// </remarks>
 internal sealed class NodeDirectory
@@ -29,7 +29,7 @@ internal sealed class NodeDirectory
     private readonly ClosedConnections _closed = new();
     private readonly DispatcherOutputs _outputs;
     private readonly Heartbeats _heartbeats;
-    private readonly NodeLiveness _liveness;
+    private readonly AbsentNodeTimers _liveness;
     private readonly NodeStatusWrites _statuses;
     private int _connected;
 
@@ -45,7 +45,7 @@ internal sealed class NodeDirectory
     {
         _outputs = outputs;
         _heartbeats = heartbeats;
-        _liveness = new NodeLiveness(options, managerNodeId, heartbeats, outputs);
+        _liveness = new AbsentNodeTimers(options, managerNodeId, heartbeats, outputs);
         _statuses = new NodeStatusWrites(options, outputs);
         _links.Add(OwnLink, new Link(managerNodeId));
         foreach (Node node in view.All<Node>())

@@ -34,9 +34,9 @@ internal sealed class TaskAllocator : IController
     private readonly WaitingList _waiting = new();
     private readonly ChosenNumbers _choices = new();
     private readonly NetworkIndex _networks;
-    private readonly PortIndex _ports;
+    private readonly UsedPorts _ports;
     private readonly NetworkPlanner _networkPlanner;
-    private readonly ServicePlanner _servicePlanner;
+    private readonly PortAndVipPlanner _servicePlanner;
     private readonly NodePlanner _nodePlanner;
     private readonly TaskPlanner _taskPlanner;
     private readonly TimeSpan _stopTimeout;
@@ -59,10 +59,10 @@ internal sealed class TaskAllocator : IController
         options.Validate();
         _stopTimeout = options.OldTaskStopTimeout;
         _networks = new NetworkIndex(_waiting, Enqueue);
-        _ports = new PortIndex(_waiting);
+        _ports = new UsedPorts(_waiting);
         var addresses = new AddressPlanner(_networks, _waiting, _choices);
         _networkPlanner = new NetworkPlanner(_networks, _choices);
-        _servicePlanner = new ServicePlanner(_ports, addresses, _choices);
+        _servicePlanner = new PortAndVipPlanner(_ports, addresses, _choices);
         _nodePlanner = new NodePlanner(_networks, addresses);
         _taskPlanner = new TaskPlanner(_networks, addresses, _waiting);
         _canHelp = key => _networks.CanHelp(key, _nodeCount);
@@ -196,7 +196,7 @@ internal sealed class TaskAllocator : IController
     /// <returns>The task to store.</returns>
     internal static ClusterTask Prepare(ClusterTask task, Service service)
     {
-        if (NeedsNetworks(task) || ServicePlanner.HasNetworks(service.Spec))
+        if (NeedsNetworks(task) || PortAndVipPlanner.HasNetworks(service.Spec))
         {
             return task;
         }

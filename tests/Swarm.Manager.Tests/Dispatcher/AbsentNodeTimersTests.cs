@@ -6,20 +6,20 @@ using static Swarm.Api.NodeStatus.Types;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
-public sealed class NodeLivenessTests
+public sealed class AbsentNodeTimersTests
 {
     private static readonly TimeSpan Period = SwarmDefaults.HeartbeatPeriod;
 
     private readonly TestState _state = new();
     private readonly DispatcherOutputs _outputs = new();
     private readonly Heartbeats _heartbeats;
-    private readonly NodeLiveness _liveness;
+    private readonly AbsentNodeTimers _liveness;
 
-    public NodeLivenessTests()
+    public AbsentNodeTimersTests()
     {
         var options = new DispatcherOptions { HeartbeatJitter = 0, MaxWriteItems = 2 };
         _heartbeats = new Heartbeats(options, new SeededRandom(1));
-        _liveness = new NodeLiveness(options, "manager", _heartbeats, _outputs);
+        _liveness = new AbsentNodeTimers(options, "manager", _heartbeats, _outputs);
     }
 
     [Fact]

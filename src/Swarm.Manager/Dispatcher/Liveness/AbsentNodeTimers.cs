@@ -15,7 +15,7 @@ namespace Swarm.Manager;
 /// <param name="managerNodeId">The node id of this manager. Written task statuses contain it.</param>
 /// <param name="heartbeats">Knows the heartbeat period.</param>
 /// <param name="outputs">Receives the writes.</param>
-internal sealed class NodeLiveness(DispatcherOptions options, string managerNodeId, Heartbeats heartbeats, DispatcherOutputs outputs)
+internal sealed class AbsentNodeTimers(DispatcherOptions options, string managerNodeId, Heartbeats heartbeats, DispatcherOutputs outputs)
 {
     // The tasks of a DOWN node are checked again, because a write can fail and a task can be assigned late.
     private static readonly TimeSpan OrphanCheckInterval = TimeSpan.FromMinutes(1);

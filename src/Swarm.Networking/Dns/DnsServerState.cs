@@ -10,7 +10,7 @@ namespace Swarm.Networking.Dns;
 /// <summary>
 /// The parts that the UDP and the TCP server share: the zone, the forwarder, the counters, and the number of operations in progress.
 /// </summary>
-internal sealed class DnsResponder : IDisposable
+internal sealed class DnsServerState : IDisposable
 {
     private const ulong Odd = 0x9E3779B97F4A7C15;
     private readonly CancellationTokenSource _stop = new();
@@ -21,7 +21,7 @@ internal sealed class DnsResponder : IDisposable
     private ulong _rotation;
     private int _running = 1;
 
-    public DnsResponder(DnsZone zone, DnsServerOptions options)
+    public DnsServerState(DnsZone zone, DnsServerOptions options)
     {
         _zone = zone;
         Options = options;

@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// places their tasks on different nodes. So these ports have no owner, but no service gets them automatically.
 /// </remarks>
 /// <param name="waiting">Gets a signal when a port becomes free.</param>
-internal sealed class PortIndex(WaitingList waiting)
+internal sealed class UsedPorts(WaitingList waiting)
 {
     /// <summary>The first port that a service can get automatically.</summary>
     public const uint FirstAutomatic = 30_000;

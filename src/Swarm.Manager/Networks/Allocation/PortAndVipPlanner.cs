@@ -8,7 +8,7 @@ using VirtualIP = Swarm.Api.Objects.Endpoint.Types.VirtualIP;
 namespace Swarm.Manager;
 
 /// <summary>Gives services their published ports and virtual addresses. Stores them in the same form as SwarmKit.</summary>
-internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, ChosenNumbers choices)
+internal sealed class PortAndVipPlanner(UsedPorts ports, AddressPlanner addresses, ChosenNumbers choices)
 {
     public static bool HasNetworks(ServiceSpec? service) => NetworkUsers.GetNetworks(service?.Task, service).Count > 0;
 
@@ -101,10 +101,10 @@ internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, 
                 }
                 else
                 {
-                    string protocol = PortIndex.AnyKey(port.Protocol);
+                    string protocol = UsedPorts.AnyKey(port.Protocol);
                     return new Shortage(
                         protocol,
-                        $"all {protocol} ports from {PortIndex.FirstAutomatic} to {PortIndex.LastAutomatic} are in use. "
+                        $"all {protocol} ports from {UsedPorts.FirstAutomatic} to {UsedPorts.LastAutomatic} are in use. "
                             + "Publish another port, or remove published ports of other services"
                     );
                 }
@@ -121,7 +121,7 @@ internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, 
         && port.PublishedPort <= ushort.MaxValue
         && ports.Get(port.Protocol).FindOwner(port.PublishedPort) is { } other
         && other != owner
-            ? new Shortage(PortIndex.PortKey(port), $"port {PortIndex.PortKey(port)} is published by {other}. Publish another port")
+            ? new Shortage(UsedPorts.PortKey(port), $"port {UsedPorts.PortKey(port)} is published by {other}. Publish another port")
             : null;
 
     private Shortage? PlanAddresses(Service service, IStoreReader head, List<VirtualIP> planned)
