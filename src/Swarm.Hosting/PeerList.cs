@@ -158,13 +158,20 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
             return false;
         }
 
-        return string.Equals(configured, entry, StringComparison.OrdinalIgnoreCase)
+        if (
+            string.Equals(configured, entry, StringComparison.OrdinalIgnoreCase)
             || string.Equals(HostOf(entry), options.NodeName, StringComparison.OrdinalIgnoreCase)
-            || (
-                configured.Length > 0 && FindLiteral(configured) is { } address && !NodeAddresses.IsWildcard(address)
-                    ? addresses.Contains(address)
-                    : addresses.Any(a => IPAddress.IsLoopback(a) || local.Value.Contains(a))
-            );
+        )
+        {
+            return true;
+        }
+
+        if (configured.Length > 0 && FindLiteral(configured) is { } address && !NodeAddresses.IsWildcard(address))
+        {
+            return addresses.Contains(address);
+        }
+
+        return addresses.Any(a => IPAddress.IsLoopback(a) || local.Value.Contains(a));
     }
 
     // Gets the address with which this machine reaches another machine. This sends no packet.

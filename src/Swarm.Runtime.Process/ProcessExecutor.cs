@@ -203,7 +203,8 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         {
             if (!_runs.TryGetValue(taskId, out ProcessRun? run))
             {
-                _runs.Add(taskId, run = new ProcessRun(taskId, _services));
+                run = new ProcessRun(taskId, _services);
+                _runs.Add(taskId, run);
             }
 
             return run;

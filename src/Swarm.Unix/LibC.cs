@@ -15,7 +15,7 @@ namespace Swarm.Unix.Internal;
 public static unsafe partial class LibC
 {
     /// <summary>The permissions rw------- for a new file.</summary>
-    public const uint OwnerOnly = 0x180;
+    public const uint OwnerOnly = 0x180; // 0600
 
     /// <summary>Stands for the current directory in functions that need a directory. They ignore it if the path is absolute.</summary>
     public static readonly SafeFileHandle CurrentDirectory = new(Linux.AT_FDCWD, ownsHandle: false);

@@ -93,7 +93,8 @@ internal static class DockerTables
             string hostId = HostIdPrefix + peer.Host;
             if (!hosts.TryGetValue(hostId, out NetworkHost? host))
             {
-                hosts.Add(hostId, host = new NetworkHost { Id = hostId, Address = peer.Host.ToString() });
+                host = new NetworkHost { Id = hostId, Address = peer.Host.ToString() };
+                hosts.Add(hostId, host);
             }
 
             var addresses = new NetworkAddresses

@@ -103,10 +103,9 @@ internal sealed class MachineNetworks : IAsyncDisposable
         engine.Labels.Add(UnpublishedPortLabels.Create(ports));
 
         // The ports have labels of their own.
-        if (
-            GetFailures().FirstOrDefault(f => !ports.Any(p => p.Reason.Length > 0 && f.Contains(p.Reason, StringComparison.Ordinal))) is
-            { } failure
-        )
+        bool IsAboutPort(string text) => ports.Any(p => p.Reason.Length > 0 && text.Contains(p.Reason, StringComparison.Ordinal));
+        string? failure = GetFailures().FirstOrDefault(f => !IsAboutPort(f));
+        if (failure is not null)
         {
             engine.Labels[NetworkDrivers.ProblemLabel] = $"the networks of the node do not work completely: {failure.TrimEnd('.')}";
         }
@@ -164,7 +163,8 @@ internal sealed class MachineNetworks : IAsyncDisposable
             );
             if (!_state.IsStarted)
             {
-                // Later calls only remove tasks. The others are already there, or end at the same time.
+                // Only the first call adds the restored tasks to the state. Later calls only remove unknown tasks. Each other task is
+                // already in the state, or is ending right now and must not be added again.
                 _state.Start(tasks, await Containers.StartAsync(cancellationToken));
                 _maintenance = Task.Run(MaintainAsync, CancellationToken.None);
             }

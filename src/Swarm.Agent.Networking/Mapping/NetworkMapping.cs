@@ -173,7 +173,8 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             {
                 if (!_backends.TryGetValue(task.ServiceId, out List<OverlayBackend>? backends))
                 {
-                    _backends.Add(task.ServiceId, backends = []);
+                    backends = [];
+                    _backends.Add(task.ServiceId, backends);
                 }
 
                 backends.Add(new OverlayBackend(NameOf(task), addresses) { Weight = GetsConnections(task) ? 1 : 0 });

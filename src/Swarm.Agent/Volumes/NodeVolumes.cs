@@ -154,7 +154,8 @@ internal sealed partial class NodeVolumes
     {
         if (!_descriptions.TryGetValue(plugin, out LatestValue<NodeCSIInfo>? description))
         {
-            _descriptions.Add(plugin, description = new LatestValue<NodeCSIInfo>(() => ReadDescriptionAsync(plugin)));
+            description = new LatestValue<NodeCSIInfo>(() => ReadDescriptionAsync(plugin));
+            _descriptions.Add(plugin, description);
         }
 
         return description.GetAsync(limit);

@@ -128,7 +128,8 @@ internal sealed class VolumesMachine
     {
         if (!_entries.TryGetValue(volume.Id, out Entry? entry))
         {
-            _entries.Add(volume.Id, entry = new Entry());
+            entry = new Entry();
+            _entries.Add(volume.Id, entry);
         }
 
         entry.Volume = volume;

@@ -86,7 +86,8 @@ public sealed class ClusterConnection : IRpcConnection
             ObjectDisposedException.ThrowIf(_disposed, this);
             if (!_connections.TryGetValue(address, out IRpcConnection? connection))
             {
-                _connections.Add(address, connection = _connector.Connect(address, SwarmRoleNames.Manager));
+                connection = _connector.Connect(address, SwarmRoleNames.Manager);
+                _connections.Add(address, connection);
             }
 
             return connection.Invoker;

@@ -121,10 +121,16 @@ public static class LabelReader
 
     private static bool IsTrue(MapField<string, string> labels, string name) => bool.TryParse(Get(labels, name), out bool isTrue) && isTrue;
 
-    private static string? FindWrongHost(string[] hosts) =>
-        Array.Find(hosts, static h => !IsHost(h)) is { } wrong
-            ? $"'{wrong}' is not a host name. {(Ascii.IsValid(wrong) ? "Separate several names by commas" : "Write it in Punycode")}"
-            : null;
+    private static string? FindWrongHost(string[] hosts)
+    {
+        if (Array.Find(hosts, static h => !IsHost(h)) is not { } wrong)
+        {
+            return null;
+        }
+
+        string advice = Ascii.IsValid(wrong) ? "Separate several names by commas" : "Write it in Punycode";
+        return $"'{wrong}' is not a host name. {advice}";
+    }
 
     private static string? FindWrongRedirect(MapField<string, string> labels)
     {

@@ -16,9 +16,10 @@ public interface ITrafficSource
     void WatchClients(Action onClientWaiting);
 
     /// <summary>
-    /// Applies the settings of the services, and then counts their clients. The order matters: the managers stop a closed service when all
-    /// nodes have reported no clients. Called after each change of the list, every few seconds while it is not empty, and when a client
-    /// waits. Calls do not overlap. Without a manager there are no calls, and the last list stays valid.
+    /// Applies the settings of the services, and then counts their clients. Keep this order: the managers stop a closed service (one whose
+    /// new clients must wait) when all nodes report no clients. If a source counted first, a client could reach a task after the count.
+    /// Called after each change of the list, every few seconds while it is not empty, and when a client waits. Calls do not overlap.
+    /// Without a manager there are no calls, and the last list stays valid.
     /// </summary>
     /// <param name="services">All services with <see cref="ScaledService.CountsConnections"/>. Do not change them.</param>
     /// <param name="cancellationToken">Cancels the call.</param>

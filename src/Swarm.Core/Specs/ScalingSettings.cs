@@ -91,13 +91,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
 
         string page = settings.MetricsPage;
         LabelValues.Require(
-            page.Length == 0
-                || (
-                    Uri.TryCreate(settings.HasPageInTasks ? "http://task" + page : page, UriKind.Absolute, out Uri? url)
-                    && url is { Scheme: "http" or "https", UserInfo: "" }
-                    && (!settings.HasPageInTasks || url.Host == "task")
-                    && page.Length <= 1000
-                ),
+            page.Length == 0 || IsValidPage(page, settings.HasPageInTasks),
             $"the page with metrics is \"{page}\": use :PORT/PATH for a page of each task, or a URL without a password for a page with totals"
         );
         LabelValues.Require(
@@ -128,6 +122,18 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
             settings.Min > 0 || spec.Endpoint?.Ports.Any(p => PublishOptions.Get(spec.Annotations, p).IsLocal) != true,
             "a port with local=true cannot start the service, because the task can start on another node: remove local=true, or use a minimum of 1"
         );
+    }
+
+    private static bool IsValidPage(string page, bool isInTasks)
+    {
+        string address = isInTasks ? "http://task" + page : page;
+        if (page.Length > 1000 || !Uri.TryCreate(address, UriKind.Absolute, out Uri? url))
+        {
+            return false;
+        }
+
+        bool isHttpWithoutUser = (url.Scheme is "http" or "https") && url.UserInfo.Length == 0;
+        return isHttpWithoutUser && (!isInTasks || url.Host == "task");
     }
 
     /// <summary>Rejects misspelled labels. Only new and changed labels are checked, because earlier versions accepted all labels.</summary>

@@ -22,10 +22,14 @@ internal static class SiteCheck
         string site = request.Headers["Sec-Fetch-Site"].ToString();
         string origin = request.Headers.Origin.ToString();
         bool isOwn = site.Length > 0 ? site is "same-origin" or "none" : origin.Length == 0 || IsSame(origin, request.Host);
-        return isOwn
-            ? null
-            : $"the page of another site sent this request{(origin.Length > 0 ? $": {origin}" : "")}. "
-                + "If a proxy is in front of the dashboard, let it forward the header 'Host'";
+        if (isOwn)
+        {
+            return null;
+        }
+
+        string sender = origin.Length > 0 ? $": {origin}" : "";
+        return $"the page of another site sent this request{sender}. "
+            + "If a proxy is in front of the dashboard, let it forward the header 'Host'";
     }
 
     /// <summary>

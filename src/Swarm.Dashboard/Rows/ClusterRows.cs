@@ -183,7 +183,8 @@ internal sealed class ClusterRows : IClusterCopy
         _changedGroups.Add(id);
         if (!_groups.TryGetValue(id, out ServiceGroup? group))
         {
-            _groups.Add(id, group = new ServiceGroup());
+            group = new ServiceGroup();
+            _groups.Add(id, group);
         }
 
         return group;

@@ -87,7 +87,8 @@ internal sealed class RouteTable<T>
     {
         if (!_hosts.TryGetValue(host, out var paths))
         {
-            _hosts.Add(host, paths = []);
+            paths = [];
+            _hosts.Add(host, paths);
         }
 
         var path = new PathString(service.Path);

@@ -102,7 +102,8 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         {
             if (!_clients.TryGetValue(id, out clients))
             {
-                _clients.Add(id, clients = new Clients());
+                clients = new Clients();
+                _clients.Add(id, clients);
             }
 
             clients.Open = clients.Open + 1;
@@ -185,16 +186,19 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                 proxy.Route.Cluster!.Model.Config.Metadata?.ContainsKey(ClusterFactory.CountedByNodes) == true
             );
 
-            // The proxy of a Docker Engine accepts a connection also if the container does not listen yet, and then closes it.
             if (
                 context.Response.HasStarted
                 || context.GetForwarderErrorFeature() is not { } error
                 || proxy.ProxiedDestination is not { } used
-                || !(
-                    ConnectionFailurePolicy.IsConnectionFailure(error)
-                    || (isStarting && error.Error == ForwarderError.Request && IsSafeToRepeat(context))
-                )
             )
+            {
+                return true;
+            }
+
+            // The proxy of a Docker Engine accepts a connection also if the container does not listen yet, and then closes it.
+            bool mayBeTooEarly = isStarting && error.Error == ForwarderError.Request;
+            bool canRepeat = ConnectionFailurePolicy.IsConnectionFailure(error) || (mayBeTooEarly && IsSafeToRepeat(context));
+            if (!canRepeat)
             {
                 return true;
             }

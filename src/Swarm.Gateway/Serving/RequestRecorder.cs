@@ -25,7 +25,13 @@ internal sealed class RequestRecorder : IDisposable
 
     public RequestRecorder(bool hasAccessLog, TimeProvider time, ILoggerFactory loggers, IMeterFactory? meters)
     {
-        Meter meter = meters?.Create(new MeterOptions(SwarmTelemetry.Gateway)) ?? (_ownMeter = new Meter(SwarmTelemetry.Gateway));
+        Meter? meter = meters?.Create(new MeterOptions(SwarmTelemetry.Gateway));
+        if (meter is null)
+        {
+            _ownMeter = new Meter(SwarmTelemetry.Gateway);
+            meter = _ownMeter;
+        }
+
         _requests = meter.CreateHistogram("swarm.gateway.request.duration", "s", "Requests by service and status", null, _durations);
         _accessLog = hasAccessLog ? loggers.CreateLogger(AccessCategory) : null;
         _time = time;

@@ -61,7 +61,8 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
                 is { State: { } earlier }
         )
         {
-            return new FirstStartStep.Agree(_agreed = [.. earlier.Peers]);
+            _agreed = [.. earlier.Peers];
+            return new FirstStartStep.Agree(_agreed);
         }
 
         PeerReply[] others = [.. replies.Where(r => Peers.Contains(r.Address)).Select(Check)];
@@ -82,7 +83,8 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
 
         if (_agreed.Count == 0)
         {
-            return new FirstStartStep.Agree(_agreed = _found);
+            _agreed = _found;
+            return new FirstStartStep.Agree(_agreed);
         }
 
         if (_agreed[0] != address)

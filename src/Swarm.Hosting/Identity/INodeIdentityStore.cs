@@ -48,8 +48,8 @@ public interface INodeIdentityStore
     IReadOnlyList<string> LoadManagers();
 
     /// <summary>
-    /// Saves the addresses of the known managers. They are on disk when the method returns. Before the first start of a cluster, the node
-    /// saves the <see cref="SwarmNodeOptions.Peers"/> to which it has agreed.
+    /// Saves the addresses of the known managers. They are on disk when the method returns. A new cluster has no managers yet. Then the
+    /// node saves the list of <see cref="SwarmNodeOptions.Peers"/> with which it has agreed to create the cluster.
     /// </summary>
     /// <param name="addresses">Addresses as HOST:PORT.</param>
     void SaveManagers(IReadOnlyList<string> addresses);

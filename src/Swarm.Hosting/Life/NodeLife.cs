@@ -411,7 +411,11 @@ internal sealed class NodeLife : IDisposable
 
     private async Task<NodeLifeInput> CloseAsync(bool deletesState)
     {
-        await (_renewer?.StopAsync() ?? Task.CompletedTask);
+        if (_renewer is { } renewer)
+        {
+            await renewer.StopAsync();
+        }
+
         _renewer = null;
         await _addressWatching;
         await _controlApi.CloseAsync();

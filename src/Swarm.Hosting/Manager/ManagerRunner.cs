@@ -341,9 +341,16 @@ internal sealed class StartedManager(SwarmManager manager, ManagerConsensus cons
             await announcer.DisposeAsync();
             await PeerChecks;
             await Telemetry;
-            await (Introducer?.DisposeAsync() ?? ValueTask.CompletedTask);
+            if (Introducer is { } introducer)
+            {
+                await introducer.DisposeAsync();
+            }
+
             await local.DisposeAsync();
-            await (Server?.DisposeAsync() ?? ValueTask.CompletedTask);
+            if (Server is { } server)
+            {
+                await server.DisposeAsync();
+            }
         }
         finally
         {

@@ -159,7 +159,8 @@ internal sealed class CaMachine(CaOptions options) : ILeaderMachine
             _waiters.Add(request, nodeId);
             if (!_waitersByNode.TryGetValue(nodeId, out List<long>? requests))
             {
-                _waitersByNode.Add(nodeId, requests = []);
+                requests = [];
+                _waitersByNode.Add(nodeId, requests);
             }
 
             requests.Add(request);

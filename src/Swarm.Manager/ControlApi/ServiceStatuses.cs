@@ -22,8 +22,8 @@ internal static class ServiceStatuses
         }
 
         ulong run = service.GetRun();
-        ulong desired = 0;
-        ulong running = 0;
+        ulong unfinished = 0;
+        ulong meantToRun = 0;
         ulong? completedSlot = null;
         foreach (ClusterTask task in state.TasksByService(serviceId))
         {
@@ -33,9 +33,22 @@ internal static class ServiceStatuses
             }
 
             TaskState observed = task.ObservedState();
-            running += task.DesiredState == TaskState.Running ? 1UL : 0;
-            desired += task.DesiredState is TaskState.Running or TaskState.Complete && observed != TaskState.Complete ? 1UL : 0;
-            status.RunningTasks += observed == TaskState.Running && task.DesiredState <= TaskState.Complete ? 1UL : 0;
+            if (task.DesiredState == TaskState.Running)
+            {
+                meantToRun++;
+            }
+
+            bool isWanted = task.DesiredState is TaskState.Running or TaskState.Complete;
+            if (isWanted && observed != TaskState.Complete)
+            {
+                unfinished++;
+            }
+
+            bool mustStop = task.DesiredState > TaskState.Complete;
+            if (observed == TaskState.Running && !mustStop)
+            {
+                status.RunningTasks++;
+            }
 
             // A slot of a job can have two completed tasks if its first node was lost for some time. The tasks are ordered by slot.
             bool isCounted = service.Spec?.ModeCase == ServiceSpec.ModeOneofCase.ReplicatedJob && completedSlot == task.Slot;
@@ -46,16 +59,12 @@ internal static class ServiceStatuses
             }
         }
 
-        status.DesiredTasks = service.Spec?.ModeCase switch
+        status.DesiredTasks = service.Spec switch
         {
-            ServiceSpec.ModeOneofCase.Replicated => service.Spec.Replicated.Replicas,
-            ServiceSpec.ModeOneofCase.ReplicatedJob when service.Spec.ReplicatedJob.MaxConcurrent == 0 => service
-                .Spec
-                .ReplicatedJob
-                .TotalCompletions,
-            ServiceSpec.ModeOneofCase.ReplicatedJob => service.Spec.ReplicatedJob.MaxConcurrent,
-            ServiceSpec.ModeOneofCase.Global => running,
-            _ => desired,
+            { Replicated: { } replicated } => replicated.Replicas,
+            { ReplicatedJob: { } job } => job.MaxConcurrent == 0 ? job.TotalCompletions : job.MaxConcurrent,
+            { ModeCase: ServiceSpec.ModeOneofCase.Global } => meantToRun,
+            _ => unfinished,
         };
         return status;
     }

@@ -24,8 +24,16 @@ internal sealed class LeaseSpreading
     private Move? _move;
 
     /// <summary>Gets whether a program may take a lease that is free.</summary>
-    public bool MayTake(string name, LeaseHolder caller, DateTimeOffset now) =>
-        GetMove(now) is not { } move || move.To == caller || !move.Name.Equals(name, StringComparison.OrdinalIgnoreCase);
+    public bool MayTake(string name, LeaseHolder caller, DateTimeOffset now)
+    {
+        if (GetMove(now) is not { } move)
+        {
+            return true;
+        }
+
+        bool isMoving = move.Name.Equals(name, StringComparison.OrdinalIgnoreCase);
+        return !isMoving || move.To == caller;
+    }
 
     /// <summary>Records the result of a request.</summary>
     /// <param name="caller">The program.</param>
@@ -38,7 +46,10 @@ internal sealed class LeaseSpreading
         Candidate? before = Find(caller, now);
         if (before is null)
         {
-            _nodes.Values.Where(n => !n.IsPresent(now)).ToList().ForEach(n => _nodes.Remove(n.Holder.NodeId));
+            foreach (Candidate absent in _nodes.Values.Where(n => !n.IsPresent(now)).ToList())
+            {
+                _nodes.Remove(absent.Holder.NodeId);
+            }
         }
 
         _nodes[caller.NodeId] = new Candidate(caller, held, new(movable, StringComparer.OrdinalIgnoreCase), before?.Since ?? now, now);
@@ -48,9 +59,13 @@ internal sealed class LeaseSpreading
         }
 
         _move = GetMove(now);
-        if (_move is null && held.Count > 1 && (_move = FindMove(now)) is { } started)
+        if (_move is null && held.Count > 1)
         {
-            _delays.Start(started.Name, now, hasMoved: true);
+            _move = FindMove(now);
+            if (_move is not null)
+            {
+                _delays.Start(_move.Name, now, hasMoved: true);
+            }
         }
 
         return _move is { } move && move.From == caller && held.Contains(move.Name) ? move.Name : "";
@@ -60,16 +75,25 @@ internal sealed class LeaseSpreading
         _nodes.GetValueOrDefault(holder.NodeId) is { } node && node.Holder == holder && node.IsPresent(now) ? node : null;
 
     // A move ends when its target has the lease, or can no longer take it.
-    private Move? GetMove(DateTimeOffset now) =>
-        _move is { } move
-        && now < move.End
-        && Find(move.To, now) is { } to
-        && to.Movable.Contains(move.Name)
-        && !to.Held.Contains(move.Name, StringComparer.OrdinalIgnoreCase)
-            ? move
-            : null;
+    private Move? GetMove(DateTimeOffset now)
+    {
+        if (_move is not { } move || now >= move.End)
+        {
+            return null;
+        }
 
-    // With a difference of one, the nodes would only exchange their numbers.
+        if (Find(move.To, now) is not { } target)
+        {
+            return null;
+        }
+
+        bool canTake = target.Movable.Contains(move.Name);
+        bool hasTaken = target.Held.Contains(move.Name, StringComparer.OrdinalIgnoreCase);
+        return canTake && !hasTaken ? move : null;
+    }
+
+    // The source must hold at least two leases more than the target. With only one more, the target would then have one more than the
+    // source, and the leases would be spread no better.
     private Move? FindMove(DateTimeOffset now)
     {
         Candidate[] nodes =

@@ -144,7 +144,8 @@ internal sealed partial class LogBrokerMachine
 
         if (!_publishers.TryGetValue(publisher, out SortedSet<string>? published))
         {
-            _publishers.Add(publisher, published = new SortedSet<string>(StringComparer.Ordinal));
+            published = new SortedSet<string>(StringComparer.Ordinal);
+            _publishers.Add(publisher, published);
         }
 
         node.State = message.Close ? LogNodeState.Done : LogNodeState.Publishing;

@@ -103,18 +103,36 @@ internal sealed class ConstraintEnforcer : IController
 
     // The scheduler avoids the node as soon as the node has reported its problem. If the next task also waits, all suitable nodes have a
     // problem or no free resources. Then more new tasks would not help. Only the task history shows that the slot has moved.
-    private static bool CanMove(ClusterTask task, Node from, Service? service, IStoreReader head) =>
-        from.Description?.Engine?.Labels.ContainsKey(NodeProblems.Label) == true
-        && task.Spec?.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
-        && head.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Spec?.Orchestration is not { TaskHistoryRetentionLimit: <= 1 }
-        && !head.TasksBySlot(task.ServiceId, task.Slot)
-            .Any(t => t.Annotations?.Labels.ContainsKey(MovedLabel) == true && Equals(t.SpecVersion, task.SpecVersion))
-        && head.All<Node>()
+    private static bool CanMove(ClusterTask task, Node from, Service? service, IStoreReader head)
+    {
+        bool hasProblem = from.Description?.Engine?.Labels.ContainsKey(NodeProblems.Label) == true;
+        bool mayRestart = task.Spec?.Restart?.Condition != RestartPolicy.Types.RestartCondition.None;
+        if (!hasProblem || !mayRestart)
+        {
+            return false;
+        }
+
+        Cluster? cluster = head.GetByName<Cluster>(SwarmDefaults.ClusterName);
+        bool keepsHistory = cluster?.Spec?.Orchestration is not { TaskHistoryRetentionLimit: <= 1 };
+        if (!keepsHistory)
+        {
+            return false;
+        }
+
+        bool hasMoved = head.TasksBySlot(task.ServiceId, task.Slot)
+            .Any(t => t.Annotations?.Labels.ContainsKey(MovedLabel) == true && Equals(t.SpecVersion, task.SpecVersion));
+        if (hasMoved)
+        {
+            return false;
+        }
+
+        return head.All<Node>()
             .Any(node =>
                 NodeRules.AcceptsTasks(node)
                 && node.Description.GetProblem().Length == 0
                 && NodeFit.Matches(service?.Spec?.Task ?? task.Spec, node)
             );
+    }
 
     // Each node has processors and memory. Zero means that the node could not read them.
     private static Node WithEnoughUnknownResources(Node node)

@@ -130,7 +130,11 @@ internal sealed class LoadTable
     /// <summary>Deletes the reports that are too old.</summary>
     public void Expire(DateTimeOffset now)
     {
-        _values.Where(v => now - v.Value.At > MaxAge).ToList().ForEach(v => _values.Remove(v.Key));
+        foreach (var expired in _values.Where(v => now - v.Value.At > MaxAge).ToList())
+        {
+            _values.Remove(expired.Key);
+        }
+
         foreach (string nodeId in _traffic.Where(t => now - t.Value.At > MaxAge).Select(static t => t.Key).ToList())
         {
             _traffic.Remove(nodeId);
@@ -141,10 +145,17 @@ internal sealed class LoadTable
     /// <summary>Gets the ids of the nodes that can send clients to the service, but have not reported them. Do not change the set.</summary>
     /// <param name="nodes">The current states of the nodes.</param>
     /// <param name="version">The version of the targets that the nodes must have applied. Null for any version.</param>
-    public SortedSet<string> FindSilent(NodeSets nodes, ulong? version = null) =>
-        version is null
-            ? (_silent = Refresh(_silent, nodes, null)).Ids
-            : (_silentForVersion = Refresh(_silentForVersion, nodes, version)).Ids;
+    public SortedSet<string> FindSilent(NodeSets nodes, ulong? version = null)
+    {
+        if (version is null)
+        {
+            _silent = Refresh(_silent, nodes, null);
+            return _silent.Ids;
+        }
+
+        _silentForVersion = Refresh(_silentForVersion, nodes, version);
+        return _silentForVersion.Ids;
+    }
 
     /// <summary>Gets the load for a target.</summary>
     /// <param name="target">The target.</param>
@@ -241,18 +252,23 @@ internal sealed class LoadTable
 
     // Only managers read a URL. Without a page, the value comes from a host program. A worker can claim to run any program. So its claim counts
     // only if the stored spec shows that the service is declared work of a host program.
-    private static bool CanKnowTotals(Node node, string serviceId, ServiceSpec spec, ScalingSettings settings, IStoreReader state) =>
-        node.Role == NodeRole.Manager
-        || (
-            settings.MetricsPage.Length == 0
-            && spec.Task?.Generic?.Kind == RuntimeNames.InProcess
-            && (
-                (
-                    spec.Annotations.Labels.ContainsKey(DeployedReplicas.DeclarationLabel)
-                    && node.Description?.Engine?.Labels.ContainsKey(ProgramLabels.ServicePrefix + spec.Annotations.Name) == true
-                ) || state.TasksByServiceAndNode(serviceId, node.Id).Any(static t => t.DesiredState <= TaskState.Running)
-            )
-        );
+    private static bool CanKnowTotals(Node node, string serviceId, ServiceSpec spec, ScalingSettings settings, IStoreReader state)
+    {
+        if (node.Role == NodeRole.Manager)
+        {
+            return true;
+        }
+
+        if (settings.MetricsPage.Length > 0 || spec.Task?.Generic?.Kind != RuntimeNames.InProcess)
+        {
+            return false;
+        }
+
+        bool declaresService =
+            spec.Annotations.Labels.ContainsKey(DeployedReplicas.DeclarationLabel)
+            && node.Description?.Engine?.Labels.ContainsKey(ProgramLabels.ServicePrefix + spec.Annotations.Name) == true;
+        return declaresService || state.TasksByServiceAndNode(serviceId, node.Id).Any(static t => t.DesiredState <= TaskState.Running);
+    }
 
     // Gets the measured amount for a value of 1. During an update, tasks can have different reservations.
     private static double GetUnit(ScalingTarget target, ClusterTask task)

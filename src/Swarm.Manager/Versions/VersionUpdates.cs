@@ -132,7 +132,8 @@ internal sealed class VersionUpdates(ServiceAdmission admission) : IController
         {
             if (!_followers.TryGetValue(key, out SortedSet<string>? followers))
             {
-                _followers.Add(key, followers = new SortedSet<string>(StringComparer.Ordinal));
+                followers = new SortedSet<string>(StringComparer.Ordinal);
+                _followers.Add(key, followers);
             }
 
             followers.Add(after!.Id);

@@ -63,8 +63,14 @@ public readonly record struct IpvsServiceKey
     }
 
     /// <inheritdoc/>
-    public override string ToString() =>
-        Address is null
-            ? $"mark {Mark}{(Family == AddressFamily.InterNetworkV6 ? " (IPv6)" : "")}"
-            : $"{Protocol.ToString().ToLowerInvariant()} {new IPEndPoint(Address, Port)}";
+    public override string ToString()
+    {
+        if (Address is null)
+        {
+            string family = Family == AddressFamily.InterNetworkV6 ? " (IPv6)" : "";
+            return $"mark {Mark}{family}";
+        }
+
+        return $"{Protocol.ToString().ToLowerInvariant()} {new IPEndPoint(Address, Port)}";
+    }
 }

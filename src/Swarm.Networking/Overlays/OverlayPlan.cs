@@ -103,7 +103,8 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
             {
                 if (!tasks.TryGetValue(endpoint.Namespace, out List<KernelEntry[]>? parts))
                 {
-                    tasks.Add(endpoint.Namespace, parts = []);
+                    parts = [];
+                    tasks.Add(endpoint.Namespace, parts);
                 }
 
                 parts.Add([

@@ -82,8 +82,12 @@ internal sealed record LinkEntry(string Name, string Kind, int Mtu, PhysicalAddr
 
     public override int GetHashCode() => Mtu;
 
-    public override string ToString() =>
-        $"link {Name} ({Kind}, MTU {Mtu}{(Master.Length > 0 ? $", port of {Master}" : "")}{(IsUp ? "" : ", down")})";
+    public override string ToString()
+    {
+        string master = Master.Length > 0 ? $", port of {Master}" : "";
+        string down = IsUp ? "" : ", down";
+        return $"link {Name} ({Kind}, MTU {Mtu}{master}{down})";
+    }
 }
 
 /// <summary>A setting in <c>/proc/sys</c>.</summary>

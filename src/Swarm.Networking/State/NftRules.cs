@@ -35,7 +35,9 @@ internal static class NftRules
 
             // Chains for address translation always exist, also without rules. Otherwise they would be created while connections start,
             // which can break these connections.
-            if (rules.Length > 0 || (nftHook.Type == "nat" && hook != PacketHook.TranslateLocalFirst && entry.Rules.Count > 0))
+            bool isPermanent = nftHook.Type == "nat" && hook != PacketHook.TranslateLocalFirst;
+            bool isNeededWithoutRules = isPermanent && entry.Rules.Count > 0;
+            if (rules.Length > 0 || isNeededWithoutRules)
             {
                 chains.Add(new NftChain(chain, [.. Write(rules, entry.IsIPv6 ? "ip6" : "ip")]) { Hook = nftHook });
             }
@@ -65,11 +67,23 @@ internal static class NftRules
         }
     }
 
-    private static bool IsMarkByAddress(PacketRule rule) =>
-        rule.Action is PacketAction.SetMark
-        && rule.Destination is { } to
-        && to.PrefixLength == (to.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6 ? 128 : 32)
-        && rule == new PacketRule(rule.Hook, rule.Action) { Destination = rule.Destination };
+    private static bool IsMarkByAddress(PacketRule rule)
+    {
+        if (rule.Action is not PacketAction.SetMark || rule.Destination is not { } to)
+        {
+            return false;
+        }
+
+        int addressBits = to.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6 ? 128 : 32;
+        if (to.PrefixLength != addressBits)
+        {
+            return false;
+        }
+
+        // The destination must be the only condition of the rule.
+        var destinationOnly = new PacketRule(rule.Hook, rule.Action) { Destination = rule.Destination };
+        return rule == destinationOnly;
+    }
 
     private static string Write(PacketRule rule, string family)
     {
@@ -125,16 +139,13 @@ internal static class NftRules
         foreach (PacketTarget target in to.Targets)
         {
             string range = target.Weight == 1 ? $"{total}" : $"{total}-{total + target.Weight - 1}";
-            map.Append(
-                CultureInfo.InvariantCulture,
-                $"{(total > 0 ? ", " : "")}{range} : {target.Address}{(target.Port > 0 ? $" . {target.Port}" : "")}"
-            );
+            string separator = total > 0 ? ", " : "";
+            string port = target.Port > 0 ? $" . {target.Port}" : "";
+            map.Append(CultureInfo.InvariantCulture, $"{separator}{range} : {target.Address}{port}");
             total += target.Weight;
         }
 
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"dnat to {(to.IsSticky ? $"jhash {family} saddr" : "numgen inc")} mod {total} map {{ {map} }}"
-        );
+        string number = to.IsSticky ? $"jhash {family} saddr" : "numgen inc";
+        return string.Create(CultureInfo.InvariantCulture, $"dnat to {number} mod {total} map {{ {map} }}");
     }
 }

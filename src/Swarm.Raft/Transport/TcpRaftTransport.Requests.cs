@@ -140,7 +140,8 @@ public sealed partial class TcpRaftTransport
 
             if (!_idleConnections.TryGetValue(member, out Stack<TcpPeerConnection>? idle))
             {
-                _idleConnections.Add(member, idle = new Stack<TcpPeerConnection>());
+                idle = new Stack<TcpPeerConnection>();
+                _idleConnections.Add(member, idle);
             }
 
             idle.Push(connection);

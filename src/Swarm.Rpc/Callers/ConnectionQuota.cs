@@ -87,7 +87,8 @@ internal sealed class ConnectionLimiter(int max)
     {
         if (!_sources.TryGetValue(source, out LinkedList<long>? ids))
         {
-            _sources.Add(source, ids = []);
+            ids = [];
+            _sources.Add(source, ids);
         }
 
         _connections.Add(connection, (source, ids.AddLast(connection)));

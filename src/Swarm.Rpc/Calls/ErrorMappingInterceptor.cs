@@ -53,7 +53,10 @@ public sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercepto
         }
         finally
         {
-            await (requests?.EndAsync() ?? Task.CompletedTask);
+            if (requests is not null)
+            {
+                await requests.EndAsync();
+            }
         }
     }
 
@@ -97,8 +100,15 @@ public sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercepto
         }
         finally
         {
-            await (requests?.EndAsync() ?? Task.CompletedTask);
-            await (responses?.EndAsync() ?? Task.CompletedTask);
+            if (requests is not null)
+            {
+                await requests.EndAsync();
+            }
+
+            if (responses is not null)
+            {
+                await responses.EndAsync();
+            }
         }
     }
 

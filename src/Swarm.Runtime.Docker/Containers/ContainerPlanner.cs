@@ -202,7 +202,8 @@ internal static partial class ContainerPlanner
             create.HostConfig.PortBindings ??= new SortedDictionary<string, IList<PortBinding>>(StringComparer.Ordinal);
             if (!create.HostConfig.PortBindings.TryGetValue(key, out IList<PortBinding>? bindings))
             {
-                create.HostConfig.PortBindings[key] = bindings = [];
+                bindings = [];
+                create.HostConfig.PortBindings[key] = bindings;
             }
 
             bindings.Add(

@@ -71,15 +71,24 @@ internal sealed class TaskSockets(Uri engine, string? api)
     // A task with the engine's socket controls the machine, so the API gives it no other rights. This is only true if both sockets have the
     // same owner: an engine can also belong to a user without these rights. The second path of the engine's socket, /run/docker.sock, is not
     // replaced.
-    private bool IsReplaced(string source) =>
-        api is not null
-        && engine.Scheme == "unix"
-        && (
-            source == api
-            || (
-                source == engine.LocalPath
-                && FileStatus.Get(api) is var own
-                && (own.Kind == FileKind.None || own.User == FileStatus.Get(source, followLink: true).User)
-            )
-        );
+    private bool IsReplaced(string source)
+    {
+        if (api is null || engine.Scheme != "unix")
+        {
+            return false;
+        }
+
+        if (source == api)
+        {
+            return true;
+        }
+
+        if (source != engine.LocalPath)
+        {
+            return false;
+        }
+
+        var own = FileStatus.Get(api);
+        return own.Kind == FileKind.None || own.User == FileStatus.Get(source, followLink: true).User;
+    }
 }

@@ -36,7 +36,8 @@ internal sealed class EngineEvents(
         {
             if (!_watches.TryGetValue(containerId, out List<ContainerWatch>? list))
             {
-                _watches.Add(containerId, list = []);
+                list = [];
+                _watches.Add(containerId, list);
             }
 
             list.Add(watch);

@@ -75,7 +75,11 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
         }
 
         await _stop.CancelAsync();
-        await (loop ?? Task.CompletedTask);
+        if (loop is not null)
+        {
+            await loop;
+        }
+
         _stop.Dispose();
     }
 

@@ -13,11 +13,8 @@ internal static class ContainerPorts
     public static PortStatus? Of(ContainerInspectResponse container, ClusterTask task)
     {
         var status = new PortStatus();
-        foreach (
-            (string key, IList<PortBinding>? bindings) in (
-                container.NetworkSettings?.Ports ?? new Dictionary<string, IList<PortBinding>>()
-            ).OrderBy(static p => p.Key, StringComparer.Ordinal)
-        )
+        IDictionary<string, IList<PortBinding>> ports = container.NetworkSettings?.Ports ?? new Dictionary<string, IList<PortBinding>>();
+        foreach ((string key, IList<PortBinding>? bindings) in ports.OrderBy(static p => p.Key, StringComparer.Ordinal))
         {
             string[] parts = key.Split('/');
             if (
@@ -51,18 +48,14 @@ internal static class ContainerPorts
     }
 
     // A container port can be published several times. A port that the engine selected cannot belong to an entry with a fixed port.
-    private static string NameOf(ClusterTask task, uint target, PortConfig.Types.Protocol protocol, uint published) =>
-        (task.Endpoint?.Ports ?? [])
+    private static string NameOf(ClusterTask task, uint target, PortConfig.Types.Protocol protocol, uint published)
+    {
+        List<PortConfig> entries = (task.Endpoint?.Ports ?? [])
             .Where(p => p.PublishMode == PortConfig.Types.PublishMode.Host && p.TargetPort == target && p.Protocol == protocol)
-            .MinBy(p =>
-            {
-                if (p.PublishedPort == published)
-                {
-                    return 0;
-                }
-
-                return p.PublishedPort == 0 ? 1 : 2;
-            })
-            ?.Name
-        ?? "";
+            .ToList();
+        PortConfig? withSamePort = entries.Find(p => p.PublishedPort == published);
+        PortConfig? withoutFixedPort = entries.Find(static p => p.PublishedPort == 0);
+        PortConfig? best = withSamePort ?? withoutFixedPort ?? entries.FirstOrDefault();
+        return best?.Name ?? "";
+    }
 }

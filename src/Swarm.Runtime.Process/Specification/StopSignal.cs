@@ -84,11 +84,13 @@ internal static class StopSignal
             return start;
         }
 
-        bool fits =
-            rest[0] == sign
-            && int.TryParse(rest.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out int offset)
-            && (start = sign == '+' ? start + offset : start - offset) is >= MinRealTime and <= MaxRealTime;
-        return fits ? start : null;
+        if (rest[0] != sign || !int.TryParse(rest.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out int offset))
+        {
+            return null;
+        }
+
+        int signal = sign == '+' ? start + offset : start - offset;
+        return signal is >= MinRealTime and <= MaxRealTime ? signal : null;
     }
 
     private static TaskControllerException Unknown(string text) =>

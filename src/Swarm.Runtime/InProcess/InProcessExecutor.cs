@@ -112,7 +112,8 @@ public sealed class InProcessExecutor : ExecutorBase
             {
                 TimeSpan grace = InProcessPayload.TryRead(task)?.StopGracePeriod.OrDefault(_options.StopGracePeriod)
                     ?? _options.StopGracePeriod;
-                _runs.Add(task.Id, run = new InProcessRun(_options, _mailboxes.Time, grace));
+                run = new InProcessRun(_options, _mailboxes.Time, grace);
+                _runs.Add(task.Id, run);
             }
         }
 

@@ -20,7 +20,8 @@ internal sealed class FailureMemory(PlacementOptions options)
 
         if (!_nodes.TryGetValue(version, out SortedDictionary<string, NodeInfo>? nodes))
         {
-            _nodes.Add(version, nodes = new SortedDictionary<string, NodeInfo>(StringComparer.Ordinal));
+            nodes = new SortedDictionary<string, NodeInfo>(StringComparer.Ordinal);
+            _nodes.Add(version, nodes);
         }
 
         nodes[node.Id] = node;
@@ -77,7 +78,8 @@ internal sealed class FailureList
     {
         if (!_failures.TryGetValue(version, out List<(string TaskId, DateTimeOffset At)>? list))
         {
-            _failures.Add(version, list = []);
+            list = [];
+            _failures.Add(version, list);
         }
 
         if (list.Exists(f => f.TaskId == taskId))

@@ -166,7 +166,8 @@ public sealed class NodeSet
         node.Book(task, 1);
         Networks.Book(task, node.Reach, 1);
         Volumes.Book(task, 1);
-        _tasks.Add(task.Id, placed = new Placed(node, task, active));
+        placed = new Placed(node, task, active);
+        _tasks.Add(task.Id, placed);
         CountTask(placed, 1);
         return freed;
     }
@@ -248,19 +249,21 @@ public sealed class NodeSet
         Failures.Add(node, version, task.Id, at < now ? at : now, now);
     }
 
-    private static bool UseSameResources(ClusterTask held, ClusterTask task) =>
-        ReferenceEquals(held, task)
-        || (
-            (ReferenceEquals(held.Spec, task.Spec) || Equals(held.Spec?.Resources, task.Spec?.Resources))
-            && (
-                ReferenceEquals(held.AssignedGenericResources, task.AssignedGenericResources)
-                || held.AssignedGenericResources.Equals(task.AssignedGenericResources)
-            )
-            && (ReferenceEquals(held.Endpoint, task.Endpoint) || Equals(held.Endpoint, task.Endpoint))
-            && (ReferenceEquals(held.Networks, task.Networks) || held.Networks.Equals(task.Networks))
-            && (ReferenceEquals(held.Volumes, task.Volumes) || held.Volumes.Equals(task.Volumes))
-            && held.ServiceId == task.ServiceId
-        );
+    private static bool UseSameResources(ClusterTask held, ClusterTask task)
+    {
+        if (ReferenceEquals(held, task))
+        {
+            return true;
+        }
+
+        bool hasSameResources = ReferenceEquals(held.Spec, task.Spec) || Equals(held.Spec?.Resources, task.Spec?.Resources);
+        return hasSameResources
+            && Equals(held.AssignedGenericResources, task.AssignedGenericResources)
+            && Equals(held.Endpoint, task.Endpoint)
+            && Equals(held.Networks, task.Networks)
+            && Equals(held.Volumes, task.Volumes)
+            && held.ServiceId == task.ServiceId;
+    }
 
     // A task that must stop keeps its resources until its work has ended.
     private NodeChange SetActive(Placed placed, bool isActive)
@@ -310,7 +313,8 @@ public sealed class NodeSet
     {
         if (!_nodes.TryGetValue(nodeId, out NodeInfo? info))
         {
-            _nodes.Add(nodeId, info = new NodeInfo(nodeId, Networks, Volumes));
+            info = new NodeInfo(nodeId, Networks, Volumes);
+            _nodes.Add(nodeId, info);
         }
 
         return info;

@@ -16,7 +16,8 @@ internal sealed class ServiceIndex
     {
         if (!_services.TryGetValue(serviceId, out ServiceNodes? nodes))
         {
-            _services.Add(serviceId, nodes = new ServiceNodes());
+            nodes = new ServiceNodes();
+            _services.Add(serviceId, nodes);
         }
 
         nodes.Move(node, from, to);
@@ -83,7 +84,8 @@ internal sealed class ServiceNodes
         {
             if (!_groups.TryGetValue(to, out HashSet<NodeInfo>? nodes))
             {
-                _groups.Add(to, nodes = _unused ?? []);
+                nodes = _unused ?? [];
+                _groups.Add(to, nodes);
                 _unused = null;
             }
 

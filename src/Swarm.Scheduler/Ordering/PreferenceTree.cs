@@ -116,7 +116,8 @@ internal sealed class PreferenceTree : ICandidates
         {
             if (!_index.TryGetValue(value, out Branch? child))
             {
-                _index.Add(value, child = new Branch());
+                child = new Branch();
+                _index.Add(value, child);
                 _children.Add(value, child);
             }
 

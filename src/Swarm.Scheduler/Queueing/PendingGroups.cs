@@ -39,7 +39,9 @@ internal sealed class PendingGroups
 
         if (!_groups.TryGetValue(key, out TaskGroup? group))
         {
-            _groups.Add(key, group = new TaskGroup(task, ++_groupNumber));
+            _groupNumber++;
+            group = new TaskGroup(task, _groupNumber);
+            _groups.Add(key, group);
         }
 
         pending = new PendingTask(task, group);
@@ -51,7 +53,7 @@ internal sealed class PendingGroups
         }
 
         // An older task changes the place of its group.
-        Leave(group);
+        RemoveFromQueues(group);
         group.Add(pending);
         SetDue(group);
     }
@@ -66,7 +68,7 @@ internal sealed class PendingGroups
         pending.Group.Remove(pending);
         if (pending.Group.IsEmpty)
         {
-            Leave(pending.Group);
+            RemoveFromQueues(pending.Group);
             _groups.Remove(pending.Group.Key);
         }
     }
@@ -81,7 +83,7 @@ internal sealed class PendingGroups
 
     public void SetDue(TaskGroup group)
     {
-        Leave(group);
+        RemoveFromQueues(group);
         group.IsDue = true;
         _due.Add(group);
     }
@@ -91,11 +93,11 @@ internal sealed class PendingGroups
     /// <param name="isExplained">False if the group still has an old explanation.</param>
     public void SetWaiting(TaskGroup group, bool isExplained = true)
     {
-        Leave(group);
+        RemoveFromQueues(group);
         Waiting.Add(group, isExplained);
     }
 
-    private void Leave(TaskGroup group)
+    private void RemoveFromQueues(TaskGroup group)
     {
         if (group.IsDue)
         {

@@ -74,7 +74,8 @@ internal sealed class WaitingGroups
     {
         if (!lists.TryGetValue(key, out LinkedList<TaskGroup>? list))
         {
-            lists.Add(key, list = new LinkedList<TaskGroup>());
+            list = new LinkedList<TaskGroup>();
+            lists.Add(key, list);
         }
 
         return list;

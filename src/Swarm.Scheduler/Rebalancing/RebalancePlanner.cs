@@ -189,7 +189,8 @@ internal sealed class MovableService
             Labels = PreferenceTree.LabelsOf(task);
             if (!_byNode.TryGetValue(task.NodeId, out Stack<ClusterTask>? onNode))
             {
-                _byNode.Add(task.NodeId, onNode = new Stack<ClusterTask>());
+                onNode = new Stack<ClusterTask>();
+                _byNode.Add(task.NodeId, onNode);
             }
 
             onNode.Push(task);

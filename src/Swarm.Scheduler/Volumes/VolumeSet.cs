@@ -23,7 +23,8 @@ internal sealed class VolumeSet
         {
             if (!_byGroup.TryGetValue(group, out SortedSet<string>? members))
             {
-                _byGroup.Add(group, members = new SortedSet<string>(StringComparer.Ordinal));
+                members = new SortedSet<string>(StringComparer.Ordinal);
+                _byGroup.Add(group, members);
             }
 
             members.Add(volume.Id);
@@ -71,7 +72,8 @@ internal sealed class VolumeSet
                 bool isReader = requests.Any(r => r.Target == volume.Target && r.IsReadOnly);
                 if (!_users.TryGetValue(volume.Id, out List<VolumeUser>? users))
                 {
-                    _users.Add(volume.Id, users = []);
+                    users = [];
+                    _users.Add(volume.Id, users);
                 }
 
                 users.Add(new VolumeUser(task.Id, task.NodeId, isReader));

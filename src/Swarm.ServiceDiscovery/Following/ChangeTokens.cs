@@ -20,7 +20,8 @@ internal sealed class ChangeTokens
         string id = serviceId ?? List;
         if (!_sources.TryGetValue(id, out CancellationTokenSource? source))
         {
-            _sources.Add(id, source = new CancellationTokenSource());
+            source = new CancellationTokenSource();
+            _sources.Add(id, source);
         }
 
         return new CancellationChangeToken(source.Token);

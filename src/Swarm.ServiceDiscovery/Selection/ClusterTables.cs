@@ -196,7 +196,8 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
             _tasks.Add(id, task);
             if (!_tasksOfServices.TryGetValue(task.ServiceId, out var tasks))
             {
-                _tasksOfServices.Add(task.ServiceId, tasks = new(StringComparer.Ordinal));
+                tasks = new(StringComparer.Ordinal);
+                _tasksOfServices.Add(task.ServiceId, tasks);
             }
 
             tasks.Add(id, task);

@@ -55,7 +55,8 @@ public sealed class SharedTaskFields
                 _bytes = 0;
             }
 
-            _fields[field] = bytes = field.ToByteArray();
+            bytes = field.ToByteArray();
+            _fields[field] = bytes;
             _bytes += bytes.Length;
         }
 

@@ -90,7 +90,9 @@ internal sealed class GossipCipher : IDisposable
     {
         output[0] = Version;
         nonce.CopyTo(output[1..]);
-        _keys[0].Encrypt(nonce, message, output.Slice(1 + NonceBytes, message.Length), output[^TagBytes..], header);
+        Span<byte> encrypted = output.Slice(1 + NonceBytes, message.Length);
+        Span<byte> tag = output[^TagBytes..];
+        _keys[0].Encrypt(nonce, message, encrypted, tag, header);
     }
 
     private byte[]? Decrypt(ReadOnlySpan<byte> data, ReadOnlySpan<byte> header)
@@ -100,12 +102,15 @@ internal sealed class GossipCipher : IDisposable
             return null;
         }
 
+        ReadOnlySpan<byte> nonce = data.Slice(1, NonceBytes);
+        ReadOnlySpan<byte> encrypted = data[(1 + NonceBytes)..^TagBytes];
+        ReadOnlySpan<byte> tag = data[^TagBytes..];
         byte[] message = new byte[data.Length - Overhead];
         foreach (AesGcm key in _keys)
         {
             try
             {
-                key.Decrypt(data.Slice(1, NonceBytes), data[(1 + NonceBytes)..^TagBytes], data[^TagBytes..], message, header);
+                key.Decrypt(nonce, encrypted, tag, message, header);
                 return message;
             }
             catch (AuthenticationTagMismatchException)

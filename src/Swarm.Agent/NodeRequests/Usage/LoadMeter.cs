@@ -124,7 +124,8 @@ internal sealed class LoadMeter(
             // A function that hangs gets no more calls.
             if (_calls.GetValueOrDefault(name) is not { IsCompleted: false } call)
             {
-                _calls[name] = call = CallAsync(name, token);
+                call = CallAsync(name, token);
+                _calls[name] = call;
             }
 
             value.Value = await call.WaitAsync(token);

@@ -32,7 +32,8 @@ internal static class ContainerClaims
 
         if (body["Env"] is not JsonArray variables)
         {
-            body["Env"] = variables = new JsonArray();
+            variables = new JsonArray();
+            body["Env"] = variables;
         }
 
         variables.RemoveAll(static v => v.AsText().StartsWith(ClaimedResources.VariablePrefix, StringComparison.Ordinal));
@@ -43,7 +44,8 @@ internal static class ContainerClaims
 
         if (body["Labels"] is not JsonObject labels)
         {
-            body["Labels"] = labels = new JsonObject();
+            labels = new JsonObject();
+            body["Labels"] = labels;
         }
 
         labels[Label] = JsonFields.WriteText(claims.Select(Describe).ToJson());

@@ -156,7 +156,8 @@ internal sealed class CreateBody
         conditions.AddRange(found.Select(v => v[prefix.Length..]));
         if (Json["Labels"] is not JsonObject labels)
         {
-            Json["Labels"] = labels = new JsonObject();
+            labels = new JsonObject();
+            Json["Labels"] = labels;
         }
 
         labels[label] = JsonFields.WriteText(new JsonArray([.. conditions.Select(static c => (JsonNode?)c)]));

@@ -56,7 +56,8 @@ internal sealed class EngineTable(ContainerPlacer placer)
 
         if (!_engines.TryGetValue(details.Id, out KnownEngine? engine))
         {
-            _engines.Add(details.Id, engine = new KnownEngine(address, details));
+            engine = new KnownEngine(address, details);
+            _engines.Add(details.Id, engine);
         }
 
         engine.Details = details;

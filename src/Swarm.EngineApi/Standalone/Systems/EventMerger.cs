@@ -104,7 +104,8 @@ internal static class EventLine
         {
             if (actor["Attributes"] is not JsonObject attributes)
             {
-                actor["Attributes"] = attributes = new JsonObject();
+                attributes = new JsonObject();
+                actor["Attributes"] = attributes;
             }
 
             attributes["node.id"] = engine.Id;

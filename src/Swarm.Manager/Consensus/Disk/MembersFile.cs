@@ -37,7 +37,8 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
 
         foreach (ulong id in members.RemovedIds)
         {
-            text.Append(CultureInfo.InvariantCulture, $"removed {id:x}{(members.IsRemovedByMajority(id) ? $" {ByMajority}" : "")}\n");
+            string suffix = members.IsRemovedByMajority(id) ? $" {ByMajority}" : "";
+            text.Append(CultureInfo.InvariantCulture, $"removed {id:x}{suffix}\n");
         }
 
         ManagerKeys.Replace(files, path, Encoding.UTF8.GetBytes(text.ToString()));

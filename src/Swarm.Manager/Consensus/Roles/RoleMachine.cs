@@ -191,7 +191,9 @@ internal sealed class RoleMachine(TimeSpan retryDelay) : ILeaderMachine
         bool isDone = node is null || node.Role == desired;
         bool isLost = desired == NodeRole.Manager && _lost.Contains(nodeId);
         bool isLearner = desired == NodeRole.Manager && _learners.Contains(nodeId);
-        if (!_isLeader || (isDone && !isStray && !isLearner && !isLost) || _timers.IsSet(nodeId) || _inProgress.Contains(nodeId))
+        bool needsChange = !isDone || isStray || isLearner || isLost;
+        bool mustWait = _timers.IsSet(nodeId) || _inProgress.Contains(nodeId);
+        if (!_isLeader || !needsChange || mustWait)
         {
             return;
         }

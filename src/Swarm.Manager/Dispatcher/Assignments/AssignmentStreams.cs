@@ -281,7 +281,8 @@ internal sealed class DependentNodes
     {
         if (!_nodes.TryGetValue(key, out SortedSet<string>? nodes))
         {
-            _nodes.Add(key, nodes = new SortedSet<string>(StringComparer.Ordinal));
+            nodes = new SortedSet<string>(StringComparer.Ordinal);
+            _nodes.Add(key, nodes);
         }
 
         nodes.Add(nodeId);

@@ -162,7 +162,8 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         {
             if (!_keysByTask.TryGetValue(task.Id, out List<string>? keys))
             {
-                _keysByTask.Add(task.Id, keys = []);
+                keys = [];
+                _keysByTask.Add(task.Id, keys);
             }
 
             keys.Add(key);

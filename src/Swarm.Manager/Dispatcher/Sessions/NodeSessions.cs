@@ -62,11 +62,9 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         // A node can have its session from an earlier leadership term, or from another manager. A node that is DOWN must register again.
         bool isUnknown = !_byNode.ContainsKey(node.Id);
         NodeSession session = GetOrAdd(node.Id);
-        if (
-            (isUnknown || (_managers.Count > 1 && !session.IsConnected && session.Id != sessionId))
-            && SwarmId.IsValid(sessionId)
-            && node.Status?.State != NodeStatus.Types.State.Down
-        )
+        bool mayBeFromOtherManager = _managers.Count > 1 && !session.IsConnected && session.Id != sessionId;
+        bool mayContinue = SwarmId.IsValid(sessionId) && node.Status?.State != NodeStatus.Types.State.Down;
+        if ((isUnknown || mayBeFromOtherManager) && mayContinue)
         {
             session.Id = sessionId;
             session.IsLeaving = false;

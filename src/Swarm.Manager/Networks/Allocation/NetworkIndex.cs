@@ -103,7 +103,8 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
     {
         if (!_entries.TryGetValue(id, out AllocatedNetwork? entry))
         {
-            _entries.Add(id, entry = new AllocatedNetwork(id));
+            entry = new AllocatedNetwork(id);
+            _entries.Add(id, entry);
         }
 
         return entry;
@@ -404,7 +405,8 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
 
         if (!_needs.TryGetValue(nodeId, out SortedSet<string>? needs))
         {
-            _needs.Add(nodeId, needs = new SortedSet<string>(StringComparer.Ordinal));
+            needs = new SortedSet<string>(StringComparer.Ordinal);
+            _needs.Add(nodeId, needs);
         }
 
         _ = isNeeded ? needs.Add(networkId) : needs.Remove(networkId);

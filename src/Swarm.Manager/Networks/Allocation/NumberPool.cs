@@ -64,7 +64,8 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
 
             if (!_rivals.TryGetValue(number, out List<NumberOwner>? rivals))
             {
-                _rivals.Add(number, rivals = []);
+                rivals = [];
+                _rivals.Add(number, rivals);
             }
 
             if (!rivals.Contains(owner))

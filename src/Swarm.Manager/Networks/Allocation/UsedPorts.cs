@@ -40,7 +40,8 @@ internal sealed class UsedPorts(WaitingList waiting)
     {
         if (!_pools.TryGetValue(protocol, out NumberPool? pool))
         {
-            _pools.Add(protocol, pool = new NumberPool(16, FirstAutomatic, LastAutomatic));
+            pool = new NumberPool(16, FirstAutomatic, LastAutomatic);
+            _pools.Add(protocol, pool);
         }
 
         return pool;

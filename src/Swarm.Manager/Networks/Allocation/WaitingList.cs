@@ -44,7 +44,8 @@ internal sealed class WaitingList
             _entries.Add(owner, (shortage, ++_lastNumber));
             if (!_queues.TryGetValue(shortage.Key, out SortedDictionary<long, NumberOwner>? queue))
             {
-                _queues.Add(shortage.Key, queue = []);
+                queue = [];
+                _queues.Add(shortage.Key, queue);
             }
 
             queue.Add(_lastNumber, owner);

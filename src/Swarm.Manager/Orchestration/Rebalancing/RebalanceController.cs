@@ -131,19 +131,33 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
     }
 
     // The cluster can have changed since the plan was created.
-    private static bool IsPossible(IStoreReader head, TaskMove move) =>
-        head.Get<Service>(move.ServiceId) is { Spec.Replicated: not null } service
-        && RebalancePlans.FindObstacle(service) is null
-        && head.Get<ClusterTask>(move.TaskId) is { } task
-        && task.ServiceId == move.ServiceId
-        && task.Slot == move.Slot
-        && task.NodeId == move.FromNodeId
-        && task.NodeId != move.ToNodeId
-        && RebalancePlans.CanMove(task, service, head)
-        && !NodeDrain.MustLeave(task, head)
-        && head.Get<Node>(move.ToNodeId) is { } node
-        && NodeRules.AcceptsTasks(node)
-        && new SlotTasks(head.TasksBySlot(move.ServiceId, move.Slot)).Runnable.Length == 1;
+    private static bool IsPossible(IStoreReader head, TaskMove move)
+    {
+        if (head.Get<Service>(move.ServiceId) is not { Spec.Replicated: not null } service)
+        {
+            return false;
+        }
+
+        if (RebalancePlans.FindObstacle(service) is not null || head.Get<ClusterTask>(move.TaskId) is not { } task)
+        {
+            return false;
+        }
+
+        bool isInPlannedSlot = task.ServiceId == move.ServiceId && task.Slot == move.Slot;
+        bool isOnSource = task.NodeId == move.FromNodeId && task.NodeId != move.ToNodeId;
+        if (!isInPlannedSlot || !isOnSource)
+        {
+            return false;
+        }
+
+        if (!RebalancePlans.CanMove(task, service, head) || NodeDrain.MustLeave(task, head))
+        {
+            return false;
+        }
+
+        bool targetAcceptsTasks = head.Get<Node>(move.ToNodeId) is { } node && NodeRules.AcceptsTasks(node);
+        return targetAcceptsTasks && new SlotTasks(head.TasksBySlot(move.ServiceId, move.Slot)).Runnable.Length == 1;
+    }
 
     private static void End(IStoreTransaction tx, TaskMoveInProgress move, MoveState state)
     {

@@ -5,10 +5,10 @@ namespace Swarm.Raft.Storage;
 /// Files that are no longer needed. They are deleted one at a time when there is time, because the deletion of a large file can take longer
 /// than several appends. If a crash restores some of them, the next start deletes them. Thread-safe.
 /// </summary>
-internal sealed class FileDeletionQueue(IBlockFileSystem files)
+internal sealed class FileDeletionQueue(IBlockFileSystem fileSystem)
 {
     private readonly Lock _lock = new();
-    private readonly Queue<(string Path, long Bytes, uint[] Keys)> _files = new();
+    private readonly Queue<(string Path, long Bytes, uint[] Keys)> _queue = new();
     private long _bytes;
     private int _unsynced;
 
@@ -20,7 +20,7 @@ internal sealed class FileDeletionQueue(IBlockFileSystem files)
         {
             lock (_lock)
             {
-                return _files.Count;
+                return _queue.Count;
             }
         }
     }
@@ -31,7 +31,7 @@ internal sealed class FileDeletionQueue(IBlockFileSystem files)
         {
             lock (_lock)
             {
-                return [.. _files.SelectMany(f => f.Keys)];
+                return [.. _queue.SelectMany(f => f.Keys)];
             }
         }
     }
@@ -40,7 +40,7 @@ internal sealed class FileDeletionQueue(IBlockFileSystem files)
     {
         lock (_lock)
         {
-            _files.Enqueue((path, bytes, [.. keys]));
+            _queue.Enqueue((path, bytes, [.. keys]));
             Interlocked.Add(ref _bytes, bytes);
         }
     }
@@ -52,7 +52,7 @@ internal sealed class FileDeletionQueue(IBlockFileSystem files)
         (string Path, long Bytes, uint[] Keys) file;
         lock (_lock)
         {
-            if (!_files.TryPeek(out file))
+            if (!_queue.TryPeek(out file))
             {
                 return false;
             }
@@ -60,17 +60,17 @@ internal sealed class FileDeletionQueue(IBlockFileSystem files)
 
         // Delete without the lock, because this may take long. The file stays in the queue until it is deleted. If two threads delete it,
         // the second deletion has no effect.
-        files.Delete(file.Path);
+        fileSystem.Delete(file.Path);
         NoteRemoval();
         lock (_lock)
         {
-            if (_files.TryPeek(out (string Path, long Bytes, uint[] Keys) first) && first.Path == file.Path)
+            if (_queue.TryPeek(out (string Path, long Bytes, uint[] Keys) first) && first.Path == file.Path)
             {
-                _files.Dequeue();
+                _queue.Dequeue();
                 Interlocked.Add(ref _bytes, -file.Bytes);
             }
 
-            return _files.Count > 0;
+            return _queue.Count > 0;
         }
     }
 
@@ -82,7 +82,7 @@ internal sealed class FileDeletionQueue(IBlockFileSystem files)
     {
         if (Interlocked.Exchange(ref _unsynced, 0) != 0)
         {
-            files.SyncDirectory(directory);
+            fileSystem.SyncDirectory(directory);
         }
     }
 }

@@ -41,7 +41,8 @@ internal static class LinearizabilityChecker
             var key = model.KeyOf(operation.Input);
             if (!parts.TryGetValue(key, out var part))
             {
-                parts[key] = part = [];
+                part = [];
+                parts[key] = part;
             }
 
             part.Add(operation);

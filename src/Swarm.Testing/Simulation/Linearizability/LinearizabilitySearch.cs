@@ -187,7 +187,8 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput>
         var words = _placed.AsSpan(first, end - first);
         if (!_seen.TryGetValue((_hash, state), out var sets))
         {
-            _seen[(_hash, state)] = sets = new(1);
+            sets = new(1);
+            _seen[(_hash, state)] = sets;
         }
 
         foreach (var (skip, other) in sets)

@@ -25,7 +25,8 @@ internal sealed class MemberNetworks(GossipContext context)
                 return false;
             }
 
-            _members.Add(member, networks = new SortedDictionary<string, State>(StringComparer.Ordinal));
+            networks = new SortedDictionary<string, State>(StringComparer.Ordinal);
+            _members.Add(member, networks);
         }
 
         bool isKnown = networks.TryGetValue(network, out State known);

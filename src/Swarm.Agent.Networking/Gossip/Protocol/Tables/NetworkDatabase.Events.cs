@@ -206,7 +206,8 @@ internal sealed partial class NetworkDatabase
         }
         else if (!message.HasLeft && message.Time > _left.GetValueOrDefault(message.Network) && CanCorrect())
         {
-            _left[message.Network] = _time = Math.Max(_time, message.Time) + 1;
+            _time = Math.Max(_time, message.Time) + 1;
+            _left[message.Network] = _time;
             Announce(message.Network, _time, hasLeft: true);
         }
     }
