@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.Options;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Swarm.Agent.Internal;
 using Swarm.Agent.Networking;
 using Swarm.Core;
@@ -24,7 +24,7 @@ public static class SwarmBuilderNetworksExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(configure);
-builder.Services.Configure(configure);
+        builder.Services.Configure(configure);
         builder.Services.Replace(
             ServiceDescriptor.Singleton<INodeNetworks>(services =>
             {

@@ -47,9 +47,9 @@ public partial class SwarmClient : IAsyncDisposable
         var calls = new ApiCalls(invoker, time);
         Nodes = new NodeOperations(calls);
         var tasks = new TaskOperations(calls);
-var services = new ServiceOperations(calls, tasks, time ?? TimeProvider.System);
-Tasks = tasks;
-Services = services;
+        var services = new ServiceOperations(calls, tasks, time ?? TimeProvider.System);
+        Tasks = tasks;
+        Services = services;
         Secrets = new SecretOperations(calls);
         Configs = new ConfigOperations(calls);
         Clusters = new ClusterOperations(calls);
@@ -73,10 +73,10 @@ Services = services;
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
 #pragma warning disable CS8618 // The test overrides the properties.
-protected SwarmClient() { }
+    protected SwarmClient() { }
 #pragma warning restore CS8618
 
-private SwarmClient(IRpcConnection connection, TimeProvider? time, TimeSpan callTimeout)
+    private SwarmClient(IRpcConnection connection, TimeProvider? time, TimeSpan callTimeout)
         : this(connection.Invoker, time, callTimeout) => _connection = connection;
 
     /// <summary>
@@ -147,8 +147,8 @@ private SwarmClient(IRpcConnection connection, TimeProvider? time, TimeSpan call
     /// <summary>Closes the connection if this client created it.</summary>
     /// <returns>Completes when the connection is closed.</returns>
     public virtual ValueTask DisposeAsync()
-{
-GC.SuppressFinalize(this);
-return _connection?.DisposeAsync() ?? ValueTask.CompletedTask;
-}
+    {
+        GC.SuppressFinalize(this);
+        return _connection?.DisposeAsync() ?? ValueTask.CompletedTask;
+    }
 }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.Options;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Http;
@@ -7,6 +6,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Swarm.Client;
 using Swarm.Dashboard;
 using Swarm.Dashboard.Http;
@@ -65,7 +65,7 @@ public static class SwarmDashboardEndpointExtensions
 
         DashboardLogin? login = services.GetService<DashboardLogin>();
         SwarmDashboardOptions options = services.GetService<IOptionsFactory<SwarmDashboardOptions>>()?.Create(Options.DefaultName) ?? new();
-options.ChangePolicy ??= login is null ? null : DashboardLogin.Scheme;
+        options.ChangePolicy ??= login is null ? null : DashboardLogin.Scheme;
         configure?.Invoke(options);
         options.Validate();
         ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(DashboardServer).FullName!);

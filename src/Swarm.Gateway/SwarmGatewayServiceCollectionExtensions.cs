@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.Options;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -26,12 +26,17 @@ public static class SwarmGatewayServiceCollectionExtensions
     public static IServiceCollection AddSwarmGateway(this IServiceCollection services, Action<SwarmGatewayOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
-        services.AddOptions<SwarmGatewayOptions>().Configure(configure ?? (static _ => { })).PostConfigure(static options => options.Validate()).ValidateOnStart();
+        services
+            .AddOptions<SwarmGatewayOptions>()
+            .Configure(configure ?? (static _ => { }))
+            .PostConfigure(static options => options.Validate())
+            .ValidateOnStart();
         if (services.All(static s => s.ServiceType != typeof(GatewayTraffic)))
         {
             services.AddSingleton(static s => new GatewayTraffic(s.GetService<TimeProvider>() ?? TimeProvider.System));
             services.AddSingleton<ITrafficSource>(static s => s.GetRequiredService<GatewayTraffic>());
-            services.AddHostedService(s => new GatewayServer(s.GetRequiredService<IOptions<SwarmGatewayOptions>>().Value,
+            services.AddHostedService(s => new GatewayServer(
+                s.GetRequiredService<IOptions<SwarmGatewayOptions>>().Value,
                 s.GetService<SwarmClient>()
                     ?? throw new SwarmException(
                         SwarmErrorCode.InvalidArgument,

@@ -46,10 +46,10 @@ public class SwarmNode : IAsyncDisposable
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
 #pragma warning disable CS8618 // The test overrides the members that use these fields.
-protected SwarmNode() { }
+    protected SwarmNode() { }
 #pragma warning restore CS8618
 
-/// <summary>Gets the id of the node. Empty until it is known.</summary>
+    /// <summary>Gets the id of the node. Empty until it is known.</summary>
     public virtual string NodeId => _context.Credentials.Current?.NodeId ?? "";
 
     /// <summary>Gets the id of the cluster. Empty until it is known.</summary>
@@ -158,7 +158,8 @@ protected SwarmNode() { }
     /// use.
     /// </exception>
     /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
-    public virtual Task CreateClusterAsync(CancellationToken cancellationToken = default) => CreateClusterAsync(static _ => { }, cancellationToken);
+    public virtual Task CreateClusterAsync(CancellationToken cancellationToken = default) =>
+        CreateClusterAsync(static _ => { }, cancellationToken);
 
     /// <summary>Creates a cluster with other options than those of the node. This node is its first manager.</summary>
     /// <param name="configure">
@@ -271,7 +272,12 @@ protected SwarmNode() { }
     /// InvalidArgument: the address, the token or an option is not valid. Other codes: as without options.
     /// </exception>
     /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
-    public virtual Task JoinAsync(string manager, string token, Action<SwarmNodeOptions> configure, CancellationToken cancellationToken = default)
+    public virtual Task JoinAsync(
+        string manager,
+        string token,
+        Action<SwarmNodeOptions> configure,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(manager);
         ArgumentNullException.ThrowIfNull(token);
@@ -335,8 +341,8 @@ protected SwarmNode() { }
 
     /// <inheritdoc/>
     public virtual async ValueTask DisposeAsync()
-{
-GC.SuppressFinalize(this);
+    {
+        GC.SuppressFinalize(this);
         await StopAsync();
         if (_context.Dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
         {

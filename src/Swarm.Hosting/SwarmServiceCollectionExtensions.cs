@@ -134,40 +134,41 @@ public static class SwarmServiceCollectionExtensions
         };
 
         // A worker must report wrong options now, and not at its promotion.
-dependencies.Consensus.Validate();
-manager.ValidateLimits();
-return new SwarmNode(options, dependencies);
-}
+        dependencies.Consensus.Validate();
+        manager.ValidateLimits();
+        return new SwarmNode(options, dependencies);
+    }
 
-private static SwarmManagerOptions CreateManagerOptions(IServiceProvider services)
-{
-SwarmManagerOptions manager = services.GetService<SwarmManagerOptions>() ?? services.GetRequiredService<IOptions<SwarmManagerOptions>>().Value;
-ManagerExtensions.AddTo(manager, services);
-manager.VolumePlugins ??= services.GetService<IVolumePlugins>();
-return manager;
-}
+    private static SwarmManagerOptions CreateManagerOptions(IServiceProvider services)
+    {
+        SwarmManagerOptions manager = services.GetService<SwarmManagerOptions>()
+            ?? services.GetRequiredService<IOptions<SwarmManagerOptions>>().Value;
+        ManagerExtensions.AddTo(manager, services);
+        manager.VolumePlugins ??= services.GetService<IVolumePlugins>();
+        return manager;
+    }
 
-private static SwarmAgentOptions CreateAgentOptions(IServiceProvider services, SwarmNodeOptions node)
-{
-SwarmAgentOptions agent = services.GetRequiredService<IOptions<SwarmAgentOptions>>().Value;
-agent.Networks ??= services.GetService<INodeNetworks>();
-agent.TrafficSources = services.GetServices<ITrafficSource>;
-agent.Metrics = [.. services.GetServices<Swarm.Agent.Internal.ProgramMetric>()];
-agent.VolumePlugins ??= services.GetService<IVolumePlugins>();
+    private static SwarmAgentOptions CreateAgentOptions(IServiceProvider services, SwarmNodeOptions node)
+    {
+        SwarmAgentOptions agent = services.GetRequiredService<IOptions<SwarmAgentOptions>>().Value;
+        agent.Networks ??= services.GetService<INodeNetworks>();
+        agent.TrafficSources = services.GetServices<ITrafficSource>;
+        agent.Metrics = [.. services.GetServices<Swarm.Agent.Internal.ProgramMetric>()];
+        agent.VolumePlugins ??= services.GetService<IVolumePlugins>();
 
-// Storage plugins have another working directory.
-agent.VolumeDirectory = Path.Combine(Path.GetFullPath(node.StateDirectory), "volumes");
+        // Storage plugins have another working directory.
+        agent.VolumeDirectory = Path.Combine(Path.GetFullPath(node.StateDirectory), "volumes");
 
-// After the shutdown timeout of the host, the process ends and everything that still runs is killed. Stop the tasks after 90 % of
-// this time, so that the node can still report to the manager.
-TimeSpan shutdownTimeout = services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout ?? Timeout.InfiniteTimeSpan;
-if (shutdownTimeout > TimeSpan.Zero && shutdownTimeout * 0.9 < agent.DrainTimeout)
-{
-agent.DrainTimeout = shutdownTimeout * 0.9;
-}
+        // After the shutdown timeout of the host, the process ends and everything that still runs is killed. Stop the tasks after 90 % of
+        // this time, so that the node can still report to the manager.
+        TimeSpan shutdownTimeout = services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout ?? Timeout.InfiniteTimeSpan;
+        if (shutdownTimeout > TimeSpan.Zero && shutdownTimeout * 0.9 < agent.DrainTimeout)
+        {
+            agent.DrainTimeout = shutdownTimeout * 0.9;
+        }
 
-return agent;
-}
+        return agent;
+    }
 
     private static SwarmException NoExecutor() =>
         new(SwarmErrorCode.InvalidArgument, "the node has no executor. Add at least one to the result of AddSwarmNode(…).");

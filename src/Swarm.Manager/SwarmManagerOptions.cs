@@ -116,15 +116,15 @@ public sealed class SwarmManagerOptions
         }
 
         ValidateLimits();
-}
+    }
 
-/// <summary>Checks the values that do not depend on the node.</summary>
-/// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-/// <remarks>Only for other Swarm packages.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public void ValidateLimits()
-{
-Store.Validate();
+    /// <summary>Checks the values that do not depend on the node.</summary>
+    /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void ValidateLimits()
+    {
+        Store.Validate();
         Dispatcher.Validate();
         NetworkStreams.Validate();
         Ca.Validate();

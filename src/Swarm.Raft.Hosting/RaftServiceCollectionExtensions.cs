@@ -35,12 +35,12 @@ public static class RaftServiceCollectionExtensions
         }
 
         configure ??= options =>
-{
-if (options.Directory.Length == 0)
-{
-options.Directory = GetDefaultDirectory(name);
-}
-};
+        {
+            if (options.Directory.Length == 0)
+            {
+                options.Directory = GetDefaultDirectory(name);
+            }
+        };
         services.AddOptions<RaftGroupOptions>(name).Configure(configure).ValidateOnStart();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<RaftGroupOptions>, RaftGroupOptionsValidator>());
         services.AddKeyedSingleton(name, static (services, name) => Create(services, (string)name!));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
 
@@ -16,7 +16,7 @@ public static class SwarmBuilderDockerExtensions
     public static ISwarmBuilder UseDockerExecutor(this ISwarmBuilder builder, Action<DockerExecutorOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-builder.Services.AddOptions<DockerExecutorOptions>().Configure(configure ?? (static _ => { }));
+        builder.Services.AddOptions<DockerExecutorOptions>().Configure(configure ?? (static _ => { }));
 
         return builder.UseExecutor(services =>
         {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Swarm.Runtime;
 using Swarm.Runtime.Process;
 
@@ -19,7 +19,7 @@ public static class SwarmBuilderProcessExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(configure);
-builder.Services.Configure(configure);
+        builder.Services.Configure(configure);
         return builder.UseExecutor(services =>
         {
             ProcessExecutorOptions options = services.GetRequiredService<IOptions<ProcessExecutorOptions>>().Value;

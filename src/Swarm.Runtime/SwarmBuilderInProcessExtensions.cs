@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.Options;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Swarm.Core;
 using Swarm.Runtime;
 
@@ -39,7 +39,7 @@ public static class SwarmBuilderInProcessExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(register);
         builder.Services.AddOptions<InProcessExecutorOptions>().Configure(configure ?? (static _ => { }));
-builder.Services.AddSingleton(new InProcessSetup(register));
+        builder.Services.AddSingleton(new InProcessSetup(register));
         if (builder.Services.Any(static s => s.ServiceType == typeof(InProcessExecutor)))
         {
             return builder;
@@ -54,7 +54,7 @@ builder.Services.AddSingleton(new InProcessSetup(register));
     {
         InProcessSetup[] setups = [.. services.GetServices<InProcessSetup>()];
         InProcessExecutorOptions options = services.GetRequiredService<IOptions<InProcessExecutorOptions>>().Value;
-options.Services ??= services;
+        options.Services ??= services;
         var executor = new InProcessExecutor(services.GetRequiredService<IMailboxFactory>(), options);
         Array.ForEach(setups, setup => setup.Register(executor));
         return executor;

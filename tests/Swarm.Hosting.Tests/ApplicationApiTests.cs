@@ -25,7 +25,9 @@ public sealed class ApplicationApiTests : IDisposable
             ConstructorInfo? constructor = type.GetConstructor(BindingFlags.Instance | BindingFlags.NonPublic, []);
             Assert.True(constructor is { IsFamily: true }, $"{type} has no protected constructor");
             Assert.NotNull(constructor.Invoke([]));
-            Assert.DoesNotContain(type.GetMethods(), static m => m is { IsStatic: false, IsVirtual: false } && m.DeclaringType != typeof(object));
+            Assert.DoesNotContain(type.GetMethods(), static m =>
+                m is { IsStatic: false, IsVirtual: false } && m.DeclaringType != typeof(object)
+            );
         }
     }
 

@@ -15,8 +15,9 @@ public class BackupOperations
         "this manager does not support backups, because it is a SwarmKit manager or an older version of this program";
     private readonly ApiCalls _calls;
 
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected BackupOperations() : this(null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected BackupOperations()
+        : this(null!) { }
 
     internal BackupOperations(ApiCalls calls) => _calls = calls;
 

@@ -16,8 +16,9 @@ public class ClientOperations
 {
     private readonly ApiCalls _calls;
 
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected ClientOperations() : this(null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected ClientOperations()
+        : this(null!) { }
 
     internal ClientOperations(ApiCalls calls) => _calls = calls;
 

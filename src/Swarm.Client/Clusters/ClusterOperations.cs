@@ -14,8 +14,9 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
 {
     private static readonly TimeSpan _rootInterval = TimeSpan.FromSeconds(1);
 
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected ClusterOperations() : this(null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected ClusterOperations()
+        : this(null!) { }
 
     internal ClusterOperations(ApiCalls calls)
         : base(calls, ObjectKind.Cluster) { }

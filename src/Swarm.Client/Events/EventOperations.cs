@@ -24,8 +24,9 @@ public class EventOperations
     private readonly ApiCalls _calls;
     private readonly SwarmClient _client;
 
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected EventOperations() : this(null!, null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected EventOperations()
+        : this(null!, null!) { }
 
     internal EventOperations(ApiCalls calls, SwarmClient client)
     {

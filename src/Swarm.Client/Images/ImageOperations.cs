@@ -19,8 +19,9 @@ public class ImageOperations
 
     private readonly ApiCalls _calls;
 
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected ImageOperations() : this(null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected ImageOperations()
+        : this(null!) { }
 
     internal ImageOperations(ApiCalls calls) => _calls = calls;
 

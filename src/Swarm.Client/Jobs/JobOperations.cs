@@ -27,8 +27,9 @@ public class JobOperations
 
     private readonly ApiCalls _calls;
 
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected JobOperations() : this(null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected JobOperations()
+        : this(null!) { }
 
     internal JobOperations(ApiCalls calls) => _calls = calls;
 

@@ -15,8 +15,9 @@ public class LogOperations
 
     private readonly ApiCalls _calls;
 
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected LogOperations() : this(null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected LogOperations()
+        : this(null!) { }
 
     internal LogOperations(ApiCalls calls) => _calls = calls;
 

@@ -11,8 +11,9 @@ namespace Swarm.Client;
 /// <summary>Reads and changes networks. Thread-safe.</summary>
 public class NetworkOperations : ObjectOperations<Network, Filters>
 {
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected NetworkOperations() : this(null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected NetworkOperations()
+        : this(null!) { }
 
     internal NetworkOperations(ApiCalls calls)
         : base(calls, ObjectKind.Network) { }

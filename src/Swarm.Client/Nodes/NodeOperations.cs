@@ -11,8 +11,9 @@ namespace Swarm.Client;
 /// <summary>Reads and changes the nodes of the cluster. Thread-safe.</summary>
 public class NodeOperations : ObjectOperations<Node, Filters>
 {
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected NodeOperations() : this(null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected NodeOperations()
+        : this(null!) { }
 
     internal NodeOperations(ApiCalls calls)
         : base(calls, ObjectKind.Node) { }

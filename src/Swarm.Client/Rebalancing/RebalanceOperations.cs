@@ -18,8 +18,9 @@ public class RebalanceOperations
     private readonly ApiCalls _calls;
     private readonly ServiceOperations _services;
 
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected RebalanceOperations() : this(null!, null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected RebalanceOperations()
+        : this(null!, null!) { }
 
     internal RebalanceOperations(ApiCalls calls, ServiceOperations services)
     {
@@ -89,7 +90,10 @@ protected RebalanceOperations() : this(null!, null!) { }
     /// <param name="cancellationToken">Cancels the wait. The moves continue.</param>
     /// <returns>The progress at the end.</returns>
     /// <exception cref="SwarmException">The leader does not support this, or a call failed.</exception>
-    public virtual async Task<RebalanceStatus> WaitAsync(IProgress<RebalanceStatus>? progress = null, CancellationToken cancellationToken = default)
+    public virtual async Task<RebalanceStatus> WaitAsync(
+        IProgress<RebalanceStatus>? progress = null,
+        CancellationToken cancellationToken = default
+    )
     {
         RebalanceStatus? last = null;
         while (true)

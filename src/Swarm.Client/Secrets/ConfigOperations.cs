@@ -12,8 +12,9 @@ namespace Swarm.Client;
 /// <summary>Reads and changes configs. A config contains data that tasks can read. Thread-safe.</summary>
 public class ConfigOperations : DataOperations<Config, ConfigSpec, Filters>
 {
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected ConfigOperations() : this(null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected ConfigOperations()
+        : this(null!) { }
 
     internal ConfigOperations(ApiCalls calls)
         : base(calls, ObjectKind.Config) { }

@@ -13,8 +13,9 @@ namespace Swarm.Client;
 /// <summary>Reads and changes secrets. The cluster never returns the data of a secret. Thread-safe.</summary>
 public class SecretOperations : DataOperations<Secret, SecretSpec, Filters>
 {
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected SecretOperations() : this(null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected SecretOperations()
+        : this(null!) { }
 
     internal SecretOperations(ApiCalls calls)
         : base(calls, ObjectKind.Secret) { }

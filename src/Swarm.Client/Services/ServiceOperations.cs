@@ -21,8 +21,9 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     private readonly ServiceWaiter _waiter;
     private readonly ReferenceResolver _references;
 
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected ServiceOperations() : this(null!, null!, TimeProvider.System) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected ServiceOperations()
+        : this(null!, null!, TimeProvider.System) { }
 
     internal ServiceOperations(ApiCalls calls, ObjectOperations<ClusterTask, TaskFilters> tasks, TimeProvider time)
         : base(calls, ObjectKind.Service)
@@ -101,7 +102,11 @@ protected ServiceOperations() : this(null!, null!, TimeProvider.System) { }
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A handle for the service with its new spec.</returns>
     /// <exception cref="SwarmException">The new spec is not valid, or the call failed.</exception>
-    public virtual Task<ServiceHandle> UpdateAsync(string id, Func<ServiceSpec, ServiceSpec> change, CancellationToken cancellationToken = default)
+    public virtual Task<ServiceHandle> UpdateAsync(
+        string id,
+        Func<ServiceSpec, ServiceSpec> change,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(change);
         return ReadModifyWriteAsync(async () =>
@@ -129,7 +134,11 @@ protected ServiceOperations() : this(null!, null!, TimeProvider.System) { }
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>False if there was nothing to change.</returns>
     /// <exception cref="SwarmException">The new spec is not valid, or a call failed.</exception>
-    public virtual async Task<bool> UpdateIfChangedAsync(Service service, Action<ServiceSpec> change, CancellationToken cancellationToken = default)
+    public virtual async Task<bool> UpdateIfChangedAsync(
+        Service service,
+        Action<ServiceSpec> change,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(service);
         ArgumentNullException.ThrowIfNull(change);

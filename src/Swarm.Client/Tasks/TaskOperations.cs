@@ -15,8 +15,9 @@ namespace Swarm.Client;
 /// <summary>Reads and removes tasks, measures them, and starts programs in them. Thread-safe.</summary>
 public class TaskOperations : ObjectOperations<ClusterTask, Filters>
 {
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected TaskOperations() : this(null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected TaskOperations()
+        : this(null!) { }
 
     internal TaskOperations(ApiCalls calls)
         : base(calls, ObjectKind.Task) { }

@@ -11,8 +11,9 @@ namespace Swarm.Client;
 /// <summary>Reads and changes cluster volumes. Thread-safe.</summary>
 public class VolumeOperations : ObjectOperations<Volume, Filters>
 {
-/// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected VolumeOperations() : this(null!) { }
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected VolumeOperations()
+        : this(null!) { }
 
     internal VolumeOperations(ApiCalls calls)
         : base(calls, ObjectKind.Volume) { }

@@ -32,8 +32,8 @@ public sealed class ManagerConsensusOptions
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
     /// <remarks>Only for other Swarm packages.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public void Validate()
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void Validate()
     {
         Forwarding.Validate();
         OptionCheck.Range(TickInterval.TotalMilliseconds, 1, 60_000, nameof(TickInterval) + " in ms");

@@ -261,11 +261,11 @@ internal sealed partial class RaftMachine
         return false;
     }
 
-private void DrawElectionTimeout()
-{
-int min = Math.Max(_options.ElectionTicks, _options.MinHeartbeatIntervals * _heartbeatInterval);
-_electionTimeout = min + _random.Next(min);
-}
+    private void DrawElectionTimeout()
+    {
+        int min = Math.Max(_options.ElectionTicks, _options.MinHeartbeatIntervals * _heartbeatInterval);
+        _electionTimeout = min + _random.Next(min);
+    }
 }
 
 /// <summary>The kind of an election.</summary>

@@ -195,8 +195,6 @@ internal sealed partial class RaftMachine
         }
     }
 
-    
-
     private void Send(in RaftMessage message) => Stamp(message, _now);
 
     /// <summary>Sends a message that depends on data that is not durable yet.</summary>

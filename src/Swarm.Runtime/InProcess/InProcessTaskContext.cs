@@ -19,9 +19,10 @@ public class InProcessTaskContext
     private Lazy<ConfigurationRoot>? _configuration;
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
-protected InProcessTaskContext() : this(new ClusterTask(), new InProcessSpec(), null!, null!, TimeProvider.System) { }
+    protected InProcessTaskContext()
+        : this(new ClusterTask(), new InProcessSpec(), null!, null!, TimeProvider.System) { }
 
-internal InProcessTaskContext(ClusterTask task, InProcessSpec spec, InProcessRun run, ITaskDependencies dependencies, TimeProvider time)
+    internal InProcessTaskContext(ClusterTask task, InProcessSpec spec, InProcessRun run, ITaskDependencies dependencies, TimeProvider time)
     {
         Task = task;
         _run = run;
