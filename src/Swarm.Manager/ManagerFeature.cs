@@ -21,7 +21,8 @@ internal abstract class ManagerFeature
     public virtual IReadOnlyList<string> ResourceKinds => [];
 
     /// <summary>Gets a factory for each controller. These controllers run after <see cref="OrchestrationControllers"/>.</summary>
-    public virtual IReadOnlyList<Func<IController>> Controllers => [];
+    /// <param name="admission">The only way for a controller to change the spec of a service.</param>
+    public virtual IReadOnlyList<Func<IController>> GetControllers(ServiceAdmission admission) => [];
 
     /// <summary>Changes the spec of a service before it is checked. Does not run for a restore.</summary>
     /// <returns>The change, or a copy with another spec.</returns>

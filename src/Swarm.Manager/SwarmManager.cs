@@ -322,7 +322,7 @@ public sealed class SwarmManager : IAsyncDisposable
         return
         [
             .. OrchestrationControllers.Default(options.PlacementPlugins, orchestration),
-            .. options.EnabledFeatures.SelectMany(static feature => feature.Controllers),
+            .. options.EnabledFeatures.SelectMany(feature => feature.GetControllers(orchestration.Admission)),
             .. options.Controllers,
         ];
     }

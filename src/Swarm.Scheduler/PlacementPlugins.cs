@@ -20,7 +20,7 @@ public static class PlacementPlugins
         new MaxReplicasFilter(),
         new NetworkReachFilter(),
         new ClusterVolumeFilter(),
-        new SpreadPlugin(),
+        new SpreadScorePlugin(),
         new BinPackPlugin(),
     ];
 }

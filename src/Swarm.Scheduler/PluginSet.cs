@@ -17,9 +17,9 @@ internal sealed class PluginSet
     {
         _filters = [new ReadyFilter(), new DescribedFilter(), .. plugins.OfType<IFilterPlugin>()];
         _reserves = [.. plugins.OfType<IReservePlugin>()];
-        _binPackScores = [.. plugins.OfType<IScorePlugin>().Where(static p => p is not SpreadPlugin)];
+        _binPackScores = [.. plugins.OfType<IScorePlugin>().Where(static p => p is not SpreadScorePlugin)];
         _spreadScores = [.. plugins.OfType<IScorePlugin>().Where(static p => p is not BinPackPlugin)];
-        if (Array.TrueForAll(_spreadScores, static p => p is SpreadPlugin))
+        if (Array.TrueForAll(_spreadScores, static p => p is SpreadScorePlugin))
         {
             // The nodes already have the order of these scores.
             _spreadScores = [];

@@ -15,7 +15,7 @@ internal static class ApiRequest
     /// <exception cref="SwarmException">InvalidArgument: the body is empty or not JSON.</exception>
     public static async Task<T> ReadAsync<T>(HttpContext http, JsonTypeInfo<T> type)
     {
-        // A form of another site cannot have this type.
+        // CSRF protection: a form of another site cannot have this type.
         if (!http.Request.HasJsonContentType())
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, "the content type of the request must be application/json");

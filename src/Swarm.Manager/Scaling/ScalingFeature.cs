@@ -13,7 +13,8 @@ internal sealed class ScalingFeature : ManagerFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [ScalingRecords.Kind];
 
-    public override IReadOnlyList<Func<IController>> Controllers => [static () => new ScalingRecordRemoval()];
+    public override IReadOnlyList<Func<IController>> GetControllers(ServiceAdmission admission) =>
+        [static () => new ScalingRecordRemoval()];
 
     public override SpecRequest AdjustSpec(IStoreReader state, SpecRequest change)
     {

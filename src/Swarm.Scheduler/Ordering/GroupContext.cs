@@ -91,10 +91,10 @@ internal sealed class GroupContext
 
     public int ServiceTasksOf(NodeInfo node) => _serviceId.Length == 0 ? 0 : node.ActiveTasksOf(_serviceId);
 
-    public NodeRank RankOf(NodeInfo node) =>
+    public SpreadRank RankOf(NodeInfo node) =>
         IsBinPacked
-            ? new NodeRank(node.HasProblem, FailuresOf(node), 0, -node.ActiveTasks, node.Id)
-            : new NodeRank(node.HasProblem, FailuresOf(node), ServiceTasksOf(node), node.ActiveTasks, node.Id);
+            ? new SpreadRank(node.HasProblem, FailuresOf(node), 0, -node.ActiveTasks, node.Id)
+            : new SpreadRank(node.HasProblem, FailuresOf(node), ServiceTasksOf(node), node.ActiveTasks, node.Id);
 
     /// <summary>Gets the total of all scores of a node.</summary>
     public int ScoreOf(NodeInfo node)

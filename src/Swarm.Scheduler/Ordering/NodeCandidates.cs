@@ -7,7 +7,7 @@ namespace Swarm.Scheduler;
 internal sealed class NodeCandidates(GroupContext group, IEnumerable<NodeInfo> nodes) : ICandidates
 {
     private readonly IEnumerator<NodeInfo> _nodes = nodes.GetEnumerator();
-    private readonly PriorityQueue<NodeInfo, NodeRank> _returned = new();
+    private readonly PriorityQueue<NodeInfo, SpreadRank> _returned = new();
     private NodeInfo? _next;
 
     public NodeInfo? Take()
@@ -31,7 +31,7 @@ internal sealed class NodeCandidates(GroupContext group, IEnumerable<NodeInfo> n
     private NodeInfo? TakeFirst()
     {
         _next ??= _nodes.MoveNext() ? _nodes.Current : null;
-        if (_returned.TryPeek(out _, out NodeRank rank) && (_next is null || rank.CompareTo(group.RankOf(_next)) < 0))
+        if (_returned.TryPeek(out _, out SpreadRank rank) && (_next is null || rank.CompareTo(group.RankOf(_next)) < 0))
         {
             return _returned.Dequeue();
         }

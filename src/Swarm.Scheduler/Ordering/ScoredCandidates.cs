@@ -49,7 +49,7 @@ internal sealed class ScoredCandidates : ICandidates
 /// The rank of a node that has a score. The highest score is first, but nodes with problems or recent failures are always last. If the
 /// scores are equal, the rank decides.
 /// </summary>
-internal readonly record struct ScoredRank(NodeRank Rank, int Score) : IComparable<ScoredRank>
+internal readonly record struct ScoredRank(SpreadRank Rank, int Score) : IComparable<ScoredRank>
 {
     public int CompareTo(ScoredRank other)
     {

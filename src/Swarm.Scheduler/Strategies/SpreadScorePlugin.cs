@@ -8,7 +8,7 @@ namespace Swarm.Scheduler;
 /// Nodes with fewer active tasks of the service are first, then nodes with fewer active tasks of all services, then nodes with a lower id.
 /// The scheduler keeps the nodes in this order. So it calls <see cref="Score"/> only if there are other scores to compare with.
 /// </remarks>
-public sealed class SpreadPlugin : IScorePlugin
+public sealed class SpreadScorePlugin : IScorePlugin
 {
     /// <inheritdoc/>
     public string Name => PlacementLabels.Spread;
