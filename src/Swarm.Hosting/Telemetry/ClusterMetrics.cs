@@ -100,7 +100,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             "swarm.cluster.scaling.replicas",
             ScaledReplicasOfServices,
             "{task}",
-            "Replicas that scaling chose, for each service that scales by itself"
+            "Replicas that scaling chose, for each service with autoscaling"
         );
         meter.CreateObservableGauge(
             "swarm.cluster.host.certificate.remaining",

@@ -12,7 +12,14 @@ namespace Swarm.Manager.Tests.ControlApi;
 /// </summary>
 public sealed partial class ValidationTableTests
 {
-    private static readonly Type[] _classes = [typeof(ControlRules), typeof(GatewayRules), typeof(SpecRules)];
+    private static readonly Type[] _classes =
+    [
+        .. new[] { typeof(ControlRules).Assembly, typeof(SpecRules).Assembly }
+            .SelectMany(static assembly => assembly.GetTypes())
+            .Where(static type =>
+                Array.Exists(type.GetFields(BindingFlags.Public | BindingFlags.Static), static f => f.FieldType == typeof(SpecRule))
+            ),
+    ];
 
     private static readonly SpecRule[] _rules =
     [
