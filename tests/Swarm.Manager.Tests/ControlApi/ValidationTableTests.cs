@@ -14,8 +14,9 @@ public sealed partial class ValidationTableTests
 {
     private static readonly Type[] _classes =
     [
-        .. new[] { typeof(ControlRules).Assembly, typeof(SpecRules).Assembly }
-            .SelectMany(static assembly => assembly.GetTypes())
+        typeof(SpecRules),
+        .. typeof(ControlRules)
+            .Assembly.GetTypes()
             .Where(static type =>
                 Array.Exists(type.GetFields(BindingFlags.Public | BindingFlags.Static), static f => f.FieldType == typeof(SpecRule))
             ),
