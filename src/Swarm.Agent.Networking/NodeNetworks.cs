@@ -71,6 +71,13 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
     /// <returns>One line for each error: what happened, then what to do. Empty if everything works.</returns>
     public IReadOnlyList<string> GetFailures() => _machine?.GetFailures() ?? [_support.Problem];
 
+    /// <summary>Runs a check of the kind <see cref="NetworkCheckKind.Node"/>.</summary>
+    internal NetworkCheckResult CheckNode(NetworkCheck check)
+    {
+        string value = _machine is { CannotEncrypt: true } ? NetworkCheckResult.CannotEncrypt : "";
+        return new NetworkCheckResult(check, value, string.Join(' ', GetFailures()));
+    }
+
     public IAttachableNetworks? Attachable => _machine?.Containers.Attachable;
 
     public Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)

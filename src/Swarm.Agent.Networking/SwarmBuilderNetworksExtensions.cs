@@ -5,6 +5,7 @@ using Microsoft.Extensions.Options;
 using Swarm.Agent.Internal;
 using Swarm.Agent.Networking;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -37,8 +38,8 @@ public static class SwarmBuilderNetworksExtensions
             return builder;
         }
 
-        builder.Services.AddSingleton(static services => new NetworkCheckExecutor(services.GetRequiredService<IMailboxFactory>(), () =>
-            (services.GetRequiredService<INodeNetworks>() as NodeNetworks)?.GetFailures() ?? []
+        builder.Services.AddSingleton(static services => new NetworkCheckExecutor(services.GetRequiredService<IMailboxFactory>(), check =>
+            (services.GetRequiredService<INodeNetworks>() as NodeNetworks)?.CheckNode(check) ?? new NetworkCheckResult(check, "", "")
         ));
         return builder.UseExecutor(static services => services.GetRequiredService<NetworkCheckExecutor>());
     }

@@ -90,13 +90,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(random);
         options.Validate();
         RequireDistinctNames(executors);
-        if (options.Networks is { } networks)
-        {
-            foreach (IExecutor executor in executors)
-            {
-                executor.UseNetworks(networks);
-            }
-        }
+        ConnectToNetworks(executors, options.Networks);
 
         _logger = logger ?? NullLogger.Instance;
         _drainTimeout = options.DrainTimeout;
@@ -104,65 +98,19 @@ public sealed class SwarmAgent : IAsyncDisposable
         _store = store;
         _managers = managers;
         _observer = observer ?? new NoObserver();
-        var executorMailboxes = new ExecutorMailboxes(options, mailboxes);
-        _dependencies = new NodeDependencies((ITaskNetworks?)options.Networks ?? NoTaskNetworks.Instance, id => _volumes!.GetPath(id))
-        {
-            WhenVolumesAvailable = (task, token) => _volumes!.WaitAsync(task, token),
-        };
-        Mailbox pluginMailbox = options.VolumePlugins is null ? _mailbox : mailboxes.Create($"volumes-{options.NodeId}");
-        _volumes = new NodeVolumes(options, _mailbox, pluginMailbox, _logger, _stopping.Token)
-        {
-            GetSecret = _dependencies.GetSecret,
-            IsUsed = id => _tasks!.IsUsingVolume(id),
-        };
-        _executors = new ExecutorSet(options, executors, _mailbox, executorMailboxes, _logger)
-        {
-            OnProblemChanged = _observer.OnExecutorDescribed,
-            Problem = () => Problem,
-            DescribeNetworks = limit => _networks!.DescribeAsync(limit),
-            DescribeVolumes = _volumes.DescribeAsync,
-            OnReconciled = () => _tasks!.ContinueWaiting(),
-        };
 
-        // The content of the networks must not wait for executors that block.
-        Mailbox networksMailbox = options.Networks is null ? _mailbox : mailboxes.Create($"networks-{options.NodeId}");
-        _networks = new AgentNetworks(options, _mailbox, networksMailbox, _logger) { OnReconciled = () => _tasks!.ContinueWaiting() };
+        var executorMailboxes = new ExecutorMailboxes(options, mailboxes);
+        _dependencies = CreateDependencies(options);
+        _volumes = CreateVolumes(options, mailboxes);
+        _executors = CreateExecutors(options, executors, executorMailboxes);
+        _networks = CreateNetworks(options, mailboxes, out Mailbox networksMailbox);
         _writer = new StateWriter(store, _mailbox, options.RetryDelay, _logger);
-        _tasks = new TaskSet(options, executors, _dependencies, _writer, _mailbox, executorMailboxes, _logger)
-        {
-            IsExecutorReady = (executor, task) =>
-                _executors.IsReady(executor) && (_networks.IsReady || !TaskManagerMachine.HasNetworks(task)),
-            Ended = _volumes.Continue,
-        };
+        _tasks = CreateTasks(options, executors, executorMailboxes);
         _reporter = new StatusReporter(options, _mailbox, _logger);
         _logs = new LogPublisher(new LogsMachine(options), _tasks, _mailbox, _logger);
-
-        // Copying large images must not delay the heartbeats.
-        Mailbox imagesMailbox = executors.Any(static e => e.Images is not null) ? mailboxes.Create($"images-{options.NodeId}") : _mailbox;
-        var usage = new UsageReporter(options, () => _tasks.Running, _mailbox, _logger);
-        var metrics = options.Metrics.ToDictionary(static m => m.Name, m => (m, mailboxes.Create($"metric-{m.Name}-{options.NodeId}")));
-        _load = new LoadMeter(metrics, usage, () => _tasks.Running, _mailbox.Time);
-        _requests = new RequestFollower(
-            options,
-            new ExecRunner(options, () => _tasks.Running, connector, _mailbox, _logger, _stopping.Token),
-            usage,
-            new LoadReporter(options, _load, _mailbox, networksMailbox, _logger, _stopping.Token),
-            new ImageRunner(executors, connector, imagesMailbox, _logger, _stopping.Token),
-            _mailbox,
-            _logger
-        );
-        var machine = new SessionMachine(options, managers, random);
-        _session = new SessionRunner(options, machine, connector, _mailbox, new Events(this), _logger);
-        _tasks.StatusSaved += _reporter.Set;
-        _tasks.StatusSaved += _logs.StatusSaved;
-        _tasks.Added += _logs.TaskAdded;
-
-        // Reports a full disk immediately. The next regular description reports the end of the problem. So the node does not open many
-        // sessions if writes succeed and fail by turns.
-        _writer.Failed += _session.Reopen;
-        options.Networks?.WatchDescription(ReopenSession);
-        _tasks.Removed += _reporter.Remove;
-        _tasks.Removed += _logs.TaskRemoved;
+        _requests = CreateRequests(options, executors, connector, mailboxes, networksMailbox, out _load);
+        _session = new SessionRunner(options, new SessionMachine(options, managers, random), connector, _mailbox, new Events(this), _logger);
+        ConnectParts(options);
     }
 
     /// <summary>
@@ -341,6 +289,92 @@ public sealed class SwarmAgent : IAsyncDisposable
             ]);
             await _reconciled;
         }
+    }
+
+    private static void ConnectToNetworks(IReadOnlyList<IExecutor> executors, INodeNetworks? networks)
+    {
+        if (networks is null)
+        {
+            return;
+        }
+
+        foreach (IExecutor executor in executors)
+        {
+            executor.UseNetworks(networks);
+        }
+    }
+
+    private NodeDependencies CreateDependencies(SwarmAgentOptions options) =>
+        new((ITaskNetworks?)options.Networks ?? NoTaskNetworks.Instance, id => _volumes.GetPath(id))
+        {
+            WhenVolumesAvailable = (task, token) => _volumes.WaitAsync(task, token),
+        };
+
+    private NodeVolumes CreateVolumes(SwarmAgentOptions options, IMailboxFactory mailboxes)
+    {
+        Mailbox pluginMailbox = options.VolumePlugins is null ? _mailbox : mailboxes.Create($"volumes-{options.NodeId}");
+        return new NodeVolumes(options, _mailbox, pluginMailbox, _logger, _stopping.Token)
+        {
+            GetSecret = _dependencies.GetSecret,
+            IsUsed = id => _tasks.IsUsingVolume(id),
+        };
+    }
+
+    private ExecutorSet CreateExecutors(SwarmAgentOptions options, IReadOnlyList<IExecutor> executors, ExecutorMailboxes mailboxes) =>
+        new(options, executors, _mailbox, mailboxes, _logger)
+        {
+            OnProblemChanged = _observer.OnExecutorDescribed,
+            Problem = () => Problem,
+            DescribeNetworks = limit => _networks.DescribeAsync(limit),
+            DescribeVolumes = _volumes.DescribeAsync,
+            OnReconciled = () => _tasks.ContinueWaiting(),
+        };
+
+    private AgentNetworks CreateNetworks(SwarmAgentOptions options, IMailboxFactory mailboxes, out Mailbox networksMailbox)
+    {
+        // The content of the networks must not wait for executors that block.
+        networksMailbox = options.Networks is null ? _mailbox : mailboxes.Create($"networks-{options.NodeId}");
+        return new AgentNetworks(options, _mailbox, networksMailbox, _logger) { OnReconciled = () => _tasks.ContinueWaiting() };
+    }
+
+    private TaskSet CreateTasks(SwarmAgentOptions options, IReadOnlyList<IExecutor> executors, ExecutorMailboxes mailboxes) =>
+        new(options, executors, _dependencies, _writer, _mailbox, mailboxes, _logger)
+        {
+            IsExecutorReady = (executor, task) =>
+                _executors.IsReady(executor) && (_networks.IsReady || !TaskManagerMachine.HasNetworks(task)),
+            Ended = _volumes.Continue,
+        };
+
+    private RequestFollower CreateRequests(SwarmAgentOptions options, IReadOnlyList<IExecutor> executors, IRpcConnector connector, IMailboxFactory mailboxes, Mailbox networksMailbox, out LoadMeter load)
+    {
+        // Copying large images must not delay the heartbeats.
+        Mailbox imagesMailbox = executors.Any(static e => e.Images is not null) ? mailboxes.Create($"images-{options.NodeId}") : _mailbox;
+        var usage = new UsageReporter(options, () => _tasks.Running, _mailbox, _logger);
+        var metrics = options.Metrics.ToDictionary(static m => m.Name, m => (m, mailboxes.Create($"metric-{m.Name}-{options.NodeId}")));
+        load = new LoadMeter(metrics, usage, () => _tasks.Running, _mailbox.Time);
+        return new RequestFollower(
+            options,
+            new ExecRunner(options, () => _tasks.Running, connector, _mailbox, _logger, _stopping.Token),
+            usage,
+            new LoadReporter(options, load, _mailbox, networksMailbox, _logger, _stopping.Token),
+            new ImageRunner(executors, connector, imagesMailbox, _logger, _stopping.Token),
+            _mailbox,
+            _logger
+        );
+    }
+
+    private void ConnectParts(SwarmAgentOptions options)
+    {
+        _tasks.StatusSaved += _reporter.Set;
+        _tasks.StatusSaved += _logs.StatusSaved;
+        _tasks.Added += _logs.TaskAdded;
+        _tasks.Removed += _reporter.Remove;
+        _tasks.Removed += _logs.TaskRemoved;
+
+        // Reports a full disk immediately. The next regular description reports the end of the problem. So the node does not open many
+        // sessions if writes succeed and fail by turns.
+        _writer.Failed += _session.Reopen;
+        options.Networks?.WatchDescription(ReopenSession);
     }
 
     private static void RequireDistinctNames(IReadOnlyList<IExecutor> executors)

@@ -34,6 +34,10 @@ public static class SwarmServiceCollectionExtensions
     /// The node is checked when the host starts. If an option is not valid, the start throws an <see cref="OptionsValidationException"/>. If
     /// the node cannot start for another reason, it throws a <see cref="SwarmException"/>. Examples are a missing executor and a port that is
     /// in use.
+    /// <para>
+    /// In a web application, this method decorates the <c>IServer</c> of Kestrel. The only effect: if the host is stopped while the node starts,
+    /// the application ends normally, and not with an <see cref="OperationCanceledException"/> of Kestrel.
+    /// </para>
     /// </remarks>
     public static ISwarmBuilder AddSwarmNode(this IServiceCollection services, Action<SwarmNodeOptions>? configure = null)
     {

@@ -13,9 +13,6 @@ internal sealed record FeatureContext : ManagerContext
     /// <summary>Gets the managers of the cluster.</summary>
     public required ManagerGroup Group { get; init; }
 
-    /// <summary>Gets the only way to change the spec of a service.</summary>
-    public required ServiceAdmission Admission { get; init; }
-
     /// <summary>Gets the service that sends requests to the nodes.</summary>
     public required NodeRequestsService NodeRequests { get; init; }
 

@@ -10,6 +10,7 @@ namespace Swarm.Manager;
 /// <param name="Options">The options of the manager.</param>
 /// <param name="NodeId">The id of the manager's node.</param>
 /// <param name="Writer">The writer of the store.</param>
+/// <param name="Admission">The only way to change the spec of a service.</param>
 /// <param name="Statuses">The managers of the cluster and their status.</param>
 /// <param name="Parts">The parts that start and stop with the manager.</param>
 /// <param name="Mailboxes">Creates mailboxes. Also provides the clock.</param>
@@ -22,6 +23,7 @@ internal record ManagerContext(
     SwarmManagerOptions Options,
     string NodeId,
     StoreWriter Writer,
+    ServiceAdmission Admission,
     ManagerStatusList Statuses,
     StartStopList Parts,
     IMailboxFactory Mailboxes,

@@ -71,48 +71,20 @@ public sealed class SwarmManager : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(mailboxes);
         options.Validate();
         bootstrap?.Validate();
-        loggers ??= NullLoggerFactory.Instance;
         _mailbox = mailboxes.Create("manager");
         _issuer = issuer;
         Consensus = consensus;
-        var random = new SeededRandom(seed);
-        var admission = new ServiceAdmission(options.EnabledFeatures, ManagerStatuses);
-        Func<IController>[] controllers = GetControllers(options, new OrchestrationOptions { Admission = admission });
-        ILogger storeLogger = loggers.CreateLogger<StoreWriter>();
-        Writer = new StoreWriter(
-            options.Store,
-            consensus.Proposer,
-            controllers,
-            mailboxes.Create("store"),
-            random.NextUInt64(),
-            storeLogger
-        );
-        SecondCluster = new SecondClusterGuard(Writer, _mailbox.Time, loggers.CreateLogger<SwarmManager>());
 
-        var context = new ManagerContext(
-            options,
-            nodeId,
-            Writer,
-            ManagerStatuses,
-            _parts,
-            mailboxes,
-            random,
-            loggers,
-            ids,
-            issuer,
-            _mailbox.Time
-        );
+        ManagerContext context = CreateContext(options, nodeId, mailboxes, ids, seed, loggers ?? NullLoggerFactory.Instance);
+        Writer = context.Writer;
+        SecondCluster = new SecondClusterGuard(Writer, context.Time, context.CreateLogger<SwarmManager>());
         _dispatcher = CreateDispatcher(context);
         _group = new ManagerGroup(consensus, context);
 
-        FeatureContext features = CreateFeatureContext(context, admission);
+        FeatureContext features = CreateFeatureContext(context);
         AddDispatcher(features);
         _networks = AddNetworks(features);
-        foreach (ManagerFeature feature in options.EnabledFeatures)
-        {
-            feature.AddTo(features);
-        }
-
+        AddFeatures(features);
         AddLeaderParts(features, bootstrap);
         LocalServices = BindServices(features);
         RemoteServices = _group.ToRemoteServices(LocalServices);
@@ -339,6 +311,14 @@ public sealed class SwarmManager : IAsyncDisposable
             manager.CreateLogger<DispatcherService>()
         );
 
+    private static void AddFeatures(FeatureContext manager)
+    {
+        foreach (ManagerFeature feature in manager.Options.EnabledFeatures)
+        {
+            feature.AddTo(manager);
+        }
+    }
+
     private static void AddLeaderParts(FeatureContext manager, ClusterBootstrap? bootstrap)
     {
         SwarmManagerOptions options = manager.Options;
@@ -373,14 +353,23 @@ public sealed class SwarmManager : IAsyncDisposable
         }
     }
 
-    private FeatureContext CreateFeatureContext(ManagerContext manager, ServiceAdmission admission)
+    private ManagerContext CreateContext(SwarmManagerOptions options, string nodeId, IMailboxFactory mailboxes, IIdGenerator ids, ulong seed, ILoggerFactory loggers)
+    {
+        var random = new SeededRandom(seed);
+        var admission = new ServiceAdmission(options.EnabledFeatures, ManagerStatuses);
+        Func<IController>[] controllers = GetControllers(options, new OrchestrationOptions { Admission = admission });
+        ILogger logger = loggers.CreateLogger<StoreWriter>();
+        var writer = new StoreWriter(options.Store, Consensus.Proposer, controllers, mailboxes.Create("store"), random.NextUInt64(), logger);
+        return new ManagerContext(options, nodeId, writer, admission, ManagerStatuses, _parts, mailboxes, random, loggers, ids, _issuer, _mailbox.Time);
+    }
+
+    private FeatureContext CreateFeatureContext(ManagerContext manager)
     {
         Mailbox mailbox = manager.CreateMailbox("node-requests");
         ILogger logger = manager.CreateLogger<NodeRequestsService>();
         return new FeatureContext(manager)
         {
             Group = _group,
-            Admission = admission,
             SecondCluster = SecondCluster,
             NodeRequests = new NodeRequestsService(Writer, manager.Options.NodeRequests, mailbox, manager.Ids, logger),
         };

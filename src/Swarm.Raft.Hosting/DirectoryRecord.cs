@@ -18,7 +18,7 @@ internal sealed record DirectoryRecord(ulong Directory)
     private const byte Version = 1;
 
     /// <summary>
-    /// Gets the id of the history to which the log belongs. 0 for groups that an earlier version started, and before a list of first members
+    /// Gets the id of the history to which the log belongs. 0 for a log without a record, and before a list of first members
     /// is known.
     /// </summary>
     internal ulong History { get; init; }
@@ -52,7 +52,7 @@ internal sealed record DirectoryRecord(ulong Directory)
     {
         if (Read(files, directory) is not { } record)
         {
-            // Earlier versions wrote no record.
+            // The only member of a new group writes its log first, and can crash before it writes the record.
             return found.IsNew ? null : new DirectoryRecord(0) { Id = configuredId };
         }
 

@@ -3,7 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that the README of Swarm.Api lists each label and each kind of resources that SwarmKit does not have.</summary>
+/// <summary>
+/// Checks that each label and each kind of resources that SwarmKit does not have is documented: in the README of Swarm.Api, or in that of its feature.
+/// </summary>
 public sealed partial class BeyondSwarmKitTests
 {
     private const string Page = "src/Swarm.Api/README.md";
@@ -11,7 +13,8 @@ public sealed partial class BeyondSwarmKitTests
     [Fact]
     public void Page_ListsAllNames_AndNoOthers()
     {
-        string page = File.ReadAllText(Path.Combine(RepositoryRoot.Path, Page));
+        IEnumerable<string> readmes = RepositoryRoot.Files("src/Swarm.Manager", "README.md").Append(Path.Combine(RepositoryRoot.Path, Page));
+        string page = string.Concat(readmes.Select(File.ReadAllText));
         HashSet<string> documented = [.. Documented().Matches(page).Select(static m => m.Groups[1].Value)];
         HashSet<string> used =
         [

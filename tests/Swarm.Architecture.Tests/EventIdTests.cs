@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that each log event has its own id, in a block of 100 ids of its package, and that the README of the
+/// <summary>Checks that each log event has its own id, in a block of 100 ids of its package, and that a README in the
 /// package lists the id.</summary>
 public sealed partial class EventIdTests
 {
@@ -71,7 +71,7 @@ public sealed partial class EventIdTests
     public void Readmes_NameEveryEventWithItsId() =>
         Assert.Empty(
             from package in Blocks.Keys
-            let readme = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "src", package, "README.md"))
+            let readme = string.Concat(RepositoryRoot.Files($"src/{package}", "README.md").Select(File.ReadAllText))
             from e in Events(package)
             let name = $"{e.Said.EventId} {e.Said.EventName ?? e.Method.Name}"
             where !Regex.IsMatch(readme, $@"\b{Regex.Escape(name)}\b")

@@ -52,7 +52,14 @@ public sealed partial class PageTests
                 .SelectMany(static path => path.Length > 3 ? [path[1], $"{path[1]}/{path[2]}"] : new[] { path[1] }),
         ];
 
-        Assert.Empty(existing.Except(shown));
+        // SwarmManager lists the features, so the page does not.
+        IEnumerable<string> features =
+            from file in TextFiles.All
+            let path = file.Split('/')
+            where path is ["src", "Swarm.Manager", _, _] && file.EndsWith("Feature.cs", StringComparison.Ordinal)
+            select $"{path[1]}/{path[2]}";
+
+        Assert.Empty(existing.Except(shown).Except(features));
         Assert.Empty(shown.Except(existing));
     }
 

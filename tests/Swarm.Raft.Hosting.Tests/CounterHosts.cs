@@ -49,8 +49,8 @@ internal sealed class CounterHosts : IAsyncDisposable
         return path;
     }
 
-    /// <summary>Restarts all members with directories as an earlier version wrote them: without a record of the member.</summary>
-    public async Task MakeOldAsync(params ulong[] members)
+    /// <summary>Restarts all members with their logs, but without their records.</summary>
+    public async Task LoseRecordsAsync(params ulong[] members)
     {
         foreach (ulong id in members)
         {

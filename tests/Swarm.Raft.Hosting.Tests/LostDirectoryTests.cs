@@ -8,13 +8,13 @@ public sealed class LostDirectoryTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Member_WithAnEmptyDirectory_LosesNothing_AndReplacesItself(bool isOldGroup)
+    public async Task Member_WithAnEmptyDirectory_LosesNothing_AndReplacesItself(bool hasNoRecords)
     {
         await using CounterHosts hosts = await CounterHosts.StartAsync(1, 2, 3);
         await hosts.AddAsync(1, 1);
-        if (isOldGroup)
+        if (hasNoRecords)
         {
-            await hosts.MakeOldAsync(1, 2, 3);
+            await hosts.LoseRecordsAsync(1, 2, 3);
         }
 
         // Only the members 1 and 2 have these commands.

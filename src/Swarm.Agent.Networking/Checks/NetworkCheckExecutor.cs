@@ -20,18 +20,18 @@ internal sealed class NetworkCheckExecutor : ExecutorBase
     // The managers send a new network shortly after the task.
     private const int MaxNamespaceTries = 3;
 
-    private readonly Func<IReadOnlyList<string>> _getFailures;
+    private readonly Func<NetworkCheck, NetworkCheckResult> _checkNode;
     private readonly InProcessExecutor _work;
     private ITaskNetworks _networks = NoTaskNetworks.Instance;
 
     /// <summary>Creates an executor.</summary>
     /// <param name="mailboxes">Creates the mailboxes in which the tasks run.</param>
-    /// <param name="getFailures">Gets the current errors of the networks, for example <see cref="NodeNetworks.GetFailures"/>.</param>
-    public NetworkCheckExecutor(IMailboxFactory mailboxes, Func<IReadOnlyList<string>> getFailures)
+    /// <param name="checkNode">Checks the node itself, for example with <see cref="NodeNetworks.CheckNode"/>.</param>
+    public NetworkCheckExecutor(IMailboxFactory mailboxes, Func<NetworkCheck, NetworkCheckResult> checkNode)
         : base(RuntimeNames.NetworkCheck)
     {
-        ArgumentNullException.ThrowIfNull(getFailures);
-        _getFailures = getFailures;
+        ArgumentNullException.ThrowIfNull(checkNode);
+        _checkNode = checkNode;
         _work = new InProcessExecutor(mailboxes, new InProcessExecutorOptions { MaxLogLines = MaxChecks });
         _work.Register(RuntimeNames.NetworkCheck, RunAsync);
     }
@@ -57,7 +57,7 @@ internal sealed class NetworkCheckExecutor : ExecutorBase
     private async Task RunAsync(InProcessTaskContext context, CancellationToken stop)
     {
         var options = new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentChecks, CancellationToken = stop };
-        using var probe = new NetworkProbe(await GetNamespaceAsync(context, stop), _getFailures);
+        using var probe = new NetworkProbe(await GetNamespaceAsync(context, stop), _checkNode);
         await Parallel.ForEachAsync(
             context.Arguments.Take(MaxChecks).Select(NetworkCheck.TryParse).OfType<NetworkCheck>(),
             options,

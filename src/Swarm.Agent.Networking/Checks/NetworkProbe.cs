@@ -13,17 +13,17 @@ namespace Swarm.Agent.Networking;
 internal sealed class NetworkProbe : IDisposable
 {
     private static readonly TimeSpan ResponseTime = TimeSpan.FromSeconds(2);
-    private readonly Func<IReadOnlyList<string>> _getFailures;
+    private readonly Func<NetworkCheck, NetworkCheckResult> _checkNode;
     private readonly NetworkNamespace _task;
     private readonly NameLookup _names;
 
     /// <summary>Opens the namespace.</summary>
     /// <param name="place">The namespace of the task.</param>
-    /// <param name="getFailures">Gets the current errors of the node's networks.</param>
+    /// <param name="checkNode">Checks the node itself.</param>
     /// <exception cref="NetlinkException">The namespace does not exist.</exception>
-    public NetworkProbe(TaskNamespace place, Func<IReadOnlyList<string>> getFailures)
+    public NetworkProbe(TaskNamespace place, Func<NetworkCheck, NetworkCheckResult> checkNode)
     {
-        _getFailures = getFailures;
+        _checkNode = checkNode;
         _task = NetworkNamespace.Open(place.Path);
         _names = new NameLookup(_task, File.ReadLines(place.ResolvConf));
     }
@@ -44,7 +44,7 @@ internal sealed class NetworkProbe : IDisposable
                     new IPEndPoint(IPAddress.Loopback, int.Parse(check.Target, CultureInfo.InvariantCulture)),
                     stop
                 ),
-                _ => new NetworkCheckResult(check, "", string.Join(' ', _getFailures())),
+                _ => _checkNode(check),
             };
         }
         catch (Exception e) when (e is SocketException or NetlinkException or FormatException or ArgumentException)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Netlink;
 using Swarm.Networking.Overlays;
 
@@ -59,6 +60,9 @@ internal sealed class KernelWorker : IAsyncDisposable
             }
         }
     }
+
+    /// <summary>The first of the <see cref="Failures"/> that is not about a published port. Null if there is none.</summary>
+    public string? FirstNetworkFailure { get; private set; }
 
     /// <summary>Applies the desired state.</summary>
     /// <returns>The report of a call that started after this request. Empty if the kernel did not need to change.</returns>
@@ -227,7 +231,7 @@ internal sealed class KernelWorker : IAsyncDisposable
     {
         lock (_failures)
         {
-            string[] current = [.. report.Failures.Select(static f => f.Message.ReplaceLineEndings(" ")).Distinct(StringComparer.Ordinal)];
+            string[] current = [.. report.Failures.Select(ToLine).Distinct(StringComparer.Ordinal)];
             foreach (string failure in current.Where(f => !_failures.Contains(f)))
             {
                 NetworksLog.Failed(_logger, failure);
@@ -235,6 +239,9 @@ internal sealed class KernelWorker : IAsyncDisposable
 
             _failures.Clear();
             _failures.UnionWith(current);
+            FirstNetworkFailure = report.Failures.Where(static f => f is not UnpublishedPortException).Select(ToLine).Min(StringComparer.Ordinal);
         }
     }
+
+    private static string ToLine(Exception failure) => failure.Message.ReplaceLineEndings(" ");
 }

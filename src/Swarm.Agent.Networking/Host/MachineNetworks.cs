@@ -91,6 +91,9 @@ internal sealed class MachineNetworks : IAsyncDisposable
     /// <summary>Connects containers.</summary>
     public ContainerHost Containers { get; }
 
+    /// <inheritdoc cref="HostNetworking.CannotEncrypt"/>
+    public bool CannotEncrypt => _networking.CannotEncrypt;
+
     /// <summary>Gets what does not work now, one line for each error.</summary>
     public IReadOnlyList<string> GetFailures() => [.. _worker.Failures, .. _state.Problems, .. _gossipFailures];
 
@@ -99,12 +102,10 @@ internal sealed class MachineNetworks : IAsyncDisposable
     {
         engine.Plugins.Add(NetworkDrivers.Describe(NetworkObjects.Overlay));
         engine.Labels[ClientAddresses.Label] = _networking.ClientAddressProblem is { Length: > 0 } problem ? problem : ClientAddresses.Kept;
-        IReadOnlyList<UnpublishedPort> ports = _networking.UnpublishedPorts;
-        engine.Labels.Add(UnpublishedPortLabels.Create(ports));
+        engine.Labels.Add(UnpublishedPortLabels.Create(_networking.UnpublishedPorts));
 
         // The ports have labels of their own.
-        bool IsAboutPort(string text) => ports.Any(p => p.Reason.Length > 0 && text.Contains(p.Reason, StringComparison.Ordinal));
-        string? failure = GetFailures().FirstOrDefault(f => !IsAboutPort(f));
+        string? failure = _worker.FirstNetworkFailure ?? _state.Problems.Concat(_gossipFailures).FirstOrDefault();
         if (failure is not null)
         {
             engine.Labels[NetworkDrivers.ProblemLabel] = $"the networks of the node do not work completely: {failure.TrimEnd('.')}";

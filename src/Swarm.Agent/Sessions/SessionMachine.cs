@@ -4,6 +4,7 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Agent.Sessions;
@@ -284,10 +285,16 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         ClearTimers();
 
         // A manager can accept each session, and end it immediately. An overloaded manager can accept it, and then not respond.
-        _backoff =
-            now - _openSince >= (status == StatusCode.DeadlineExceeded ? options.MaxBackoff : WorkingSession) ? TimeSpan.Zero : _backoff;
+        TimeSpan minWorkingTime = status == StatusCode.DeadlineExceeded ? options.MaxBackoff : WorkingSession;
+        if (now - _openSince >= minWorkingTime)
+        {
+            _backoff = TimeSpan.Zero;
+        }
+
         _openSince = null;
-        _backoff = _backoff == TimeSpan.Zero ? options.InitialBackoff : Min(options.InitialBackoff + (2 * _backoff), options.MaxBackoff);
+
+        // As in SwarmKit, each step adds the first delay: 100 ms, 300 ms, 700 ms.
+        _backoff = options.InitialBackoff + ExponentialBackoff.GetNext(_backoff, options.MaxBackoff - options.InitialBackoff);
         TimeSpan wait = random.NextTimeSpan(TimeSpan.Zero, _backoff);
         _phase = Phase.Waiting;
         _retryAt = now + wait;
@@ -320,6 +327,4 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         };
 
     private static DateTimeOffset? Earliest(DateTimeOffset? a, DateTimeOffset? b) => a is null || b < a ? b : a;
-
-    private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 }

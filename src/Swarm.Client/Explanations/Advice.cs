@@ -10,10 +10,6 @@ namespace Swarm.Client;
 /// <summary>Contains advice for the usual problems of tasks.</summary>
 internal static class Advice
 {
-    // The errors of our nodes. Such tasks have no output.
-    private const string MissingImage = "does not exist on this node and cannot be pulled";
-    private const string NotStarted = "starting container failed";
-
     // Registries use these words if the credentials are missing, wrong or expired. Some of them also do so if the image does not exist.
     private static readonly string[] _loginErrors = ["unauthorized", "authentication", "basic auth", "denied", "forbidden"];
 
@@ -84,7 +80,7 @@ internal static class Advice
     public static string ForFailure(ClusterTask task)
     {
         string error = TaskReasons.Of(task);
-        if (!error.Contains(MissingImage, StringComparison.Ordinal))
+        if (!error.Contains(StatusMarkers.ImageMissing, StringComparison.Ordinal))
         {
             return HasStarted(task) ? $"Read the output of the task with \"swarmctl task logs {task.Id}\"" : "";
         }
@@ -98,7 +94,7 @@ internal static class Advice
     // These runtimes report a container or process. Other runtimes can report none.
     private static bool HasStarted(ClusterTask task) =>
         task.ObservedState() != TaskState.Rejected
-        && !TaskReasons.Of(task).StartsWith(NotStarted, StringComparison.Ordinal)
+        && !TaskReasons.Of(task).StartsWith(StatusMarkers.ContainerNotStarted, StringComparison.Ordinal)
         && (
             task.Status?.Container is not null
             || RuntimeNames.Get(task.Spec) is not (RuntimeNames.Docker or RuntimeNames.Process or RuntimeNames.InProcess)

@@ -14,28 +14,25 @@ internal static class ServiceFailures
     /// <summary>The reason of a global service or job that has no task on any node.</summary>
     public const string NoTasks = "no node has a task of it";
 
-    private const string CauseWord = " due to ";
-
     /// <summary>Gets the reason why an update or a rollback failed.</summary>
     /// <param name="service">The service. It must have an update status.</param>
     /// <param name="tasks">All tasks of the service.</param>
     /// <returns>The reason in brackets, after a space. Empty if it is unknown.</returns>
     public static string OfUpdate(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
-        string message = service.UpdateStatus.Message;
         string reason = FindCause(service, tasks) is { } failed ? TaskReasons.Of(failed) : "";
-        int cause = message.IndexOf(CauseWord, StringComparison.Ordinal);
-        reason = reason.Length > 0 || cause < 0 ? reason : message[(cause + CauseWord.Length)..];
+        if (reason.Length == 0)
+        {
+            reason = StatusMarkers.GetCause(service.UpdateStatus);
+        }
+
         return reason.Length > 0 ? $" ({reason})" : "";
     }
 
     /// <summary>Finds the task because of which an update failed. The message of the update contains its id.</summary>
     /// <returns>The task. Null if it is unknown, or if it no longer exists.</returns>
-    public static ClusterTask? FindCause(Service service, IEnumerable<ClusterTask> tasks)
-    {
-        string[] words = service.UpdateStatus?.Message.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries) ?? [];
-        return tasks.FirstOrDefault(t => words.Contains(t.Id));
-    }
+    public static ClusterTask? FindCause(Service service, IEnumerable<ClusterTask> tasks) =>
+        tasks.FirstOrDefault(task => StatusMarkers.NamesTask(service.UpdateStatus, task.Id));
 
     /// <summary>Gets the first reason why a slot does not run.</summary>
     /// <returns>The name of the task and the reason. Empty if no task has one.</returns>

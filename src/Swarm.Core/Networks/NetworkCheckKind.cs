@@ -21,6 +21,9 @@ public enum NetworkCheckKind
     /// <summary>Connects to a published TCP port of the node, from the node itself.</summary>
     Port,
 
-    /// <summary>Asks the node for errors of its networks. The error of the result contains all of them.</summary>
+    /// <summary>
+    /// Asks the node for errors of its networks. The error of the result contains all of them. Its value is empty, or
+    /// <see cref="NetworkCheckResult.CannotEncrypt"/>.
+    /// </summary>
     Node,
 }

@@ -13,6 +13,9 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NetworkCheckResult(NetworkCheck Check, string Value, string Error)
 {
+    /// <summary>The value of <see cref="NetworkCheckKind.Node"/> if the node cannot encrypt its tunnels.</summary>
+    public const string CannotEncrypt = "cannot-encrypt";
+
     private const string NoValue = "-";
 
     /// <summary>Parses a line of output.</summary>

@@ -7,8 +7,7 @@ namespace Swarm.Core.Internal;
 
 /// <summary>Defines how the cluster state shows that a node is shutting down or restarting, or that its program has ended.</summary>
 /// <remarks>
-/// The node has the state DISCONNECTED and a special status message. So it gets no new tasks. The API has no other field that all readers
-/// of the state keep.
+/// The node has the state DISCONNECTED and one of the <see cref="StatusMarkers"/>. So it gets no new tasks.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeShutdown
@@ -16,21 +15,9 @@ public static class NodeShutdown
     /// <summary>The manager feature that accepts shutdown announcements (<c>swarm.ext.v1.Departure</c>).</summary>
     public const string Feature = "departure";
 
-    /// <summary>The status message of a node whose host is stopping or has stopped.</summary>
-    public const string Message = "the host is stopping";
-
-    /// <summary>The status message of a node that stops and starts again soon. Its tasks continue.</summary>
-    public const string RestartMessage = "the node is restarting";
-
-    /// <summary>The status message of a node whose connection closed, and that did not connect again at once.</summary>
-    public const string EndedMessage = "the program of the node seems to have ended";
-
-    /// <summary>The error of a task that ran inside an earlier process of its node.</summary>
-    public const string EndedTaskError = "the work does not run, because the program of its node has restarted";
-
     /// <summary>Gets whether the program of a node seems to have ended without an announcement.</summary>
     /// <returns>True until the node connects again, or until it is DOWN.</returns>
-    public static bool HasEnded(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: EndedMessage };
+    public static bool HasEnded(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: StatusMarkers.NodeEnded };
 
     /// <summary>Gets whether a task has ended with the program of its node. Containers and processes continue without this program.</summary>
     public static bool HasEndedWith(this Node node, ClusterTask task) =>
@@ -42,7 +29,7 @@ public static class NodeShutdown
 
     /// <summary>Gets whether a node has announced its shutdown and is still stopping its tasks.</summary>
     /// <returns>True from the announcement until the session of the node ends.</returns>
-    public static bool IsLeaving(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: Message };
+    public static bool IsLeaving(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: StatusMarkers.NodeStopping };
 
     /// <summary>Gets whether a node can stop its tasks in an orderly way: it is drained, or its host is shutting down.</summary>
     public static bool IsDrainedOrLeaving(this Node node) =>

@@ -90,7 +90,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
     // The docker command shows only the message of an update. The message of a failed update contains the id of a task.
     private static string FindReason(Service service, ClusterTask[] tasks)
     {
-        if (Array.Find(tasks, t => service.UpdateStatus.Message.Contains(t.Id, StringComparison.Ordinal)) is { } failed)
+        if (Array.Find(tasks, t => StatusMarkers.NamesTask(service.UpdateStatus, t.Id)) is { } failed)
         {
             return TaskReasons.Of(failed);
         }

@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Networks;
 using Swarm.EngineApi.Objects;
@@ -66,7 +67,7 @@ internal static class TaskMapping
     private static string GetError(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
         string reason = TaskReasons.Of(task);
-        if (reason.StartsWith("unhealthy container", StringComparison.Ordinal))
+        if (reason.StartsWith(StatusMarkers.ContainerUnhealthy, StringComparison.Ordinal))
         {
             return "dockerexec: " + reason;
         }

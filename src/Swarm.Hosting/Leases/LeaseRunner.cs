@@ -3,6 +3,7 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting;
@@ -22,7 +23,7 @@ internal sealed class LeaseRunner : IAsyncDisposable
     private readonly string _holderId;
     private readonly ILogger _logger;
     private readonly LeaseClock _clock;
-    private readonly ITimer _timer;
+    private readonly MailboxTimer _timer;
     private readonly SortedDictionary<string, LeaderOnlyRun> _runs = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _closing = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -59,12 +60,7 @@ internal sealed class LeaseRunner : IAsyncDisposable
         _logger = logger;
         _mailbox = mailboxes.Create("leases");
         _clock = new LeaseClock(_mailbox.Time);
-        _timer = _mailbox.Time.CreateTimer(
-            _ => _mailbox.Post(() => Step(new LeaseInput.Ticked())),
-            null,
-            Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan
-        );
+        _timer = new MailboxTimer(_mailbox, () => _clock.Now, () => Step(new LeaseInput.Ticked()));
     }
 
     /// <summary>Starts to request leases.</summary>
@@ -94,7 +90,7 @@ internal sealed class LeaseRunner : IAsyncDisposable
             _mailbox.RunAsync(async () =>
             {
                 _closing.Cancel();
-                await _timer.DisposeAsync();
+                _timer.Stop();
                 await CloseConnectionAsync();
                 _closing.Dispose();
             })
@@ -117,12 +113,9 @@ internal sealed class LeaseRunner : IAsyncDisposable
             _ended.TrySetResult();
         }
 
-        // Timers use whole milliseconds. If the timer fires too early, the next step sets it again.
-        TimeSpan? wait = _machine.NextDue - _clock.Now;
-        _timer.Change(
-            wait is { } due ? TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling(due.TotalMilliseconds))) : Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan
-        );
+        // This clock can jump forward. So the delay is calculated again, also if the due time has not changed.
+        _timer.Set(null);
+        _timer.Set(_machine.NextDue);
     }
 
     // Requests and work start in a separate turn of the mailbox, because their end is an input for the next step.

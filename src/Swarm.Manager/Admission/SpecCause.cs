@@ -16,10 +16,12 @@ internal enum SpecCause
     /// <summary>An update has failed, and the leader returns to the previous spec.</summary>
     AutomaticRollback,
 
-    /// <summary>A secret or config that the service follows has a new version.</summary>
+    /// <summary>
+    /// The leader creates a new version of the spec, and the tasks are updated. For example, a secret that the service follows has a new version.
+    /// </summary>
     NewVersion,
 
-    /// <summary>The leader has chosen another number of replicas.</summary>
+    /// <summary>The leader has chosen another number of replicas. The spec keeps its version, so no task is replaced.</summary>
     Scaling,
 
     /// <summary>The service comes from a backup.</summary>

@@ -56,10 +56,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         options.Validate();
         loggers ??= NullLoggerFactory.Instance;
         _logger = loggers.CreateLogger<ManagerConsensus>();
-        foreach (string loss in disk.Losses)
-        {
-            ConsensusLog.DataRemoved(_logger, loss);
-        }
+        LogLosses(disk);
 
         Options = options;
         Connector = connector;
@@ -67,24 +64,15 @@ public sealed class ManagerConsensus : IAsyncDisposable
         _isOnlyMember = Members.All.All(m => m.RaftId == disk.Identity.Member);
         _disk = disk;
         _mailbox = mailboxes.Create("consensus");
+
         var random = new SeededRandom(seed);
         RaftNodeOptions node = CreateNodeOptions(random.NextUInt64());
         RaftWorkQueues workQueues = CreateWorkQueues(mailboxes, node.Core.Id);
         _storage = new RaftDiskStorage(disk.Log, workQueues.Snapshots, workQueues.Writing);
-        Transport = new RaftTransport(
-            Members,
-            connector,
-            mailboxes.Create("raft-peers"),
-            mailboxes.Create("raft-snapshots"),
-            loggers.CreateLogger<RaftTransport>()
-        );
+        Transport = CreateTransport(mailboxes, loggers);
         Proposer = new RaftProposer(Members, random.NextUInt64(), loggers.CreateLogger<RaftProposer>());
         Node = new RaftNode(node, disk.Initial, _storage, Proposer, Transport, Proposer, workQueues, _mailbox.Time);
-        Transport.Attach(Node);
-        Proposer.Attach(Node);
-        _storage.SnapshotRequired += (_, _) => Node.TakeSnapshot();
-        _storage.RotationEnded += (_, _) => _mailbox.Post(RetireKeys);
-        Members.Changed += OnMembersChanged;
+        ConnectParts();
     }
 
     /// <summary>
@@ -155,6 +143,8 @@ public sealed class ManagerConsensus : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(directory);
         ArgumentNullException.ThrowIfNull(cluster);
+        ArgumentNullException.ThrowIfNull(connector);
+        ArgumentNullException.ThrowIfNull(mailboxes);
         if (directory.HasState)
         {
             throw new SwarmException(
@@ -163,15 +153,25 @@ public sealed class ManagerConsensus : IAsyncDisposable
             );
         }
 
-        ManagerKeys keys = directory.OpenKeys(unlockKey: null);
         var member = new RaftMember
         {
             RaftId = 1,
             NodeId = cluster.Node.NodeId,
             Addr = address,
         };
-        ManagerDisk disk = directory.CreateCluster(keys, cluster.ClusterId, member);
-        return new ManagerConsensus(new ManagerConsensusOptions(), disk, connector, mailboxes, seed) { _ownsKeys = true };
+        ManagerKeys keys = directory.OpenKeys(unlockKey: null);
+        ManagerDisk? disk = null;
+        try
+        {
+            disk = directory.CreateCluster(keys, cluster.ClusterId, member);
+            return new ManagerConsensus(new ManagerConsensusOptions(), disk, connector, mailboxes, seed) { _ownsKeys = true };
+        }
+        catch
+        {
+            disk?.Dispose();
+            keys.Dispose();
+            throw;
+        }
     }
 
     /// <summary>Ends the current term if this manager is the leader. The managers then elect a leader, which can be this one again.</summary>
@@ -242,6 +242,26 @@ public sealed class ManagerConsensus : IAsyncDisposable
     // Disk operations block, so they need threads of their own. Tests and simulations must control all work through their mailboxes.
     private static RaftWorkQueues CreateWorkQueues(IMailboxFactory mailboxes, ulong member) =>
         mailboxes is ThreadPoolMailboxFactory ? RaftWorkQueues.OfThreads(member) : MailboxWorkQueue.CreateAll(mailboxes);
+
+    private void LogLosses(ManagerDisk disk)
+    {
+        foreach (string loss in disk.Losses)
+        {
+            ConsensusLog.DataRemoved(_logger, loss);
+        }
+    }
+
+    private RaftTransport CreateTransport(IMailboxFactory mailboxes, ILoggerFactory loggers) =>
+        new(Members, Connector, mailboxes.Create("raft-peers"), mailboxes.Create("raft-snapshots"), loggers.CreateLogger<RaftTransport>());
+
+    private void ConnectParts()
+    {
+        Transport.Attach(Node);
+        Proposer.Attach(Node);
+        _storage.SnapshotRequired += (_, _) => Node.TakeSnapshot();
+        _storage.RotationEnded += (_, _) => _mailbox.Post(RetireKeys);
+        Members.Changed += OnMembersChanged;
+    }
 
     private RaftNodeOptions CreateNodeOptions(ulong seed)
     {

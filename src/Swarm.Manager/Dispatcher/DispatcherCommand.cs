@@ -115,7 +115,7 @@ internal abstract record DispatcherCommand(string Name)
             return changed;
         }
 
-        // Earlier versions of the agent describe the node before its container engine has responded.
+        // An agent can describe its node before its container engine has responded.
         private static NodeDescription KeepLast(Node node, NodeDescription next) =>
             next.IsComplete() ? next : next.Complete(node.Description);
     }

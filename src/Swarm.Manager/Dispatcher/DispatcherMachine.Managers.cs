@@ -9,8 +9,8 @@ namespace Swarm.Manager;
 /// <summary>The inputs that come from other managers, and from a change of leader.</summary>
 internal sealed partial class DispatcherMachine
 {
-    // Only the leader has a directory.
-    private NodeDirectory? _directory;
+    // Null unless this manager is the leader.
+    private NodeLiveness? _liveness;
     private long _lostInEarlierTerms;
     private IReadOnlyList<WeightedPeer> _managers = [];
 
@@ -21,7 +21,7 @@ internal sealed partial class DispatcherMachine
     public bool CanFollow { get; set; }
 
     /// <summary>How often a node missed its heartbeats without an announced shutdown, in all leadership terms of this manager.</summary>
-    public long LostNodes => _lostInEarlierTerms + (_directory?.LostNodes ?? 0);
+    public long LostNodes => _lostInEarlierTerms + (_liveness?.LostNodes ?? 0);
 
     /// <summary>This manager became the leader. It writes nothing: all nodes keep their status and their sessions.</summary>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
@@ -31,7 +31,7 @@ internal sealed partial class DispatcherMachine
         OnReset(view, now);
         DisconnectSilentNodes(now);
         _isServing = true;
-        _directory = new NodeDirectory(_options, _managerNodeId, _heartbeats, _outputs, view, now);
+        _liveness = new NodeLiveness(_options, _managerNodeId, _heartbeats, _outputs, view, now);
         foreach (NodeSession session in _sessions.Connected.ToArray())
         {
             session.IsReported = false;
@@ -44,14 +44,14 @@ internal sealed partial class DispatcherMachine
     /// <summary>This manager is no longer the leader.</summary>
     public void StopLeading()
     {
-        if (_directory is null)
+        if (_liveness is null)
         {
             return;
         }
 
-        _directory.CloseLinks();
+        _liveness.CloseLinks();
         _lostInEarlierTerms = LostNodes;
-        _directory = null;
+        _liveness = null;
         if (CanFollow)
         {
             _outputs.Add(new DispatcherOutput.ExpectLeader());
@@ -65,7 +65,7 @@ internal sealed partial class DispatcherMachine
     /// <summary>Starts the time in which a former leader must hear from the next leader.</summary>
     public void ExpectLeader(DateTimeOffset now)
     {
-        if (_directory is null && _isServing)
+        if (_liveness is null && _isServing)
         {
             _reports.ExpectLeader(now);
         }
@@ -78,16 +78,16 @@ internal sealed partial class DispatcherMachine
         StopServing(new SwarmException(SwarmErrorCode.Unavailable, "this manager is stopping. Try another manager"));
     }
 
-    /// <inheritdoc cref="NodeDirectory.OnFormerLeaderEnded"/>
-    public void OnFormerLeaderEnded(string nodeId, DateTimeOffset now) => _directory?.OnFormerLeaderEnded(nodeId, _view, now);
+    /// <inheritdoc cref="NodeLiveness.OnFormerLeaderEnded"/>
+    public void OnFormerLeaderEnded(string nodeId, DateTimeOffset now) => _liveness?.OnFormerLeaderEnded(nodeId, _view, now);
 
-    /// <inheritdoc cref="NodeDirectory.OnManagerEnded"/>
-    public void OnManagerEnded(IEnumerable<string> nodeIds, DateTimeOffset now) => _directory?.OnManagerEnded(nodeIds, _view, now);
+    /// <inheritdoc cref="NodeLiveness.OnManagerEnded"/>
+    public void OnManagerEnded(IEnumerable<string> nodeIds, DateTimeOffset now) => _liveness?.OnManagerEnded(nodeIds, _view, now);
 
     /// <summary>A follower has opened its link to this manager.</summary>
     /// <exception cref="SwarmException">This manager is not the leader.</exception>
     public void OpenLink(long stream, string managerId, DateTimeOffset now) =>
-        (_directory ?? throw LeaderErrors.NotLeader()).OpenLink(stream, managerId, now);
+        (_liveness ?? throw LeaderErrors.NotLeader()).OpenLink(stream, managerId, now);
 
     /// <summary>Processes a report of a follower, and responds to it.</summary>
     /// <param name="stream">The number of the link.</param>
@@ -96,25 +96,25 @@ internal sealed partial class DispatcherMachine
     /// <param name="now">The current time.</param>
     public void OnReport(long stream, ServedNodeChanges report, ulong index, DateTimeOffset now)
     {
-        if (_directory is { } directory)
+        if (_liveness is { } liveness)
         {
             _outputs.Send(
                 stream,
                 new ServedNodeChangesResponse
                 {
                     Index = index,
-                    MovedNodeIds = { directory.OnReport(stream, report.Changes, _view, now) },
+                    MovedNodeIds = { liveness.OnReport(stream, report.Changes, _view, now) },
                     MissingManagerIds = { _missingAtLeader },
                 }
             );
-            Disconnect(directory.OnReport(NodeDirectory.OwnLink, [], _view, now), now);
+            Disconnect(liveness.OnReport(NodeLiveness.OwnLink, [], _view, now), now);
         }
     }
 
     /// <summary>This manager has opened a link to the leader.</summary>
     public void OnLinkOpened(DateTimeOffset now)
     {
-        if (_directory is null)
+        if (_liveness is null)
         {
             DisconnectSilentNodes(now);
             _reports.OnOpened(_sessions.Connected, now);
@@ -143,7 +143,7 @@ internal sealed partial class DispatcherMachine
     /// <summary>The leader has an earlier version, and must serve all nodes itself. So the nodes must connect again.</summary>
     public void OnLinkRejected()
     {
-        if (_directory is null)
+        if (_liveness is null)
         {
             StopServing(LeaderErrors.MustDisconnect());
         }
@@ -152,7 +152,7 @@ internal sealed partial class DispatcherMachine
     /// <summary>No leader can be elected now. So nodes need not wait for one.</summary>
     public void OnQuorumLost()
     {
-        if (_directory is null)
+        if (_liveness is null)
         {
             StopServing(NoLeader());
         }
@@ -179,13 +179,13 @@ internal sealed partial class DispatcherMachine
 
     private void Report(NodeSession session, DateTimeOffset now)
     {
-        if (_directory is null)
+        if (_liveness is null)
         {
             _reports.Add(session);
         }
         else
         {
-            Disconnect(_directory.OnReport(NodeDirectory.OwnLink, [session.TakeChange()], _view, now), now);
+            Disconnect(_liveness.OnReport(NodeLiveness.OwnLink, [session.TakeChange()], _view, now), now);
         }
     }
 

@@ -12,7 +12,7 @@ namespace Swarm.Manager;
 /// <summary>
 /// The deterministic state machine of the dispatcher. Each manager serves its own nodes from its own state, with <see cref="NodeSessions"/>,
 /// <see cref="Heartbeats"/>, <see cref="AssignmentStreams"/> and <see cref="TaskStatusReports"/>. The changes of the sessions go to the
-/// <see cref="NodeDirectory"/> of the leader: directly, or through <see cref="LeaderReports"/>. Not thread-safe.
+/// <see cref="NodeLiveness"/> of the leader: directly, or through <see cref="LeaderReports"/>. Not thread-safe.
 /// </summary>
 internal sealed partial class DispatcherMachine : ILeaderMachine
 {
@@ -57,7 +57,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     public DateTimeOffset? NextTimer =>
         TimerQueue.Earliest(
             _heartbeats.NextTimer,
-            _directory?.NextTimer,
+            _liveness?.NextTimer,
             _reports.NextTimer,
             _assignments.NextTimer,
             _taskStatuses.NextTimer,
@@ -153,7 +153,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
             Report(session, now);
         }
 
-        _directory?.OnTimer(_view, now);
+        _liveness?.OnTimer(_view, now);
         foreach (string nodeId in _portWaits.OnTimer(now))
         {
             _sessions.EndPortWait(nodeId, _view);
@@ -170,7 +170,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     /// <param name="now">The current time.</param>
     public void OnPosted(long write, SwarmException? error, DateTimeOffset now)
     {
-        _directory?.OnPosted(write, error, _view, now);
+        _liveness?.OnPosted(write, error, _view, now);
         _taskStatuses.OnPosted(write, error, now);
         _secrets.OnPosted(write, now);
     }
@@ -278,7 +278,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     public void OnStreamClosed(long stream, DateTimeOffset now)
     {
         _assignments.OnStreamClosed(stream);
-        _directory?.OnStreamClosed(stream, now);
+        _liveness?.OnStreamClosed(stream, now);
         if (_sessions.OnStreamClosed(stream) is { } session)
         {
             // The session stays valid until a heartbeat is missing, so the node can open a new stream for it.
@@ -417,7 +417,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
 
     private void OnNodeChanged(Node node, DateTimeOffset now)
     {
-        _directory?.OnNodeChanged(node, now);
+        _liveness?.OnNodeChanged(node, now);
         _portWaits.OnNodeChanged(node, now);
         _sessions.CompleteAnnouncements(node);
         _sessions.Refresh(node.Id, _view);
@@ -444,7 +444,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
 
     private void RemoveNode(string nodeId, DateTimeOffset now)
     {
-        _directory?.Remove(nodeId, now);
+        _liveness?.Remove(nodeId, now);
         _sessions.Remove(nodeId);
         _assignments.Close(nodeId, LeaderErrors.MustDisconnect());
         _heartbeats.Remove(nodeId);

@@ -9,6 +9,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
@@ -116,7 +117,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
             _link is not null
             && _writer.Committed.Get<Node>(caller.NodeId)
                 is not { Status.State: NodeStatus.Types.State.Ready }
-                    and not { Status.Message: NodeSession.ClosedMessage }
+                    and not { Status.Message: StatusMarkers.NodeReconnecting }
         )
         {
             await _group!.ReadAsync(context.CancellationToken);

@@ -5,7 +5,7 @@ using Swarm.Manager.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The leases of the cluster in one leadership term: their holders, and when they end. Deterministic state machine without clock or I/O.
+/// The leases of the cluster in one leadership term: their holders, and when they end. It has no clock, timers or I/O.
 /// Not thread-safe.
 /// </summary>
 internal sealed class LeaseTable

@@ -182,7 +182,10 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         });
 
     /// <summary>Passes the requests of a stream to the state machine, and closes the stream at their end. Call this method only in the mailbox.</summary>
-    public async Task ReadAsync<T>(
+    public void StartReading<T>(long stream, IAsyncStreamReader<T> requests, Action<T, DateTimeOffset> input, CancellationToken cancellationToken) =>
+        Mailbox.Observe(ReadAsync(stream, requests, input, cancellationToken));
+
+    private async Task ReadAsync<T>(
         long stream,
         IAsyncStreamReader<T> requests,
         Action<T, DateTimeOffset> input,
@@ -191,18 +194,37 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     {
         try
         {
-            while (await requests.MoveNext(cancellationToken))
+            while (await TryMoveNextAsync(requests, cancellationToken))
             {
                 T request = requests.Current;
                 Step(now => input(request, now));
             }
+
+            Close(stream, null);
+        }
+        catch (SwarmException rejection)
+        {
+            Close(stream, rejection);
+        }
+        catch (Exception e)
+        {
+            // A message of another node must not be able to stop this manager. So only its stream ends.
+            ManagerLog.StreamFailed(_logger, typeof(T).Name, e);
+            Close(stream, new SwarmException(SwarmErrorCode.Internal, "the manager could not process a message. Its log has the reason", e));
+        }
+    }
+
+    private static async Task<bool> TryMoveNextAsync<T>(IAsyncStreamReader<T> requests, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await requests.MoveNext(cancellationToken);
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException)
         {
             // The call has ended, or this manager is stopping.
+            return false;
         }
-
-        Close(stream, null);
     }
 
     /// <summary>Closes a stream if it is still open. Call this method only in the mailbox.</summary>

@@ -83,7 +83,7 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
             {
                 _machine.Open(stream, nodeId, now);
                 _machine.SetStopping(nodeId, first.StoppingTasks, now);
-                _ = _runner.ReadAsync(
+                _runner.StartReading(
                     stream,
                     requests,
                     (request, time) => OnRequest(stream, nodeId, request, time),

@@ -87,7 +87,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         }
         else if (node.Status?.State == NodeState.Down && old.Status?.State != NodeState.Down)
         {
-            LogLevel level = node.Status.Message == NodeShutdown.Message ? LogLevel.Information : LogLevel.Warning;
+            LogLevel level = node.Status.Message == StatusMarkers.NodeStopping ? LogLevel.Information : LogLevel.Warning;
             string name = NameOf(node);
             NodeDown(logger, level, name, node.Status.Message);
         }

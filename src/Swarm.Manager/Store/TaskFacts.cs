@@ -11,15 +11,12 @@ namespace Swarm.Manager;
 /// <summary>Reads facts from stored tasks. For times, prefers the clocks of managers to the clocks of agents.</summary>
 internal static class TaskFacts
 {
-    /// <summary>The status message of a task whose node no longer meets its constraints.</summary>
-    public const string RejectionMessage = "task rejected by constraint enforcer";
-
     /// <summary>The label with the result of <see cref="GetOrder"/>. A task has it only if an earlier task of its slot has a later creation time.</summary>
     public const string OrderLabel = "swarm.ext.v1.order";
 
     /// <summary>Gets whether the constraint enforcer rejected the task. The task itself did not fail.</summary>
     public static bool IsRejectedByManager(this ClusterTask task) =>
-        task.ObservedState() == TaskState.Rejected && task.Status.Message == RejectionMessage;
+        task.ObservedState() == TaskState.Rejected && task.Status.Message == StatusMarkers.TaskRejected;
 
     /// <summary>Adds a duration to a time. If the sum is too large, returns the maximum time.</summary>
     public static DateTimeOffset After(this DateTimeOffset time, TimeSpan span) =>

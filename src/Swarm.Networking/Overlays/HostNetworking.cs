@@ -97,6 +97,11 @@ public sealed class HostNetworking : IAsyncDisposable
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyList<UnpublishedPort> UnpublishedPorts => _ports.Unpublished;
 
+    /// <summary>Whether the kernel has rejected the encryption of the tunnels. Encrypted networks then have no tunnels.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool CannotEncrypt => _encryption.HasFailed;
+
     /// <summary>The clients of the services with <see cref="OverlayService.IsOnDemand"/>.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

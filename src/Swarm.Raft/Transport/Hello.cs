@@ -26,7 +26,7 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
 
     internal byte[] Encode()
     {
-        // Groups that an earlier version started have no history. Their members still understand members with that version.
+        // A member that does not know the history of its group sends only the name.
         string name = History == 0 ? Group : string.Create(CultureInfo.InvariantCulture, $"{Group}{HistoryMark}{History:x}");
         byte[] group = Encoding.UTF8.GetBytes(name);
         byte[] address = Encoding.UTF8.GetBytes(Address);

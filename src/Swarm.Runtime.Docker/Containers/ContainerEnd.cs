@@ -2,6 +2,7 @@
 using System.Globalization;
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Containers;
 
 namespace Swarm.Runtime.Docker.Engine;
@@ -39,10 +40,10 @@ internal static class ContainerEnd
         string output = (last?.Output ?? "").Trim().ReplaceLineEndings(" ");
         output = output.Length > MaxProbeText ? output[..MaxProbeText] + "…" : output;
         return last is null
-            ? "unhealthy container"
+            ? StatusMarkers.ContainerUnhealthy
             : string.Create(
                 CultureInfo.InvariantCulture,
-                $"unhealthy container: its check ended with exit code {last.ExitCode}{(output.Length > 0 ? ": " : "")}{output}"
+                $"{StatusMarkers.ContainerUnhealthy}: its check ended with exit code {last.ExitCode}{(output.Length > 0 ? ": " : "")}{output}"
             );
     }
 

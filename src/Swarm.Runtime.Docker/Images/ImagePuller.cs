@@ -104,7 +104,7 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
 
         if (!local)
         {
-            throw new TaskControllerException($"image {image.Familiar} does not exist on this node and cannot be pulled: {error}");
+            throw new TaskControllerException($"image {image.Familiar} {StatusMarkers.ImageMissing}: {error}");
         }
 
         DockerLog.LocalImageUsed(logger, image.Familiar, error);

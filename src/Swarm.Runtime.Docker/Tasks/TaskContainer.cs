@@ -4,6 +4,7 @@ using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker.Containers;
@@ -189,7 +190,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
                 throw ContainerEnd.Removed(Name);
             }
 
-            throw new TaskControllerException($"starting container failed: {EngineAccess.GetMessage(e)}", e);
+            throw new TaskControllerException($"{StatusMarkers.ContainerNotStarted}: {EngineAccess.GetMessage(e)}", e);
         }
         finally
         {

@@ -49,7 +49,7 @@ internal static partial class ProcessPlanner
 
     /// <summary>
     /// Whether a task runs as the user of its service, because neither its specification nor the options select a user. If its working
-    /// directory belongs to <c>nobody</c>, the task runs as <c>nobody</c>, as in earlier versions.
+    /// directory belongs to <c>nobody</c>, the task runs as <c>nobody</c>, so that it can use its files.
     /// </summary>
     public static bool NeedsServiceUser(ClusterTask task, ProcessExecutorOptions options) =>
         LibC.IsRoot

@@ -67,7 +67,7 @@ internal sealed class InProcessTaskController(
         ThrowIfClosed();
         if (!run.Started)
         {
-            throw new TaskControllerException(NodeShutdown.EndedTaskError);
+            throw new TaskControllerException(StatusMarkers.TaskEndedWithNode);
         }
 
         await run.WaitEndAsync(null, cancellationToken);

@@ -236,7 +236,7 @@ public sealed class NodeSet
         if (
             !TryGetNode(task.NodeId, out NodeInfo? node)
             || task.ObservedState() is not (TaskState.Failed or TaskState.Rejected)
-            || task.Status.Err == NodeShutdown.EndedTaskError
+            || task.Status.Err == StatusMarkers.TaskEndedWithNode
             || TaskDemands.VersionOf(task) is not { } version
         )
         {

@@ -78,10 +78,9 @@ public sealed class ClusterScenario
         }
         catch (Exception e) when (e is InvalidOperationException or TimeoutException or SwarmException)
         {
-            throw new InvalidOperationException(
-                e.Message.StartsWith("seed ", StringComparison.Ordinal) ? e.Message : $"seed {_options.Seed}: {e.Message}",
-                e
-            );
+            // The errors of the simulated cluster already name the seed.
+            string seed = $"seed {_options.Seed}: ";
+            throw new InvalidOperationException(seed + e.Message.Replace(seed, "", StringComparison.Ordinal), e);
         }
     }
 

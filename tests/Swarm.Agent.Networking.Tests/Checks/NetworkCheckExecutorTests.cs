@@ -65,7 +65,7 @@ public sealed class NetworkCheckExecutorTests
                 Addresses = { "10.0.1.5/24" },
             }
         );
-        var executor = new NetworkCheckExecutor(new ThreadPoolMailboxFactory(), static () => ["a port is in use."]);
+        var executor = new NetworkCheckExecutor(new ThreadPoolMailboxFactory(), static check => new(check, "", "a port is in use."));
         await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
 
         await controller.PrepareAsync(Cancel);
@@ -78,15 +78,7 @@ public sealed class NetworkCheckExecutorTests
     [Fact]
     public async Task DescribeAsync_ListsTheRuntime_SoThatTheNodeGetsChecks()
     {
-        NodeDescription node = await new NetworkCheckExecutor(new ThreadPoolMailboxFactory(), static () =>
-            ["a port is in use."]
-        ).DescribeAsync(Cancel);
-
-        PluginDescription plugin = Assert.Single(node.Engine.Plugins);
-        Assert.Equal((RuntimePlugins.PluginType, RuntimeNames.NetworkCheck), (plugin.Type, plugin.Name));
-    }
-
-    private static ClusterTask Create(params string[] checks) =>
+        NodeDescription node = await new NetworkCheckExecutor(new ThreadPoolMailboxFactory(), static check => new(check, "", "") checks) =>
         new()
         {
             Id = "task",
@@ -102,7 +94,7 @@ public sealed class NetworkCheckExecutorTests
 
     private static async Task<string[]> RunAsync(ITaskNetworks networks, params string[] checks)
     {
-        var executor = new NetworkCheckExecutor(new ThreadPoolMailboxFactory(), static () => ["a port is in use."]);
+        var executor = new NetworkCheckExecutor(new ThreadPoolMailboxFactory(), static check => new(check, "", "a port is in use."));
         await using ITaskController controller = executor.CreateController(Create(checks), new Dependencies(networks));
         await controller.PrepareAsync(Cancel);
         await controller.StartAsync(Cancel);

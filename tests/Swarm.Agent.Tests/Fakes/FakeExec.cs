@@ -94,11 +94,11 @@ internal sealed class FakeExec(ExecStart start) : ITaskExec
     {
         var either = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using CancellationTokenRegistration registration = cancellationToken.Register(() => either.TrySetCanceled(cancellationToken));
-        Forward(_changed.Task, either);
+        _ = ForwardAsync(_changed.Task, either);
         await either.Task;
     }
 
-    private static async void Forward(Task changed, TaskCompletionSource either)
+    private static async Task ForwardAsync(Task changed, TaskCompletionSource either)
     {
         await changed;
         either.TrySetResult();

@@ -88,7 +88,7 @@ public sealed class NetworkDiagnosisTests
         const string NoEsp = "this kernel does not support ESP, which encrypted networks need. Load its modules";
 
         NetworkReport report = Diagnose(AddEncryptedNetwork(Create(2)), node =>
-            [$"node networks - {NoEsp}", Lost(EncryptedAddress(3 - node))]
+            [$"node networks cannot-encrypt {NoEsp}", Lost(EncryptedAddress(3 - node))]
         );
 
         Assert.Equal([$"node-1 reports: {NoEsp}", $"node-2 reports: {NoEsp}"], report.Problems.Select(static p => p.Description));

@@ -8,7 +8,7 @@ namespace Swarm.Manager.Tests.ControlApi;
 
 /// <summary>
 /// Checks that <c>tests/validation-table.md</c> matches the code. Each rule has one row, with tests of an accepted and a rejected input.
-/// Each test exists, and the test of the rejected input checks the rule.
+/// Each test exists, and the test of the rejected input checks the rule. The rules of a feature need a test, but no row.
 /// </summary>
 public sealed partial class ValidationTableTests
 {
@@ -22,12 +22,8 @@ public sealed partial class ValidationTableTests
             ),
     ];
 
-    private static readonly SpecRule[] _rules =
-    [
-        .. _classes
-            .SelectMany(static c => c.GetFields(BindingFlags.Public | BindingFlags.Static))
-            .Select(static f => (SpecRule)f.GetValue(null)!),
-    ];
+    private static readonly SpecRule[] _rules = GetRules(_classes);
+    private static readonly SpecRule[] _sharedRules = GetRules([typeof(SpecRules), typeof(ControlRules)]);
 
     [Fact]
     public void Table_EachRule_HasOneRow()
@@ -35,7 +31,7 @@ public sealed partial class ValidationTableTests
         string[] inTable = [.. Rows().Select(static r => r.Rule).Order(StringComparer.Ordinal)];
 
         Assert.NotEmpty(inTable);
-        Assert.Equal(_rules.Select(static r => r.Id).Order(StringComparer.Ordinal), inTable);
+        Assert.Equal(_sharedRules.Select(static r => r.Id).Order(StringComparer.Ordinal), inTable);
     }
 
     [Fact]
@@ -58,6 +54,20 @@ public sealed partial class ValidationTableTests
 
     [Fact]
     public void Rules_Ids_AreUnique() => Assert.Equal(_rules.Length, _rules.Select(static r => r.Id).Distinct().Count());
+
+    [Fact]
+    public void Rules_OfFeatures_HaveATest()
+    {
+        IEnumerable<MethodInfo> tests = typeof(ValidationTableTests).Assembly.GetTypes().SelectMany(static type => type.GetMethods())
+            .Where(static method => method.IsDefined(typeof(FactAttribute)));
+        SpecRule[] ofFeatures = [.. _rules.Except(_sharedRules)];
+
+        Assert.NotEmpty(ofFeatures);
+        Assert.Empty(ofFeatures.Except(tests.SelectMany(RulesNamedBy)));
+    }
+
+    private static SpecRule[] GetRules(Type[] classes) =>
+        [.. classes.SelectMany(static c => c.GetFields(BindingFlags.Public | BindingFlags.Static)).Select(static f => f.GetValue(null)).OfType<SpecRule>()];
 
     private static MethodInfo TestOf(string name)
     {

@@ -96,7 +96,7 @@ public sealed class DispatcherSessionTests
         );
         NodeDescription last = _h.State.Get<Node>("n1")!.Description;
 
-        // Agents of earlier versions send this.
+        // The container engine has not responded yet.
         var empty = new NodeDescription
         {
             Resources = new Resources(),

@@ -178,14 +178,14 @@ public sealed class LeaderReportsTests
         string session = _h.Register("n1");
         Respond();
         _h.Machine.OnLinkResponse(new ServedNodeChangesResponse { MovedNodeIds = { "n1" } }, 0, _h.Now);
-        _h.State.Put(_h.State.Get<Node>("n1")!.WithStatus(new NodeStatus { State = State.Disconnected, Message = NodeShutdown.Message }));
+        _h.State.Put(_h.State.Get<Node>("n1")!.WithStatus(new NodeStatus { State = State.Disconnected, Message = StatusMarkers.NodeStopping }));
         _h.Commit();
 
         _h.OpenSession("n1", session);
         Respond();
 
         ServedNodeChange last = Reports.SelectMany(static r => r.Changes).Last();
-        Assert.Equal((Phase.Connected, NodeShutdown.Message), (last.Phase, last.Status.Message));
+        Assert.Equal((Phase.Connected, StatusMarkers.NodeStopping), (last.Phase, last.Status.Message));
     }
 
     [Fact]

@@ -85,7 +85,7 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
     }
 
     // Opens one session after another with a delay in between, as an agent does.
-    private async void RunAsync()
+    private async Task RunAsync()
     {
         while (!_stop.IsCancellationRequested)
         {

@@ -32,7 +32,7 @@ internal sealed class FollowingAgent(string nodeId, SimulatedHost host, IRpcConn
 
     public void Start() => _mailbox.Post(RunAsync);
 
-    private async void RunAsync()
+    private async Task RunAsync()
     {
         for (int i = firstManager; ; i++)
         {

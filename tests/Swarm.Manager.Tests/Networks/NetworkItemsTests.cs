@@ -46,7 +46,7 @@ public sealed class NetworkItemsTests
     [Fact]
     public void Task_OnANodeThatStops_IsDraining()
     {
-        var leaving = new NodeStatus { State = NodeState.Disconnected, Message = NodeShutdown.Message };
+        var leaving = new NodeStatus { State = NodeState.Disconnected, Message = StatusMarkers.NodeStopping };
         Node drained = NetworkSamples.Node("n1");
         drained.Spec.Availability = NodeSpec.Types.Availability.Drain;
 

@@ -29,7 +29,7 @@ public sealed class ExecServiceTests
     public void Start_NodeResponds_CopiesBothDirectionsAndTheExitCode()
     {
         _node.Mailbox.Post(() =>
-            Serve(async call =>
+            ServeAsync(async call =>
             {
                 string input = "";
                 await RespondAsync(call, new ExecResponse { Started = new ExecStarted() });
@@ -56,7 +56,7 @@ public sealed class ExecServiceTests
     public void Start_NodeRejects_ReturnsTheReason()
     {
         _node.Mailbox.Post(() =>
-            Serve(static call => call.RequestStream.WriteAsync(new ServeExecRequest { Rejection = "command not found: sh" }))
+            ServeAsync(static call => call.RequestStream.WriteAsync(new ServeExecRequest { Rejection = "command not found: sh" }))
         );
 
         var e = Assert.Throws<RpcException>(() => Run());
@@ -68,7 +68,7 @@ public sealed class ExecServiceTests
     public void Start_NodeDisconnects_ReturnsTheReason()
     {
         _node.Mailbox.Post(() =>
-            Serve(async call =>
+            ServeAsync(async call =>
             {
                 await RespondAsync(call, new ExecResponse { Started = new ExecStarted() });
                 await call.RequestStream.CompleteAsync();
@@ -86,7 +86,7 @@ public sealed class ExecServiceTests
     {
         bool ended = false;
         _node.Mailbox.Post(() =>
-            Serve(async call =>
+            ServeAsync(async call =>
             {
                 await RespondAsync(call, new ExecResponse { Started = new ExecStarted() });
                 ended = !await call.ResponseStream.MoveNext(default);
@@ -163,7 +163,7 @@ public sealed class ExecServiceTests
         });
 
     // Receives one request as a node does, and connects its program.
-    private async void Serve(Func<AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest>, Task> serve)
+    private async Task ServeAsync(Func<AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest>, Task> serve)
     {
         await using IRpcConnection connection = _node.Connect();
         var client = new NodeRequests.NodeRequestsClient(connection.Invoker);

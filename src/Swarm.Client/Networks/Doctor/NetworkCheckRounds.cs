@@ -55,7 +55,6 @@ internal static class NetworkCheckRounds
         return new NetworkCheckOutcome(networks, [], skipped);
     }
 
-    // The status of a task contains the reason only as text.
     private static SkippedNetwork? FindObstacle(
         NetworkSnapshot state,
         IReadOnlyList<Network> networks,
@@ -67,10 +66,9 @@ internal static class NetworkCheckRounds
         {
             foreach (Network network in joined)
             {
-                int start = error.IndexOf($"network {network.Spec?.Annotations?.Name} ", StringComparison.Ordinal);
-                if (start >= 0)
+                if (StatusMarkers.FindNetworkProblem(error, network.Spec?.Annotations?.Name) is { } problem)
                 {
-                    return new SkippedNetwork(network, error[start..]);
+                    return new SkippedNetwork(network, problem);
                 }
             }
         }
@@ -99,7 +97,7 @@ internal sealed record NodeCheckResults(Node Node, string Error, IReadOnlyList<N
     /// other nodes in encrypted networks.
     /// </summary>
     public bool CannotEncrypt =>
-        Of(NetworkCheckKind.Node).Any(static r => r.Error.Contains("encrypted networks need", StringComparison.OrdinalIgnoreCase));
+        Of(NetworkCheckKind.Node).Any(static r => r.Value == NetworkCheckResult.CannotEncrypt);
 
     public IEnumerable<NetworkCheckResult> Of(NetworkCheckKind kind) => Results.Where(r => r.Check.Kind == kind);
 }

@@ -22,7 +22,7 @@ internal sealed class ServedNodesService(StoreWriter writer, LeaderMachineRunner
             (stream, now) =>
             {
                 machine.OpenLink(stream, managerId, now);
-                _ = runner.ReadAsync(
+                runner.StartReading(
                     stream,
                     requestStream,
                     (r, time) => machine.OnReport(stream, r, writer.Committed.Index, time),

@@ -10,9 +10,6 @@ namespace Swarm.Manager;
 /// <summary>The session of one node. A node keeps this object as long as this manager serves nodes, also without a session.</summary>
 internal sealed class NodeSession(string nodeId)
 {
-    /// <summary>The message in the status of a node whose stream has ended without an announcement.</summary>
-    public const string ClosedMessage = "node is currently trying to find new manager";
-
     /// <summary>The message in the status of a node that has missed its heartbeats.</summary>
     public const string SilentMessage = "heartbeat failure";
 
@@ -49,10 +46,10 @@ internal sealed class NodeSession(string nodeId)
         {
             if (IsLeaving)
             {
-                return NodeShutdown.Message;
+                return StatusMarkers.NodeStopping;
             }
 
-            return IsRestarting ? NodeShutdown.RestartMessage : null;
+            return IsRestarting ? StatusMarkers.NodeRestarting : null;
         }
     }
 
@@ -109,9 +106,9 @@ internal sealed class NodeSession(string nodeId)
         (State state, string message) = phase switch
         {
             Phase.Connected => Announcement is { } announced ? (State.Disconnected, announced) : (State.Ready, Problem),
-            _ when IsLeaving => (State.Down, NodeShutdown.Message),
+            _ when IsLeaving => (State.Down, StatusMarkers.NodeStopping),
             Phase.Silent => (State.Down, SilentMessage),
-            _ => (State.Disconnected, Announcement ?? ClosedMessage),
+            _ => (State.Disconnected, Announcement ?? StatusMarkers.NodeReconnecting),
         };
         var change = new ServedNodeChange
         {

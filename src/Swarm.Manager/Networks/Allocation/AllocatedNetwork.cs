@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
@@ -125,7 +126,7 @@ internal sealed class AllocatedNetwork(string id)
             // The total is not in the text: 'network inspect' also counts the gateway.
             UInt128 free = total - used;
             _warning =
-                $"network {Name} has only {free} free {(free == UInt128.One ? "address" : "addresses")}. "
+                StatusMarkers.NetworkProblem(Name, $"has only {free} free {(free == UInt128.One ? "address" : "addresses")}. ")
                 + "Use another network for new services, or remove tasks";
         }
 
@@ -138,7 +139,7 @@ internal sealed class AllocatedNetwork(string id)
     {
         HasConflict = hasConflict;
         _warning = hasConflict
-            ? $"network {Name} has the same addresses or VXLAN number as another network. Create a new network, and move the services to it"
+            ? StatusMarkers.NetworkProblem(Name, "has the same addresses or VXLAN number as another network. Create a new network, and move the services to it")
             : null;
     }
 

@@ -308,25 +308,26 @@ internal sealed class UpdateSupervisor(
     private void HandleFailure(IStoreTransaction tx, string serviceId, UpdateRules rules, string failure)
     {
         Service service = tx.Get<Service>(serviceId)!;
+        string cause = StatusMarkers.UpdateCause + failure;
         if (UpdateRules.IsRollback(service))
         {
-            SetStatus(tx, serviceId, State.RollbackPaused, $"rollback paused due to {failure}");
+            SetStatus(tx, serviceId, State.RollbackPaused, $"rollback paused{cause}");
         }
         else if (rules.OnFailure == UpdateConfig.Types.FailureAction.Rollback && service.PreviousSpec is not null)
         {
             var rollback = new SpecRequest(SpecCause.AutomaticRollback, service, service.PreviousSpec)
             {
                 Version = service.PreviousSpecVersion,
-                Message = $"update rolled back due to {failure}",
+                Message = $"update rolled back{cause}",
             };
             if (!options.Admission.TryWrite(tx, rollback, out string? reason))
             {
-                SetStatus(tx, serviceId, State.Paused, $"update paused due to {failure}. It cannot be rolled back: {reason}");
+                SetStatus(tx, serviceId, State.Paused, $"update paused{cause}. It cannot be rolled back: {reason}");
             }
         }
         else
         {
-            SetStatus(tx, serviceId, State.Paused, $"update paused due to {failure}");
+            SetStatus(tx, serviceId, State.Paused, $"update paused{cause}");
         }
     }
 

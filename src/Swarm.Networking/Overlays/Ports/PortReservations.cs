@@ -152,7 +152,7 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
     )
     {
         failures.Add(
-            new IOException($"Port {port}/{protocol.ToString().ToLowerInvariant()} of this host is not published: {reason}.", cause)
+            new UnpublishedPortException($"Port {port}/{protocol.ToString().ToLowerInvariant()} of this host is not published: {reason}.", cause)
         );
         return new UnpublishedPort(protocol, port, reason);
     }

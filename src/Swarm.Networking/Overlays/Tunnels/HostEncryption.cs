@@ -19,6 +19,9 @@ internal sealed class HostEncryption(NetworkNamespace host, bool hasNftables, Ip
     // Whether everything of an earlier encryption was removed from the kernel.
     private bool _isCleared;
 
+    /// <summary>Gets whether the last call of <see cref="Apply"/> failed. Any thread can read this property.</summary>
+    public bool HasFailed { get; private set; }
+
     /// <summary>
     /// Configures rules and encryption in the kernel. Call this method after old tunnels were removed and before new tunnels are created.
     /// </summary>
@@ -40,10 +43,12 @@ internal sealed class HostEncryption(NetworkNamespace host, bool hasNftables, Ip
             }
 
             Encrypt(desired, changes);
+            HasFailed = false;
             return desired;
         }
         catch (IOException e)
         {
+            HasFailed = true;
             failures.Add(e);
             return desired with { Networks = [.. desired.Networks.Select(static n => n.IsEncrypted ? n with { HasTunnel = false } : n)] };
         }

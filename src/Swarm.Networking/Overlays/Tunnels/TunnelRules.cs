@@ -93,7 +93,6 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
         }
         catch (FirewallException e)
         {
-            // The network doctor searches for "encrypted networks need".
             throw new FirewallException(
                 $"The rules that drop packets of strangers cannot be set, and encrypted networks need them: {e.Message}",
                 e

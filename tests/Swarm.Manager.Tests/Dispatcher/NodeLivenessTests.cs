@@ -9,14 +9,14 @@ using static Swarm.Api.NodeStatus.Types;
 namespace Swarm.Manager.Tests.Dispatching;
 
 /// <summary>The leader decides the status of nodes from the reports of followers.</summary>
-public sealed class NodeDirectoryTests
+public sealed class NodeLivenessTests
 {
     private const long First = 1001;
     private const long Second = 1002;
 
     private readonly DispatcherHarness _h = new();
 
-    public NodeDirectoryTests()
+    public NodeLivenessTests()
     {
         _h.State.Put(TestObjects.Node("n1", State.Ready));
         _h.Lead();
@@ -103,7 +103,7 @@ public sealed class NodeDirectoryTests
             {
                 NodeId = "n1",
                 Phase = phase,
-                Status = new() { State = state, Message = NodeShutdown.Message },
+                Status = new() { State = state, Message = StatusMarkers.NodeStopping },
             }
         );
 
@@ -112,7 +112,7 @@ public sealed class NodeDirectoryTests
         Assert.Equal(state, Stored);
         Wait(60, Second);
 
-        Assert.Equal((State.Down, NodeShutdown.Message, 0L), (Stored, _h.State.Get<Node>("n1")!.Status.Message, _h.Machine.LostNodes));
+        Assert.Equal((State.Down, StatusMarkers.NodeStopping, 0L), (Stored, _h.State.Get<Node>("n1")!.Status.Message, _h.Machine.LostNodes));
     }
 
     [Fact]

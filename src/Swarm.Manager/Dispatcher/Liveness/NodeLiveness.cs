@@ -18,7 +18,7 @@ namespace Swarm.Manager;
 /// Somebody waits for each node that is not DOWN: the manager that serves it waits for heartbeats, otherwise <see cref="AbsentNodeTimers"/> waits
 /// for a connection. Each follower reports on one stream, its <i>link</i>. The sessions of the leader have a link without a stream.
 /// </remarks>
-internal sealed class NodeDirectory
+internal sealed class NodeLiveness
 {
     /// <summary>The number of the link with the sessions of this manager. No stream has this number.</summary>
     public const long OwnLink = 0;
@@ -29,12 +29,12 @@ internal sealed class NodeDirectory
     private readonly ClosedConnections _closed = new();
     private readonly DispatcherOutputs _outputs;
     private readonly Heartbeats _heartbeats;
-    private readonly AbsentNodeTimers _liveness;
+    private readonly AbsentNodeTimers _absentNodes;
     private readonly NodeStatusWrites _statuses;
     private int _connected;
 
     /// <summary>Starts a leadership term. It writes nothing: all nodes keep their status until they miss their time to connect.</summary>
-    public NodeDirectory(
+    public NodeLiveness(
         DispatcherOptions options,
         string managerNodeId,
         Heartbeats heartbeats,
@@ -45,17 +45,17 @@ internal sealed class NodeDirectory
     {
         _outputs = outputs;
         _heartbeats = heartbeats;
-        _liveness = new AbsentNodeTimers(options, managerNodeId, heartbeats, outputs);
+        _absentNodes = new AbsentNodeTimers(options, managerNodeId, heartbeats, outputs);
         _statuses = new NodeStatusWrites(options, outputs);
         _links.Add(OwnLink, new Link(managerNodeId));
         foreach (Node node in view.All<Node>())
         {
-            _liveness.Watch(node, now);
+            _absentNodes.Watch(node, now);
         }
     }
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
-    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_liveness.NextTimer, _closed.NextTimer, _statuses.NextTimer, _silentLinks.Next);
+    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_absentNodes.NextTimer, _closed.NextTimer, _statuses.NextTimer, _silentLinks.Next);
 
     /// <summary>How often a node missed its heartbeats without an announced shutdown.</summary>
     public long LostNodes { get; private set; }
@@ -101,16 +101,16 @@ internal sealed class NodeDirectory
     /// <summary>The process of a manager has ended. So the connections of its nodes have closed.</summary>
     public void OnManagerEnded(IEnumerable<string> nodeIds, IStoreReader view, DateTimeOffset now)
     {
-        foreach (string nodeId in nodeIds.Where(_liveness.IsAwaited))
+        foreach (string nodeId in nodeIds.Where(_absentNodes.IsAwaited))
         {
             if (view.Get<Node>(nodeId)?.IsLeaving() == true)
             {
-                _liveness.Remove(nodeId);
-                SetDown(nodeId, NodeShutdown.Message, now);
+                _absentNodes.Remove(nodeId);
+                SetDown(nodeId, StatusMarkers.NodeStopping, now);
             }
             else
             {
-                _statuses.Add(nodeId, State.Disconnected, NodeSession.ClosedMessage);
+                _statuses.Add(nodeId, State.Disconnected, StatusMarkers.NodeReconnecting);
                 _closed.Add(nodeId, mayHaveEnded: true, now);
             }
         }
@@ -121,21 +121,21 @@ internal sealed class NodeDirectory
     /// <summary>The port of the former leader is closed. So its node does not get the extra time for the tasks inside its program.</summary>
     public void OnFormerLeaderEnded(string nodeId, IStoreReader view, DateTimeOffset now)
     {
-        if (view.Get<Node>(nodeId) is { Status.State: State.Ready } && _liveness.IsAwaited(nodeId))
+        if (view.Get<Node>(nodeId) is { Status.State: State.Ready } && _absentNodes.IsAwaited(nodeId))
         {
             _closed.Add(nodeId, mayHaveEnded: true, now);
         }
     }
 
     /// <summary>Processes a new version of a node.</summary>
-    public void OnNodeChanged(Node node, DateTimeOffset now) => _liveness.OnNodeChanged(node, now);
+    public void OnNodeChanged(Node node, DateTimeOffset now) => _absentNodes.OnNodeChanged(node, now);
 
     /// <summary>Forgets a node that was removed from the cluster.</summary>
     public void Remove(string nodeId, DateTimeOffset now)
     {
         Forget(nodeId);
         _closed.Remove(nodeId, now);
-        _liveness.Remove(nodeId);
+        _absentNodes.Remove(nodeId);
         _statuses.Remove(nodeId);
     }
 
@@ -155,14 +155,14 @@ internal sealed class NodeDirectory
             );
         }
 
-        foreach (string nodeId in _liveness.OnTimer(view, now))
+        foreach (string nodeId in _absentNodes.OnTimer(view, now))
         {
-            SetDown(nodeId, view.Get<Node>(nodeId)?.IsLeaving() == true ? NodeShutdown.Message : NodeSession.SilentMessage, now);
+            SetDown(nodeId, view.Get<Node>(nodeId)?.IsLeaving() == true ? StatusMarkers.NodeStopping : NodeSession.SilentMessage, now);
         }
 
         foreach (string nodeId in _closed.OnTimer(_connected, now).Where(id => HasWorkInside(view.Get<Node>(id))))
         {
-            _statuses.Add(nodeId, State.Disconnected, NodeShutdown.EndedMessage);
+            _statuses.Add(nodeId, State.Disconnected, StatusMarkers.NodeEnded);
         }
 
         _statuses.OnTimer(view, now);
@@ -205,13 +205,13 @@ internal sealed class NodeDirectory
         if (change.IsNew)
         {
             link.Moved.Remove(nodeId);
-            _liveness.OnConnected(nodeId, now);
+            _absentNodes.OnConnected(nodeId, now);
             _closed.Remove(nodeId, now);
         }
 
         if (change.Phase == Phase.Silent && now < doubtUntil)
         {
-            _liveness.OnManagerLost(nodeId, isRestarting: false, now, now);
+            _absentNodes.OnManagerLost(nodeId, isRestarting: false, now, now);
             return;
         }
 
@@ -225,7 +225,7 @@ internal sealed class NodeDirectory
         _nodes.Add(nodeId, new Served(link, isConnected, status.Message, doubtUntil));
         link.Nodes.Add(nodeId);
         _connected += isConnected ? 1 : 0;
-        if (!isConnected && status.Message == NodeSession.ClosedMessage)
+        if (!isConnected && status.Message == StatusMarkers.NodeReconnecting)
         {
             _closed.Add(nodeId, mayHaveEnded: change.Phase == Phase.Broken && !(now < doubtUntil), now);
         }
@@ -233,7 +233,7 @@ internal sealed class NodeDirectory
 
     private void SetDown(string nodeId, string message, DateTimeOffset now)
     {
-        LostNodes += message == NodeShutdown.Message ? 0 : 1;
+        LostNodes += message == StatusMarkers.NodeStopping ? 0 : 1;
         _closed.Remove(nodeId, now);
         _statuses.Add(nodeId, State.Down, message);
     }
@@ -261,12 +261,12 @@ internal sealed class NodeDirectory
             (_, bool isConnected, string message, _) = Forget(nodeId)!;
 
             // A node that has left after its announcement is already DOWN.
-            if (isConnected || message != NodeShutdown.Message)
+            if (isConnected || message != StatusMarkers.NodeStopping)
             {
-                _liveness.OnManagerLost(nodeId, message == NodeShutdown.RestartMessage, alive < now ? alive : now, now);
+                _absentNodes.OnManagerLost(nodeId, message == StatusMarkers.NodeRestarting, alive < now ? alive : now, now);
             }
 
-            if (isConnected && message != NodeShutdown.RestartMessage)
+            if (isConnected && message != StatusMarkers.NodeRestarting)
             {
                 connected.Add(nodeId);
             }

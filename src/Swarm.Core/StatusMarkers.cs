@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Swarm.Api;
+
+namespace Swarm.Core.Internal;
+
+/// <summary>The fixed texts that serve as reason codes in the status of a node, a task or an update. Thread-safe.</summary>
+/// <remarks>
+/// In SwarmKit's API, a status has a state and a text, but no field for a reason code. So these texts are part of the protocol: they are on
+/// disks, and nodes of other versions read them. Never change one. The code that writes a status and the code that reads it both use this class.
+/// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class StatusMarkers
+{
+    /// <summary>The status message of a node whose host is stopping or has stopped.</summary>
+    public const string NodeStopping = "the host is stopping";
+
+    /// <summary>The status message of a node that stops and starts again soon. Its tasks continue.</summary>
+    public const string NodeRestarting = "the node is restarting";
+
+    /// <summary>The status message of a node whose session has ended without an announcement.</summary>
+    public const string NodeReconnecting = "node is currently trying to find new manager";
+
+    /// <summary>The status message of a node whose connection closed, and that did not connect again at once.</summary>
+    public const string NodeEnded = "the program of the node seems to have ended";
+
+    /// <summary>The status message of a task whose node no longer meets its constraints.</summary>
+    public const string TaskRejected = "task rejected by constraint enforcer";
+
+    /// <summary>The error of a task that ran inside an earlier process of its node.</summary>
+    public const string TaskEndedWithNode = "the work does not run, because the program of its node has restarted";
+
+    /// <summary>A part of the error of a task whose image is missing.</summary>
+    public const string ImageMissing = "does not exist on this node and cannot be pulled";
+
+    /// <summary>The start of the error of a task whose container did not start.</summary>
+    public const string ContainerNotStarted = "starting container failed";
+
+    /// <summary>The start of the error of a task whose health check failed.</summary>
+    public const string ContainerUnhealthy = "unhealthy container";
+
+    /// <summary>Separates the state of a failed update from its cause.</summary>
+    public const string UpdateCause = " due to ";
+
+    /// <summary>Creates the reason why a task waits for a network. <see cref="FindNetworkProblem"/> finds it again.</summary>
+    /// <param name="network">The name of the network.</param>
+    /// <param name="problem">The rest of the sentence, such as "has no free address".</param>
+    public static string NetworkProblem(string? network, string problem) => $"network {network} {problem}";
+
+    /// <summary>Finds a <see cref="NetworkProblem"/> in the error of a task.</summary>
+    /// <returns>The problem with the name of the network. Null if the error is not about this network.</returns>
+    public static string? FindNetworkProblem(string error, string? network)
+    {
+        int start = error.IndexOf(NetworkProblem(network, ""), StringComparison.Ordinal);
+        return start < 0 ? null : error[start..];
+    }
+
+    /// <summary>Gets the cause of a failed update. Empty if the status has none.</summary>
+    public static string GetCause(UpdateStatus update)
+    {
+        int start = update.Message.IndexOf(UpdateCause, StringComparison.Ordinal);
+        return start < 0 ? "" : update.Message[(start + UpdateCause.Length)..];
+    }
+
+    /// <summary>Gets whether the status of an update names a task as the cause of its failure.</summary>
+    public static bool NamesTask(UpdateStatus? update, string taskId)
+    {
+        if (update is null || !update.Message.Contains(taskId, StringComparison.Ordinal))
+        {
+            return false;
+        }
+
+        return update.Message.Split(' ').Any(word => word.TrimEnd(',', '.', ':') == taskId);
+    }
+}
