@@ -25,7 +25,7 @@ public sealed class ClientFilesDocumentTests(OneWorkerCluster fixture) : IDispos
         string printed = await DocumentedCode.RunAsync(Document, "FromFile", ("alice.swarm", Path.Combine(_home, "alice.swarm")));
         Assert.Equal(["node-1 is Ready", "node-2 is Ready"], printed.Split('\n', StringSplitOptions.RemoveEmptyEntries).Order());
 
-        (await RunAsync("Programs on workers", _cluster.Socket)).Succeeded();
+        (await RunAsync("Applications on workers", _cluster.Socket)).Succeeded();
         ToolResult allowed = (await _cluster.CtlAsync("cluster", "inspect", "default")).Succeeded();
         Assert.Contains("Control API for programs on workers: read-only", allowed.Output, StringComparison.Ordinal);
         (await _cluster.CtlAsync("cluster", "update", "default", "--worker-clients", "none")).Succeeded();
