@@ -171,7 +171,8 @@ internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryD
         {
             lock (_gate)
             {
-                return _last = SendAfterAsync(_last, create);
+                _last = SendAfterAsync(_last, create);
+                return _last;
             }
         }
 

@@ -49,7 +49,8 @@ public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentReso
             .OfType<ContainerRegistryReferenceAnnotation>()
             .FirstOrDefault();
         IContainerRegistry[] registries = [.. model.Resources.OfType<IContainerRegistry>()];
-        return selected?.Registry ?? (registries.Length == 1 ? registries[0] : null);
+        IContainerRegistry? onlyRegistry = registries.Length == 1 ? registries[0] : null;
+        return selected?.Registry ?? onlyRegistry;
     }
 
     // A build server can build images without access to the cluster, with "aspire do build".

@@ -54,17 +54,23 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
     }
 
     /// <summary>Gets all peers as HOST:PORT, sorted. Empty if the DNS name has no address now.</summary>
-    public async Task<IReadOnlyList<string>> GetAllAsync(CancellationToken cancellationToken) =>
-        DnsName is null
-            ? _entries
-            :
-            [
-                .. (await ResolveAsync(_entries[0], cancellationToken))
-                    .Select(address => new IPEndPoint(address, FirstPort).ToString())
-                    .Distinct()
-                    .Order(StringComparer.Ordinal)
-                    .Take(SwarmNodeOptions.MaxManagers),
-            ];
+    public async Task<IReadOnlyList<string>> GetAllAsync(CancellationToken cancellationToken)
+    {
+        if (DnsName is null)
+        {
+            return _entries;
+        }
+
+        IEnumerable<IPAddress> addresses = await ResolveAsync(_entries[0], cancellationToken);
+        return
+        [
+            .. addresses
+                .Select(address => new IPEndPoint(address, FirstPort).ToString())
+                .Distinct()
+                .Order(StringComparer.Ordinal)
+                .Take(SwarmNodeOptions.MaxManagers),
+        ];
+    }
 
     /// <summary>Gets the other peers. Each of them can be a manager.</summary>
     public async ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) =>

@@ -88,17 +88,17 @@ public sealed partial class RaftGroup
             byte[] change = new ConfChange(ConfChangeType.RemoveNode, id).Encode();
             await ExecuteAsync(GroupRequestKind.ChangeMember, change, cancellationToken, waitForState: id != Id);
         }
-        else if (
-            addresses.IsRemoved(id)
-            && _options.Members.TryGetValue(id, out string? address)
-            && addresses.Members.FirstOrDefault(m => m.Value == address).Key is var now
-            && MemberStart.IsReplacement(now)
-        )
+        else if (addresses.IsRemoved(id) && _options.Members.TryGetValue(id, out string? address))
         {
-            throw new ArgumentException(
-                $"member {id} lost its directory, and its program returned as member {now}. To remove this program, remove member {now}.",
-                nameof(id)
-            );
+            ulong newId = addresses.Members.FirstOrDefault(m => m.Value == address).Key;
+            if (MemberStart.IsReplacement(newId))
+            {
+                throw new ArgumentException(
+                    $"member {id} lost its directory, and its program returned as member {newId}. "
+                        + $"To remove this program, remove member {newId}.",
+                    nameof(id)
+                );
+            }
         }
         else if (!addresses.IsRemoved(id))
         {

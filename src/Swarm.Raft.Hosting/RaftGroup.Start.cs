@@ -140,10 +140,14 @@ public sealed partial class RaftGroup
                 await FindLostMajorityAsync(reports, stop);
             }
 
-            if (round % MaxSilentLooks == 0 && DescribeStart() is var reason && reason != reported)
+            if (round % MaxSilentLooks == 0)
             {
-                reported = reason;
-                GroupLog.MemberWaits(_logger, _options.Id, Name, reason);
+                string reason = DescribeStart();
+                if (reason != reported)
+                {
+                    reported = reason;
+                    GroupLog.MemberWaits(_logger, _options.Id, Name, reason);
+                }
             }
 
             await Task.Delay(

@@ -172,12 +172,14 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
             return HealthCheckResult.Unhealthy(DescribeFailure(failure), failure);
         }
 
-        if (
-            (_lostMajority ?? (_machine.Addresses.IsRemoved(Id) ? $"This member was removed from the Raft group '{Name}'." : null)) is
-            { } problem
-        )
+        if (_lostMajority is { } problem)
         {
             return HealthCheckResult.Unhealthy(problem);
+        }
+
+        if (_machine.Addresses.IsRemoved(Id))
+        {
+            return HealthCheckResult.Unhealthy($"This member was removed from the Raft group '{Name}'.");
         }
 
         ulong[] missing = [.. (_transport?.GetUnreachableMembers() ?? []).Intersect(Members.Keys)];

@@ -40,7 +40,13 @@ public sealed class TestCluster : IAsyncDisposable
     {
         _options = options;
         _mailboxes = new TestClusterMailboxes(options.Time);
-        _clock = new TestClusterClock(_mailboxes, options.Advance ?? (options.Time is FakeTimeProvider fake ? fake.Advance : null));
+        Action<TimeSpan>? advance = options.Advance;
+        if (advance is null && options.Time is FakeTimeProvider fake)
+        {
+            advance = fake.Advance;
+        }
+
+        _clock = new TestClusterClock(_mailboxes, advance);
         _network = new InMemoryNetwork(
             new InMemoryNetworkOptions { Policy = _links },
             logger: options.Loggers.CreateLogger<InMemoryNetwork>()
@@ -224,7 +230,8 @@ public sealed class TestCluster : IAsyncDisposable
     public async Task WaitUntilAsync(string what, Func<StoreView, bool> condition, TimeSpan? timeout = null)
     {
         ArgumentNullException.ThrowIfNull(condition);
-        TimeSpan limit = timeout ?? (_clock.IsFake ? TimeSpan.FromMinutes(10) : TimeSpan.FromMinutes(5));
+        TimeSpan defaultTimeout = _clock.IsFake ? TimeSpan.FromMinutes(10) : TimeSpan.FromMinutes(5);
+        TimeSpan limit = timeout ?? defaultTimeout;
         bool Holds() => FindLeader() is { } leader && condition(leader.Node!.Manager!.Writer.Committed);
         if (!await (_clock.IsFake ? _clock.WaitUntilAsync(Holds, limit) : _watch.WaitUntilAsync(Holds, limit)))
         {

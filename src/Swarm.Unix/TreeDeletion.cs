@@ -180,7 +180,12 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
         }
 
         int errno = Marshal.GetLastPInvokeError();
-        return errno is Linux.ENOENT or Linux.ENOTEMPTY or Linux.ENOTDIR ? false : throw Failure(errno);
+        if (errno is Linux.ENOENT or Linux.ENOTEMPTY or Linux.ENOTDIR)
+        {
+            return false;
+        }
+
+        throw Failure(errno);
     }
 
     private int ReadEntries(SafeFileHandle directory, byte[] buffer)

@@ -85,17 +85,22 @@ internal sealed class ContainerHost(
     public async Task<NodeNetwork> GetNetworkAsync(string networkId, string? taskId, CancellationToken cancellationToken = default)
     {
         NodeNetwork? found = null;
-        return await state.WaitAsync(
-            () => (found = state.FindUsableNetwork(networkId, taskId)) is not null,
-            options.MaxNetworkWait,
-            cancellationToken
-        )
-            ? found!
-            : throw new TaskControllerException(
-                TaskControllerErrorKind.Temporary,
-                $"the managers have not sent the network {networkId} to this node within {options.MaxNetworkWait.TotalSeconds:0.###} s. The node "
-                    + "tries again."
-            );
+        bool TryFindNetwork()
+        {
+            found = state.FindUsableNetwork(networkId, taskId);
+            return found is not null;
+        }
+
+        if (await state.WaitAsync(TryFindNetwork, options.MaxNetworkWait, cancellationToken))
+        {
+            return found!;
+        }
+
+        throw new TaskControllerException(
+            TaskControllerErrorKind.Temporary,
+            $"the managers have not sent the network {networkId} to this node within {options.MaxNetworkWait.TotalSeconds:0.###} s. "
+                + "The node tries again."
+        );
     }
 
     public async Task ConnectAsync(ContainerEndpoint endpoint, CancellationToken cancellationToken = default)

@@ -83,12 +83,11 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
     /// <returns>The ids of the removed endpoints.</returns>
     public IReadOnlyList<string> Release(string taskId)
     {
-        foreach (
-            (string NetworkId, IPAddress Address) address in _holders
-                .Where(h => h.Value.TaskId == taskId)
-                .Select(static h => h.Key)
-                .ToArray()
-        )
+        (string NetworkId, IPAddress Address)[] addressesOfTask = _holders
+            .Where(h => h.Value.TaskId == taskId)
+            .Select(static h => h.Key)
+            .ToArray();
+        foreach ((string NetworkId, IPAddress Address) address in addressesOfTask)
         {
             _holders.Remove(address);
         }

@@ -91,11 +91,10 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     public async Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         List<ContainerNetwork> networks = [];
-        foreach (
-            Api.Objects.NetworkAttachment attachment in task.Networks.Where(static n =>
-                n.Addresses.Count > 0 && n.Network?.IsNodeLocal() == false
-            )
-        )
+        IEnumerable<Api.Objects.NetworkAttachment> clusterAttachments = task.Networks.Where(static n =>
+            n.Addresses.Count > 0 && n.Network?.IsNodeLocal() == false
+        );
+        foreach (Api.Objects.NetworkAttachment attachment in clusterAttachments)
         {
             if (_phase is not Phase.Listening)
             {
@@ -300,15 +299,13 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     private ContainerEndpoint AddNamespace(ContainerEndpoint endpoint, string sandbox)
     {
         bool isAttachment = Attachments.ContainsKey(endpoint.Id);
-        return
-            (isAttachment || _host!.Networks.Any(n => n.Network.Id == endpoint.NetworkId && IsDirect(n)))
-            && SandboxWatch.IsNamespace(sandbox)
-            ? endpoint with
-            {
-                Namespace = sandbox,
-                HasDnsServer = isAttachment && endpoint.DnsServers.Count == 0,
-            }
-            : endpoint;
+        bool needsNamespace = isAttachment || _host!.Networks.Any(n => n.Network.Id == endpoint.NetworkId && IsDirect(n));
+        if (!needsNamespace || !SandboxWatch.IsNamespace(sandbox))
+        {
+            return endpoint;
+        }
+
+        return endpoint with { Namespace = sandbox, HasDnsServer = isAttachment && endpoint.DnsServers.Count == 0 };
     }
 
     // Call this method in the lock. Without networks in the engine, the engine never calls the plugin.

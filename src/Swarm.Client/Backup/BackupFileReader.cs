@@ -96,7 +96,8 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
             throw Incomplete();
         }
 
-        if (BackupFormat.VersionOf(preamble) is var version && !BackupFormat.IsKnown(version))
+        uint version = BackupFormat.VersionOf(preamble);
+        if (!BackupFormat.IsKnown(version))
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,

@@ -154,7 +154,8 @@ internal static class EventDescriber
             yield return ("lead", "is the leader");
         }
 
-        if (node.GetProblem() is var problem && problem != old.GetProblem())
+        string problem = node.GetProblem();
+        if (problem != old.GetProblem())
         {
             yield return ("problem", problem.Length > 0 ? $"reports a problem: {problem}" : "has solved its problem");
         }

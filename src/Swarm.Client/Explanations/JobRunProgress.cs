@@ -21,11 +21,10 @@ internal static class JobRunProgress
         bool isActive = false;
         ulong slots = 0;
         List<ClusterTask> open = [];
-        foreach (
-            IGrouping<(ulong, string), ClusterTask> slot in tasks
-                .Where(t => t.GetRun() == run && t.DesiredState < TaskState.Remove)
-                .GroupBy(t => SlotOf(job, t))
-        )
+        IEnumerable<IGrouping<(ulong, string), ClusterTask>> slotsOfRun = tasks
+            .Where(t => t.GetRun() == run && t.DesiredState < TaskState.Remove)
+            .GroupBy(t => SlotOf(job, t));
+        foreach (IGrouping<(ulong, string), ClusterTask> slot in slotsOfRun)
         {
             slots++;
             if (slot.Any(static t => t.ObservedState() == TaskState.Complete))

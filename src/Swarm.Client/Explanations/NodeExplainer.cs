@@ -141,11 +141,10 @@ internal sealed class NodeExplainer
         var texts = new List<string>();
         Compare("CPUs", needed.NanoCpus, node.FreeNanoCpus, Amounts.FormatCpus);
         Compare("of memory", needed.MemoryBytes, node.FreeMemoryBytes, Amounts.FormatBytes);
-        foreach (
-            IGrouping<string, long> kind in needed
-                .Generic.Where(static g => g.DiscreteResourceSpec is not null)
-                .GroupBy(static g => g.DiscreteResourceSpec.Kind, static g => g.DiscreteResourceSpec.Value)
-        )
+        IEnumerable<IGrouping<string, long>> amountsByKind = needed
+            .Generic.Where(static g => g.DiscreteResourceSpec is not null)
+            .GroupBy(static g => g.DiscreteResourceSpec.Kind, static g => g.DiscreteResourceSpec.Value);
+        foreach (IGrouping<string, long> kind in amountsByKind)
         {
             Compare(kind.Key, kind.Sum(), node.FreeGenericResource(kind.Key), static n => n.ToString(CultureInfo.InvariantCulture));
         }

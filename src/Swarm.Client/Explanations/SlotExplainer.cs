@@ -41,10 +41,20 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         ClusterTask? failed = condition is SlotCondition.Running or SlotCondition.Completed
             ? null
             : slot.FindLast(static t => t.ObservedState() is TaskState.Failed or TaskState.Rejected);
-        string advice =
-            obstacles.Count > 0
-                ? Advice.For(obstacles, nodes.FindMissedConstraints(task, obstacles))
-                : blocked?.Advice ?? (failed is not null ? Advice.ForFailure(failed) : "");
+        string advice = "";
+        if (obstacles.Count > 0)
+        {
+            advice = Advice.For(obstacles, nodes.FindMissedConstraints(task, obstacles));
+        }
+        else if (blocked?.Advice is { } blockedAdvice)
+        {
+            advice = blockedAdvice;
+        }
+        else if (failed is not null)
+        {
+            advice = Advice.ForFailure(failed);
+        }
+
         if (WaitsForOldTask(slot, task, obstacles))
         {
             advice +=

@@ -67,12 +67,11 @@ internal sealed class ImageDigest
         {
             if (config["Labels"] is JsonObject labels)
             {
-                foreach (
-                    string time in labels
-                        .Select(static l => l.Key)
-                        .Where(static l => l.EndsWith(".created", StringComparison.Ordinal))
-                        .ToArray()
-                )
+                string[] timeLabels = labels
+                    .Select(static l => l.Key)
+                    .Where(static l => l.EndsWith(".created", StringComparison.Ordinal))
+                    .ToArray();
+                foreach (string time in timeLabels)
                 {
                     labels.Remove(time);
                 }

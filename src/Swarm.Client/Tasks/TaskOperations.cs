@@ -43,13 +43,24 @@ public class TaskOperations : ObjectOperations<ClusterTask, Filters>
     {
         ClusterTask task = await ResolveAsync(reference, cancellationToken);
         var operations = new ServiceOperations(Calls, this, Calls.Time);
-        IReadOnlyList<Service> services =
-            task.ServiceId.Length == 0 ? [] : await operations.ListAsync(new() { IdPrefixes = { task.ServiceId } }, cancellationToken);
+        Service? service = null;
+        if (task.ServiceId.Length > 0)
+        {
+            IReadOnlyList<Service> matches = await operations.ListAsync(new() { IdPrefixes = { task.ServiceId } }, cancellationToken);
+            service = matches.Count > 0 ? matches[0] : null;
+        }
+
         IReadOnlyList<ClusterTask> tasks = await ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
-        IReadOnlyList<Service>? others =
-            StartOrder.GetServices(task.Annotations).Count > 0 ? await operations.ListAsync(cancellationToken: cancellationToken) : null;
-        return ServiceStory.OfTask(task, services is [Service service, ..] ? service : null, tasks, nodes, Calls.Time.GetUtcNow(), others);
+
+        // Other services matter only if the task must start after them.
+        IReadOnlyList<Service>? allServices = null;
+        if (StartOrder.GetServices(task.Annotations).Count > 0)
+        {
+            allServices = await operations.ListAsync(cancellationToken: cancellationToken);
+        }
+
+        return ServiceStory.OfTask(task, service, tasks, nodes, Calls.Time.GetUtcNow(), allServices);
     }
 
     /// <summary>

@@ -36,8 +36,15 @@ internal static class NetworkConverter
     /// <param name="names">The names of the stack.</param>
     /// <returns>The definition. The network <c>default</c> does not need one.</returns>
     /// <exception cref="SwarmException">The file does not define the network.</exception>
-    public static ComposeMap Find(ComposeEntry network, StackNames names) =>
-        names.TryFind(Kind, network.Key) ?? (network.Key == Default ? ComposeMap.Empty : names.Find(network.At, Kind, network.Key));
+    public static ComposeMap Find(ComposeEntry network, StackNames names)
+    {
+        if (names.TryFind(Kind, network.Key) is { } declared)
+        {
+            return declared;
+        }
+
+        return network.Key == Default ? ComposeMap.Empty : names.Find(network.At, Kind, network.Key);
+    }
 
     /// <summary>Connects the tasks of a service to its networks.</summary>
     /// <param name="key">The key of the service. Other services in the same network find it by this name.</param>

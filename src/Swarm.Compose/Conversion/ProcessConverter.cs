@@ -54,11 +54,10 @@ internal static class ProcessConverter
             throw options.Reject("the command is missing: add the program and its arguments");
         }
 
-        foreach (
-            ComposeEntry entry in service.Entries.Where(static e =>
-                !_supported.Contains(e.Key) && !e.Key.StartsWith("x-", StringComparison.Ordinal)
-            )
-        )
+        IEnumerable<ComposeEntry> unsupportedEntries = service.Entries.Where(static e =>
+            !_supported.Contains(e.Key) && !e.Key.StartsWith("x-", StringComparison.Ordinal)
+        );
+        foreach (ComposeEntry entry in unsupportedEntries)
         {
             scope.Warn(entry.At, "this key is ignored: it works only for containers");
         }

@@ -25,7 +25,12 @@ internal sealed class ComposeLoader
     public ComposeLoader(ComposeOptions options, string first, string? stackName = null)
     {
         _options = options;
-        string? directory = options.Directory ?? (first == StandardInput ? null : Path.GetDirectoryName(Path.GetFullPath(first)));
+        string? directory = options.Directory;
+        if (directory is null && first != StandardInput)
+        {
+            directory = Path.GetDirectoryName(Path.GetFullPath(first));
+        }
+
         _scope = new ComposeScope(options, Path.GetFullPath(directory ?? "."), stackName);
     }
 
@@ -195,13 +200,13 @@ internal sealed class ComposeLoader
             return file;
         }
 
-        ComposeEntry[] used =
-        [
-            .. services.Entries.Where(e =>
-                ((ComposeMap)e.Value).Texts("profiles").ToArray() is var profiles
-                && (profiles.Length == 0 || profiles.Any(p => selected.Contains(p)))
-            ),
-        ];
+        bool IsSelected(ComposeEntry candidate)
+        {
+            string[] profiles = [.. ((ComposeMap)candidate.Value).Texts("profiles")];
+            return profiles.Length == 0 || profiles.Any(p => selected.Contains(p));
+        }
+
+        ComposeEntry[] used = [.. services.Entries.Where(IsSelected)];
         foreach (ComposeEntry dependency in used.SelectMany(static s => ((ComposeMap)s.Value).Map("depends_on")?.Entries ?? []))
         {
             bool isMissing = services.Find(dependency.Key) is ComposeMap && !Array.Exists(used, s => s.Key == dependency.Key);

@@ -127,9 +127,8 @@ internal static class FileShape
                 : definition;
             if (definition.Find("external") is { } external && !scope.Keeps(external) && StackNames.IsExternal(definition))
             {
-                foreach (
-                    ComposeEntry entry in definition.Entries.Where(static e => e.Key is not ("external" or "name") && !Shapes.IsFree(e.Key))
-                )
+                IEnumerable<ComposeEntry> otherEntries = definition.Entries.Where(static e => e.Key is not ("external" or "name") && !Shapes.IsFree(e.Key));
+                foreach (ComposeEntry entry in otherEntries)
                 {
                     scope.Warn(entry.At, "this key is ignored: the object exists outside the stack");
                 }

@@ -144,13 +144,15 @@ internal static class ServiceShape
     {
         return Shapes.Pairs(node, scope) is ComposeMap variables ? variables.With([.. variables.Entries.Select(Complete)]) : node;
 
-        ComposeEntry Complete(ComposeEntry variable) =>
-            variable.Value is { IsNull: true, Merge: not MergeMode.Remove } && scope.FindVariable(variable.Key) is { } value
-                ? variable with
-                {
-                    Value = new ComposeScalar(variable.At, scope.Escape(value)),
-                }
-                : variable;
+        ComposeEntry Complete(ComposeEntry variable)
+        {
+            if (variable.Value is { IsNull: true, Merge: not MergeMode.Remove } && scope.FindVariable(variable.Key) is { } value)
+            {
+                return variable with { Value = new ComposeScalar(variable.At, scope.Escape(value)) };
+            }
+
+            return variable;
+        }
     }
 
     // The long form of a host is NAME:ADDRESS. Some files have = instead of the colon, or brackets around an IPv6 address.

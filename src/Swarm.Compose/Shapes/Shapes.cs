@@ -201,16 +201,17 @@ internal static class Shapes
     {
         if (node is ComposeMap map)
         {
-            return map.With([
-                .. map.Entries.Select(e =>
-                    e.Value.Merge == MergeMode.Remove
-                        ? e
-                        : e with
-                        {
-                            Value = e.Value.IsNull ? createMissing(e.At) : Normalize(RequireScalar(e.Value), scope),
-                        }
-                ),
-            ]);
+            ComposeEntry ReadPair(ComposeEntry pair)
+            {
+                if (pair.Value.Merge == MergeMode.Remove)
+                {
+                    return pair;
+                }
+
+                return pair with { Value = pair.Value.IsNull ? createMissing(pair.At) : Normalize(RequireScalar(pair.Value), scope) };
+            }
+
+            return map.With([.. map.Entries.Select(ReadPair)]);
         }
 
         ComposeScalar[] items = [.. (node as ComposeList ?? throw node.Expected("a mapping or a list")).Items.Select(RequireScalar)];

@@ -30,11 +30,8 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
         }
 
         Stack prepared = stack.WithServices(services);
-        foreach (
-            StackChange change in StackPlan
-                .Create(prepared, deployed, options.Prune)
-                .Where(static c => !IsDeployedService(c) && !IsUnused(c))
-        )
+        IReadOnlyList<StackChange> plan = StackPlan.Create(prepared, deployed, options.Prune);
+        foreach (StackChange change in plan.Where(static c => !IsDeployedService(c) && !IsDependencyRemoval(c)))
         {
             await PrepareAsync(change, deployed, cancellationToken);
         }
@@ -64,8 +61,8 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
 
     private static bool IsDeployedService(StackChange change) => change.Kind == ObjectKind.Service && change.Action != StackAction.Remove;
 
-    // Services use these objects until they are updated.
-    private static bool IsUnused(StackChange change) => change.Kind != ObjectKind.Service && change.Action == StackAction.Remove;
+    // These removals must wait, because services use their old networks, secrets and configs until they are updated.
+    private static bool IsDependencyRemoval(StackChange change) => change.Kind != ObjectKind.Service && change.Action == StackAction.Remove;
 
     // Without this check, the first services would already run when the error occurs.
     private void RequireExternal(DeployedStack deployed)
@@ -121,7 +118,12 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
                 SecretSpec secret = stack.Secrets.First(s => s.Annotations.Name == change.Name);
                 if (deployed.FindSecret(change.Name) is { } latestSecret)
                 {
-                    return !options.KeptSecrets.Contains(change.Name) && await _data.UpdateAsync(latestSecret, secret, cancellationToken);
+                    if (options.KeptSecrets.Contains(change.Name))
+                    {
+                        return false;
+                    }
+
+                    return await _data.UpdateAsync(latestSecret, secret, cancellationToken);
                 }
 
                 await client.Secrets.CreateAsync(secret, cancellationToken);

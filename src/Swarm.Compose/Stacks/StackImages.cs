@@ -81,12 +81,15 @@ internal sealed class StackImages(StackDeployOptions options)
 
         try
         {
-            return _resolved[image] = await resolver.ResolveAsync(image, credentials, cancellationToken);
+            ResolvedImage? resolvedImage = await resolver.ResolveAsync(image, credentials, cancellationToken);
+            _resolved[image] = resolvedImage;
+            return resolvedImage;
         }
         catch (SwarmException e) when (e.Code != SwarmErrorCode.InvalidArgument)
         {
             _warnings.Add($"{e.Message}. Each node pulls {image} itself, so different nodes can run different versions.");
-            return _resolved[image] = null;
+            _resolved[image] = null;
+            return null;
         }
     }
 }

@@ -140,13 +140,17 @@ public static class StackPlan
     private static bool IsSame(Stack stack, NetworkSpec desired, Network deployed)
     {
         string changed = string.Join(", ", NetworkDifference.Find(desired, deployed.Spec));
-        return changed.Length == 0
-            ? true
-            : throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"network {desired.Annotations.Name} exists with other values for {changed}, and networks cannot change: use a new key for the network "
-                    + $"in the file (or a new 'name', if it has one), or run 'swarmctl stack rm {stack.Name}' and deploy the stack again"
-            );
+        if (changed.Length == 0)
+        {
+            return true;
+        }
+
+        throw new SwarmException(
+            SwarmErrorCode.FailedPrecondition,
+            $"network {desired.Annotations.Name} exists with other values for {changed}, and networks cannot change: "
+                + "use a new key for the network in the file (or a new 'name', if it has one), "
+                + $"or run 'swarmctl stack rm {stack.Name}' and deploy the stack again"
+        );
     }
 
     private static bool IsSame(ConfigSpec desired, ConfigSpec stored)

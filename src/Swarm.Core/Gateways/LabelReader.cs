@@ -74,23 +74,26 @@ public static class LabelReader
     {
         foreach ((string name, string value) in labels.OrderBy(static l => l.Key, StringComparer.Ordinal))
         {
-            string? rule = !name.StartsWith(GatewayLabels.Prefix, StringComparison.Ordinal)
-                ? null
-                : name switch
-                {
-                    GatewayLabels.Host => FindWrongHost(SplitHosts(labels, name)),
-                    GatewayLabels.RedirectFrom => FindWrongRedirect(labels),
-                    GatewayLabels.Timeout => ParseTimeout(value) is null ? "use a time from 1s to 576h, for example 90s or 5m" : null,
-                    GatewayLabels.MaxBody => LabelValues.ParseSize(value) is null ? "use a size, for example 10MiB" : null,
-                    GatewayLabels.Path => IsPath(value) ? null : "use the first segments of the path, for example /api",
-                    GatewayLabels.Port => IsPort(value) ? null : "use the name or number of a port. Numbers are from 1 to 65535",
-                    GatewayLabels.Protocol => _protocols.Contains(value) ? null : $"use {string.Join(", ", _protocols)}",
-                    GatewayLabels.StripPath or GatewayLabels.Sticky or GatewayLabels.OpenPort => bool.TryParse(value, out _)
-                        ? null
-                        : "use true or false",
-                    GatewayLabels.Certificate => value.Length > 0 ? null : $"use the name of a secret, or {GatewayLabels.NoCertificate}",
-                    _ => $"there is no such label. All labels are: {string.Join(", ", All)}",
-                };
+            if (!name.StartsWith(GatewayLabels.Prefix, StringComparison.Ordinal))
+            {
+                continue;
+            }
+
+            string? rule = name switch
+            {
+                GatewayLabels.Host => FindWrongHost(SplitHosts(labels, name)),
+                GatewayLabels.RedirectFrom => FindWrongRedirect(labels),
+                GatewayLabels.Timeout => ParseTimeout(value) is null ? "use a time from 1s to 576h, for example 90s or 5m" : null,
+                GatewayLabels.MaxBody => LabelValues.ParseSize(value) is null ? "use a size, for example 10MiB" : null,
+                GatewayLabels.Path => IsPath(value) ? null : "use the first segments of the path, for example /api",
+                GatewayLabels.Port => IsPort(value) ? null : "use the name or number of a port. Numbers are from 1 to 65535",
+                GatewayLabels.Protocol => _protocols.Contains(value) ? null : $"use {string.Join(", ", _protocols)}",
+                GatewayLabels.StripPath or GatewayLabels.Sticky or GatewayLabels.OpenPort => bool.TryParse(value, out _)
+                    ? null
+                    : "use true or false",
+                GatewayLabels.Certificate => value.Length > 0 ? null : $"use the name of a secret, or {GatewayLabels.NoCertificate}",
+                _ => $"there is no such label. All labels are: {string.Join(", ", All)}",
+            };
             if (rule is not null)
             {
                 return $"the label {name} is \"{value}\": {rule}";

@@ -16,8 +16,8 @@ public static class NetworkDrivers
     public const string PluginType = "Network";
 
     /// <summary>
-    /// The engine label with the reason why a node does not have the driver <see cref="NetworkObjects.Overlay"/>, for example because its
-    /// kernel has no VXLAN. On a node with this driver, the label has what does not work in its networks now.
+    /// The engine label that says why a node does not have the driver <see cref="NetworkObjects.Overlay"/>, for example because its kernel
+    /// has no VXLAN. On a node with this driver, the label describes the current problems of its networks.
     /// </summary>
     public const string ProblemLabel = "swarm.ext.v1.networks-problem";
 

@@ -168,20 +168,24 @@ public sealed class TaskTemplate : GoTemplate
         var result = new StringBuilder(inner.Length);
         for (int i = 0; i < inner.Length; i++)
         {
-            result.Append(
-                inner[i] != '\\'
-                    ? inner[i]
-                    : inner[++i] switch
-                    {
-                        'n' => '\n',
-                        't' => '\t',
-                        'r' => '\r',
-                        '\\' => '\\',
-                        '"' => '"',
-                        '\'' => '\'',
-                        char other => throw new FormatException($"the escape sequence '\\{other}' is not supported"),
-                    }
-            );
+            if (inner[i] != '\\')
+            {
+                result.Append(inner[i]);
+                continue;
+            }
+
+            i++;
+            char unescaped = inner[i] switch
+            {
+                'n' => '\n',
+                't' => '\t',
+                'r' => '\r',
+                '\\' => '\\',
+                '"' => '"',
+                '\'' => '\'',
+                char other => throw new FormatException($"the escape sequence '\\{other}' is not supported"),
+            };
+            result.Append(unescaped);
         }
 
         return result.ToString();

@@ -37,7 +37,8 @@ public sealed class MonotonicClock(TimeProvider time)
             DateTimeOffset clock = time.GetUtcNow();
             DateTimeOffset min = _stamp + (time.GetElapsedTime(_stampCount, count) * CatchUpSpeed);
             _stampCount = count;
-            return _stamp = clock > min ? clock : min;
+            _stamp = clock > min ? clock : min;
+            return _stamp;
         }
     }
 }

@@ -160,7 +160,8 @@ internal sealed class LogContexts(Func<IStoreReader> getState, LogSelector selec
     {
         if (context is { TaskId.Length: > 0 })
         {
-            return _last = context;
+            _last = context;
+            return context;
         }
 
         string nodeId = context?.NodeId ?? "";

@@ -40,9 +40,8 @@ internal static class EngineNetworkReader
     )
     {
         var all = new JsonObject();
-        foreach (
-            JsonElement joined in (await engine.ListNetworksAsync("", cancellationToken)).Where(n => GetClusterNetworkId(n) == network.Id)
-        )
+        IEnumerable<JsonElement> engineNetworks = await engine.ListNetworksAsync("", cancellationToken);
+        foreach (JsonElement joined in engineNetworks.Where(n => GetClusterNetworkId(n) == network.Id))
         {
             using JsonDocument? details = await engine.GetAsync($"/networks/{GetText(joined, "Id")}", cancellationToken);
             if (

@@ -104,14 +104,13 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
             throw EngineApiException.Forbidden($"operation is not permitted on predefined {sent.Name} network ");
         }
 
-        if (
-            await cluster.TryReadAsync(request) is { } state
-            && (
-                state.GetByName<Network>(sent.Name) is not null || (isOfCluster && await engine.HasNetworkAsync(sent.Name, request.Aborted))
-            )
-        )
+        if (await cluster.TryReadAsync(request) is { } state)
         {
-            throw EngineApiException.Conflict($"network with name {sent.Name} already exists");
+            bool existsInCluster = state.GetByName<Network>(sent.Name) is not null;
+            if (existsInCluster || (isOfCluster && await engine.HasNetworkAsync(sent.Name, request.Aborted)))
+            {
+                throw EngineApiException.Conflict($"network with name {sent.Name} already exists");
+            }
         }
 
         if (!isOfCluster)
@@ -152,18 +151,17 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
         StoreView? state = await cluster.TryReadAsync(request);
         List<string> removed = [];
         DateTimeOffset? until = filters["until"].Count == 0 ? null : UnixTime.ParseUntil(filters["until"][0], time);
-        foreach (
-            Network network in ClusterObjects
-                .InOrder(state?.All<Network>() ?? [])
-                .Where(n =>
-                    !IsPredefined(n)
-                    && !n.IsIngress()
-                    && NetworkUsers.FindUser(state!, n.Id) is null
-                    && filters.MatchesLabels("label", n.Spec?.Annotations?.Labels)
-                    && !(filters.Has("label!") && filters.MatchesLabels("label!", n.Spec?.Annotations?.Labels))
-                    && (until is null || n.Meta?.CreatedAt?.ToDateTimeOffset() < until)
-                )
-        )
+        IEnumerable<Network> unusedNetworks = ClusterObjects
+            .InOrder(state?.All<Network>() ?? [])
+            .Where(n =>
+                !IsPredefined(n)
+                && !n.IsIngress()
+                && NetworkUsers.FindUser(state!, n.Id) is null
+                && filters.MatchesLabels("label", n.Spec?.Annotations?.Labels)
+                && !(filters.Has("label!") && filters.MatchesLabels("label!", n.Spec?.Annotations?.Labels))
+                && (until is null || n.Meta?.CreatedAt?.ToDateTimeOffset() < until)
+            );
+        foreach (Network network in unusedNetworks)
         {
             try
             {

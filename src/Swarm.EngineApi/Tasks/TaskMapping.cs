@@ -31,18 +31,7 @@ internal static class TaskMapping
             NetworksAttachments = [.. task.Networks.Select(AttachmentMapping.ToDocker)],
             GenericResources = ResourceMapping.ToDocker(task.AssignedGenericResources),
             JobIteration = task.JobIteration is { } run ? new DockerObjectVersion { Index = run.Index } : null,
-            Volumes =
-                task.Volumes.Count == 0
-                    ? null
-                    :
-                    [
-                        .. task.Volumes.Select(static v => new DockerVolumeAttachment
-                        {
-                            Id = v.Id,
-                            Source = v.Source,
-                            Target = v.Target,
-                        }),
-                    ],
+            Volumes = task.Volumes.Count == 0 ? null : [.. task.Volumes.Select(ToDockerVolume)],
         }.WithIdAndTimes(task);
 
     private static DockerTaskStatus ToDocker(ClusterTaskStatus status, string error) =>
@@ -89,6 +78,9 @@ internal static class TaskMapping
 
         return "";
     }
+
+    private static DockerVolumeAttachment ToDockerVolume(VolumeAttachment volume) =>
+        new() { Id = volume.Id, Source = volume.Source, Target = volume.Target };
 }
 
 /// <summary>Converts the networks that tasks are connected to.</summary>

@@ -166,11 +166,10 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
         var problems = new List<string>();
 
         // If two services have the same address, the older one keeps it.
-        foreach (
-            Service service in services
-                .OrderBy(static s => s.Meta?.CreatedAt?.ToDateTimeOffset() ?? DateTimeOffset.MinValue)
-                .ThenBy(static s => s.Id, StringComparer.Ordinal)
-        )
+        IEnumerable<Service> oldestFirst = services
+            .OrderBy(static s => s.Meta?.CreatedAt?.ToDateTimeOffset() ?? DateTimeOffset.MinValue)
+            .ThenBy(static s => s.Id, StringComparer.Ordinal);
+        foreach (Service service in oldestFirst)
         {
             if (LabelReader.TryRead(service, out PublishedService? published, out string? problem))
             {

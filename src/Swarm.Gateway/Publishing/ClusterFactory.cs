@@ -68,13 +68,12 @@ internal static class ClusterFactory
     private static ForwarderRequestConfig CreateRequestConfig(PublishedService service)
     {
         var config = new ForwarderRequestConfig { ActivityTimeout = service.Timeout ?? Timeout.InfiniteTimeSpan };
-        return service.Protocol == Http2WithoutTls
-            ? config with
-            {
-                Version = HttpVersion.Version20,
-                VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            }
-            : config;
+        if (service.Protocol == Http2WithoutTls)
+        {
+            return config with { Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact };
+        }
+
+        return config;
     }
 
     private static Dictionary<string, string> CreateBalancedMetadata(PublishedService service)

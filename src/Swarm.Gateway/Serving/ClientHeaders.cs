@@ -127,7 +127,8 @@ internal static class ClientHeaders
     private static ValueTask AddPortAndPrefixAsync(RequestTransformContext transform)
     {
         HttpRequest request = transform.HttpContext.Request;
-        int port = request.Host.Port ?? (request.IsHttps ? 443 : 80);
+        int defaultPort = request.IsHttps ? 443 : 80;
+        int port = request.Host.Port ?? defaultPort;
         transform.ProxyRequest.Headers.TryAddWithoutValidation("X-Forwarded-Port", port.ToString(CultureInfo.InvariantCulture));
         if (transform.HttpContext.GetEndpoint()?.Metadata.GetMetadata<PublishedService>() is { StripsPath: true, Path.Length: > 0 } service)
         {

@@ -53,12 +53,12 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
         if (hosts.TryGetValue(host, out ServedHost? found))
         {
             // In a certificate, * stands for exactly one part of a name.
-            return found is { Certificate: null, Source: not HostStatus.Types.Source.None } && dot >= 0
-                ? found with
-                {
-                    Certificate = hosts.GetValueOrDefault("*" + host[dot..])?.Certificate,
-                }
-                : found;
+            if (found is { Certificate: null, Source: not HostStatus.Types.Source.None } && dot >= 0)
+            {
+                return found with { Certificate = hosts.GetValueOrDefault("*" + host[dot..])?.Certificate };
+            }
+
+            return found;
         }
 
         // A deeper name gets the certificate, too. Clients can reject it, but they do not reach the service without encryption.

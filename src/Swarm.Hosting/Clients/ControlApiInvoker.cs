@@ -56,12 +56,22 @@ internal sealed class ControlApiInvoker(NodeContext context, Func<CallInvoker?> 
     ) => Require().AsyncDuplexStreamingCall(method, host, options);
 
     // The other managers accept the calls of a worker only if the cluster allows them.
-    private CallInvoker Require() =>
-        own()
-        ?? (telemetry.Phase == SwarmNodePhase.Running && managers.Others.Count > 0 ? _others?.Invoker : null)
-        ?? throw new SwarmException(
+    private CallInvoker Require()
+    {
+        if (own() is { } ownInvoker)
+        {
+            return ownInvoker;
+        }
+
+        if (telemetry.Phase == SwarmNodePhase.Running && managers.Others.Count > 0 && _others?.Invoker is { } otherInvoker)
+        {
+            return otherInvoker;
+        }
+
+        throw new SwarmException(
             SwarmErrorCode.Unavailable,
             "the node is not running, so it cannot send requests to the cluster. Start the host first, or wait for ApplicationStarted. "
                 + "If the host is stopping, end the program without more requests"
         );
+    }
 }

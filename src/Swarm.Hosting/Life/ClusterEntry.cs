@@ -257,9 +257,9 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
                 $"the node could not join at {shown} within {timeout.TotalSeconds:0} s{problem}"
             );
         }
-        catch (SwarmException e) when (AddRecovery(e) is var explained && explained != e)
+        catch (SwarmException e) when (e.Reason == LeaderForwarding.NoLeaderReason)
         {
-            throw explained;
+            throw AddRecovery(e);
         }
     }
 

@@ -58,16 +58,19 @@ internal sealed class SwarmKitMetrics(Func<SwarmManager?> manager, Func<(string 
     private IEnumerable<Measurement<int>> GetInfo()
     {
         (string clusterId, string nodeId) = node();
-        return nodeId.Length == 0
-            ? []
-            :
-            [
-                new Measurement<int>(
-                    1,
-                    new KeyValuePair<string, object?>("swarm_id", clusterId),
-                    new KeyValuePair<string, object?>("node_id", nodeId)
-                ),
-            ];
+        if (nodeId.Length == 0)
+        {
+            return [];
+        }
+
+        return
+        [
+            new Measurement<int>(
+                1,
+                new KeyValuePair<string, object?>("swarm_id", clusterId),
+                new KeyValuePair<string, object?>("node_id", nodeId)
+            ),
+        ];
     }
 
     private IEnumerable<Measurement<int>> CountStates(string[] states, Func<StoreView, IEnumerable<KeyValuePair<string, int>>> count)

@@ -42,7 +42,7 @@ public sealed class KestrelNodeTransport(RpcClientOptions? client = null, ILogge
     // On Linux, .NET reads the certificate stores of the user for each TLS connection. Without a home directory, all connections would fail.
     internal static void RequireHome()
     {
-        // The name is empty if the user has no account, which would name a home directory.
+        // Without HOME, .NET takes the home directory from the account of the user. An empty user name means that there is no account.
         if (
             OperatingSystem.IsLinux()
             && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("HOME"))

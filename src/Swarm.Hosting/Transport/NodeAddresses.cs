@@ -175,13 +175,16 @@ internal static class NodeAddresses
     private static bool IsLinkLocal(IPAddress address) => address.IsIPv6LinkLocal || address.GetAddressBytes() is [169, 254, _, _];
 
     // Bridges come last. Most of them connect only the containers of this machine, such as docker0.
-    private static IPAddress FirstAddress(AddressFamily family) =>
-        NetworkInterface
+    private static IPAddress FirstAddress(AddressFamily family)
+    {
+        IPAddress? first = NetworkInterface
             .GetAllNetworkInterfaces()
             .Where(i => i.OperationalStatus == OperationalStatus.Up && i.NetworkInterfaceType != NetworkInterfaceType.Loopback)
             .OrderBy(static i => Directory.Exists($"/sys/class/net/{i.Name}/bridge"))
             .SelectMany(i => i.GetIPProperties().UnicastAddresses)
             .Select(a => a.Address)
-            .FirstOrDefault(a => a.AddressFamily == family && !IsLinkLocal(a))
-        ?? (family == AddressFamily.InterNetworkV6 ? IPAddress.IPv6Loopback : IPAddress.Loopback);
+            .FirstOrDefault(a => a.AddressFamily == family && !IsLinkLocal(a));
+        IPAddress loopback = family == AddressFamily.InterNetworkV6 ? IPAddress.IPv6Loopback : IPAddress.Loopback;
+        return first ?? loopback;
+    }
 }

@@ -28,20 +28,24 @@ internal static class RestoreObjects
 
         if (Find(state, o) is not { } stored)
         {
-            // A cluster has only one ingress network, and no service refers to its id.
+            // A cluster has only one ingress network, and no service refers to its id. If this network is in use, it cannot be replaced.
+            // Then it counts as the ingress network of the backup.
             return o is Network network
                 && network.IsIngress()
                 && NetworkUsers.FindIngress(state) is { } ingress
                 && NetworkUsers.FindUser(state, ingress.Id) is not null;
         }
 
-        return WithoutClusterState(stored).Equals(WithoutClusterState(o))
-            ? true
-            : throw new SwarmException(
+        if (!WithoutClusterState(stored).Equals(WithoutClusterState(o)))
+        {
+            throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"{Describe(o)} already exists in the cluster and differs from the object in the backup. "
                     + "Remove it first, or restore into a new cluster"
             );
+        }
+
+        return true;
     }
 
     /// <summary>
@@ -57,9 +61,13 @@ internal static class RestoreObjects
         }
 
         Network? own = network.IsIngress() ? NetworkUsers.FindIngress(state) : state.GetByName<Network>(network.Spec.Annotations.Name);
-        return own is not null && own.Id != network.Id && DefaultNetworks.IsDefault(own) && NetworkUsers.FindUser(state, own.Id) is null
-            ? own
-            : null;
+        if (own is null || own.Id == network.Id || !DefaultNetworks.IsDefault(own))
+        {
+            return null;
+        }
+
+        bool isInUse = NetworkUsers.FindUser(state, own.Id) is not null;
+        return isInUse ? null : own;
     }
 
     /// <summary>Creates an object with its original id, content and creation time. It must not be a service.</summary>

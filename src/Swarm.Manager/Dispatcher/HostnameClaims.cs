@@ -56,12 +56,11 @@ internal static class HostnameClaims
     /// <param name="nodeId">The id of the node that had the name.</param>
     public static void Release(IStoreTransaction tx, string nodeId)
     {
-        foreach (
-            Node node in tx.NodesWithHostnameOf(nodeId)
-                .Where(n => GetLabel(n.Description).StartsWith(nodeId, StringComparison.Ordinal))
-                .OrderBy(static n => GetLabel(n.Description).EndsWith(Renamed, StringComparison.Ordinal))
-                .ToArray()
-        )
+        Node[] candidates = tx.NodesWithHostnameOf(nodeId)
+            .Where(n => GetLabel(n.Description).StartsWith(nodeId, StringComparison.Ordinal))
+            .OrderBy(static n => GetLabel(n.Description).EndsWith(Renamed, StringComparison.Ordinal))
+            .ToArray();
+        foreach (Node node in candidates)
         {
             NodeDescription description = Complete(tx, node, node.Description);
             if (description != node.Description)

@@ -52,9 +52,10 @@ internal sealed class HostPlanner
         ".arpa",
     ];
 
+    // Caches the parsed certificates. Each plan copies the entries that it needs from the previous plan, so unused entries disappear.
     // Stored secrets are immutable, so the same object has the same content.
-    private Dictionary<string, (Secret Secret, HostValidity? Validity)> _known = new(StringComparer.Ordinal);
-    private Dictionary<string, (Secret Secret, HostValidity? Validity)> _used = new(StringComparer.Ordinal);
+    private Dictionary<string, (Secret Secret, HostValidity? Validity)> _previousCache = new(StringComparer.Ordinal);
+    private Dictionary<string, (Secret Secret, HostValidity? Validity)> _cache = new(StringComparer.Ordinal);
 
     /// <summary>Records a failed request, and plans the next one.</summary>
     /// <param name="before">The previous failure. Null if there is none.</param>
@@ -94,31 +95,40 @@ internal sealed class HostPlanner
             return null;
         }
 
-        return (
-            next,
-            plan.Select(static s => s.Failure)
-                .Where(f => f is { IsRateLimit: true } && IsPlausible(f, now))
-                .Select(static f => new[] { f.RetryAt.ToDateTimeOffset(), f.FailedAt.ToDateTimeOffset() + MaxPause }.Min())
-                .Append(next.NextAttemptAt.ToDateTimeOffset())
-                .Max()
-        );
+        DateTimeOffset attemptAt = next.NextAttemptAt.ToDateTimeOffset();
+        foreach (HostStatus status in plan)
+        {
+            if (status.Failure is not { IsRateLimit: true } failure || !IsPlausible(failure, now))
+            {
+                continue;
+            }
+
+            DateTimeOffset retryAt = failure.RetryAt.ToDateTimeOffset();
+            DateTimeOffset maxPauseEnd = failure.FailedAt.ToDateTimeOffset() + MaxPause;
+            DateTimeOffset pauseEnd = retryAt < maxPauseEnd ? retryAt : maxPauseEnd;
+            if (pauseEnd > attemptAt)
+            {
+                attemptAt = pauseEnd;
+            }
+        }
+
+        return (next, attemptAt);
     }
 
     /// <summary>Decides the state of all host names. A request is due if its <see cref="HostStatus.NextAttemptAt"/> is not in the future.</summary>
     /// <returns>The states, ordered by host name.</returns>
     public List<HostStatus> Plan(IStoreReader state, DateTimeOffset now, bool hasGateway)
     {
-        _known = _used;
-        _used = new(StringComparer.Ordinal);
+        _previousCache = _cache;
+        _cache = new(StringComparer.Ordinal);
         string authority = AcmeSettings.Of(state.All<Cluster>().FirstOrDefault()?.Spec).Url;
         var plan = new List<HostStatus>();
-        foreach (
-            IGrouping<string, PublishedService> services in LabelReader
-                .ReadAll(state.All<Service>())
-                .SelectMany(static s => s.GetHosts(), static (service, host) => (service, host))
-                .GroupBy(static p => p.host, static p => p.service, StringComparer.Ordinal)
-                .OrderBy(static g => g.Key, StringComparer.Ordinal)
-        )
+        IEnumerable<IGrouping<string, PublishedService>> servicesByHost = LabelReader
+            .ReadAll(state.All<Service>())
+            .SelectMany(static s => s.GetHosts(), static (service, host) => (service, host))
+            .GroupBy(static p => p.host, static p => p.service, StringComparer.Ordinal)
+            .OrderBy(static g => g.Key, StringComparer.Ordinal);
+        foreach (IGrouping<string, PublishedService> services in servicesByHost)
         {
             var status = new HostStatus { Host = services.Key, Services = { services.Select(static s => s.Name) } };
             HostStatus? stored = HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(status.Host)));
@@ -163,12 +173,15 @@ internal sealed class HostPlanner
                 status.Problem = $"the certificate is valid only until {valid.End:u}: replace it with 'swarmctl secret update {own} FILE'";
             }
 
-            if (
-                validity?.Contains(now) != true
-                && stored is { SecretId.Length: > 0 }
-                && state.Get<Secret>(stored.SecretId) is { } served
-                && (validity is null || Read(served, status.Host)?.Contains(now) == true)
-            )
+            bool isValidNow = validity?.Contains(now) == true;
+            if (isValidNow || stored is null || stored.SecretId.Length == 0)
+            {
+                continue;
+            }
+
+            // The gateways keep the certificate that they serve, if there is no other one or if only the served one is valid now.
+            Secret? served = state.Get<Secret>(stored.SecretId);
+            if (served is not null && (validity is null || Read(served, status.Host)?.Contains(now) == true))
             {
                 Use(status, served);
             }
@@ -184,14 +197,23 @@ internal sealed class HostPlanner
     public List<Secret> FindUnused(IStoreReader state, IEnumerable<HostStatus> plan, DateTimeOffset now)
     {
         HashSet<string> used = [.. plan.Select(static s => s.SecretId)];
-        return
-        [
-            .. state
-                .ByNamePrefix<Secret>(HostSecrets.Prefix)
-                .Where(s =>
-                    s.Internal && !used.Contains(s.Id) && !(Read(s, s.Spec.Annotations.Name[HostSecrets.Prefix.Length..])?.End > now)
-                ),
-        ];
+        var unused = new List<Secret>();
+        foreach (Secret secret in state.ByNamePrefix<Secret>(HostSecrets.Prefix))
+        {
+            if (!secret.Internal || used.Contains(secret.Id))
+            {
+                continue;
+            }
+
+            string host = secret.Spec.Annotations.Name[HostSecrets.Prefix.Length..];
+            HostValidity? validity = Read(secret, host);
+            if (validity is null || validity.Value.End <= now)
+            {
+                unused.Add(secret);
+            }
+        }
+
+        return unused;
     }
 
     private static void PlanOrder(
@@ -213,7 +235,12 @@ internal sealed class HostPlanner
         }
 
         status.Failure = stored?.Failure?.Authority == authority ? stored.Failure : null;
-        string? obstacle = FindObstacle(status.Host, authority) ?? (hasGateway ? null : NoGateway);
+        string? obstacle = FindObstacle(status.Host, authority);
+        if (obstacle is null && !hasGateway)
+        {
+            obstacle = NoGateway;
+        }
+
         status.Problem = obstacle ?? status.Failure?.Reason ?? "";
         if (obstacle is null)
         {
@@ -223,6 +250,7 @@ internal sealed class HostPlanner
             }
             else if (stored?.NextAttemptAt.ToTime() <= now)
             {
+                // A request that is already due keeps its time, so that the status does not change with each plan.
                 status.NextAttemptAt = stored!.NextAttemptAt;
             }
             else
@@ -265,11 +293,12 @@ internal sealed class HostPlanner
     private HostValidity? Read(Secret secret, string host)
     {
         string key = $"{secret.Id} {host}";
-        return (
-            _used[key] =
-                _known.TryGetValue(key, out var known) && ReferenceEquals(known.Secret, secret)
-                    ? known
-                    : (secret, HostSecrets.Read(secret, host))
-        ).Validity;
+        if (!_previousCache.TryGetValue(key, out var entry) || !ReferenceEquals(entry.Secret, secret))
+        {
+            entry = (secret, HostSecrets.Read(secret, host));
+        }
+
+        _cache[key] = entry;
+        return entry.Validity;
     }
 }

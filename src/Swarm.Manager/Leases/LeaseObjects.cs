@@ -87,11 +87,13 @@ internal static class LeaseObjects
     /// <summary>Stores that a lease has no holder. Does nothing if it has another holder.</summary>
     public static void Release(IStoreTransaction tx, string name, LeaseHolder holder)
     {
-        if (
-            tx.GetByName<Resource>(NamePrefix + name) is { } stored
-            && Unpack(stored) is var lease
-            && new LeaseHolder(lease.NodeId, lease.HolderId) == holder
-        )
+        if (tx.GetByName<Resource>(NamePrefix + name) is not { } stored)
+        {
+            return;
+        }
+
+        Lease lease = Unpack(stored);
+        if (new LeaseHolder(lease.NodeId, lease.HolderId) == holder)
         {
             tx.Update(stored.WithPayload(Any.Pack(new Lease { Term = lease.Term })));
         }

@@ -321,7 +321,8 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
             Step(_ => _machine.Stop());
             _leading.Cancel();
             _stopping.Cancel();
-            return _stopped = true;
+            _stopped = true;
+            return true;
         });
         await _loop!;
         _timer.Stop();

@@ -40,13 +40,13 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         }
 
         bool fits = NodeFit.Matches(service.Spec?.Task, node);
-        if (
-            node.MustBeEmpty()
-            || (
-                !NodeFit.Allows(service.Spec?.Task, node)
-                && !slot.Runnable.Any(task => NodeFit.WaitsForProgram(task, service.Spec?.Task, node))
-            )
-        )
+        if (node.MustBeEmpty())
+        {
+            return End(slot.Runnable, TaskState.Shutdown);
+        }
+
+        bool isAllowed = NodeFit.Allows(service.Spec?.Task, node);
+        if (!isAllowed && !slot.Runnable.Any(task => NodeFit.WaitsForProgram(task, service.Spec?.Task, node)))
         {
             return End(slot.Runnable, TaskState.Shutdown);
         }

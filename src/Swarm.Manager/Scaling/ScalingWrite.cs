@@ -19,11 +19,11 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
         ScalingRecords.Read(state.GetByName<Resource>(ScalingRecords.GetName(serviceId)));
 
     /// <summary>Gets whether only decisions of scaling have changed a service since a version. They must not reject the change of a user.</summary>
-    public static bool HasOnlyScaledSince(IStoreReader state, Service service, ulong version) =>
-        ReadStatus(state, service.Id) is var status
-        && IsLastChange(status, service)
-        && version >= status.VersionBefore
-        && version < status.VersionAfter;
+    public static bool HasOnlyScaledSince(IStoreReader state, Service service, ulong version)
+    {
+        ScalingStatus status = ReadStatus(state, service.Id);
+        return IsLastChange(status, service) && version >= status.VersionBefore && version < status.VersionAfter;
+    }
 
     /// <summary>Writes the change.</summary>
     /// <returns>False if there is nothing to write, for example because a user has changed the service since the decision.</returns>

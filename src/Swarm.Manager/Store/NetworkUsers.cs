@@ -61,7 +61,12 @@ public static class NetworkUsers
         Service? service = isIngress
             ? state.All<Service>().FirstOrDefault(static s => NeedsIngress(s.Spec?.Endpoint))
             : state.ServicesByNetwork(networkId).Concat(state.ServicesByNetwork(network.Spec?.Annotations?.Name ?? "")).FirstOrDefault();
-        return (IStoreObject?)service ?? (isIngress ? null : FindTask(state, networkId));
+        if (service is not null)
+        {
+            return service;
+        }
+
+        return isIngress ? null : FindTask(state, networkId);
     }
 
     /// <summary>Gets the networks that a service requests. Old clients set them in the service instead of the task.</summary>

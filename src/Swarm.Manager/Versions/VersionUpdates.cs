@@ -160,12 +160,13 @@ internal static class VersionSelection
         foreach (IStoreObject used in DataVersions.GetUsed(state, task))
         {
             string key = DataVersions.GetKey(used);
-            if (
-                followed.Contains(key, StringComparer.OrdinalIgnoreCase)
-                && DataVersions.FindLatest(state, used) is var newest
-                && newest.Id != used.Id
-                && selected.GetValueOrDefault(key) != newest.Id
-            )
+            if (!followed.Contains(key, StringComparer.OrdinalIgnoreCase))
+            {
+                continue;
+            }
+
+            IStoreObject newest = DataVersions.FindLatest(state, used);
+            if (newest.Id != used.Id && selected.GetValueOrDefault(key) != newest.Id)
             {
                 latest[used.Id] = newest;
             }

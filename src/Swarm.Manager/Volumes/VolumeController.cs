@@ -84,12 +84,11 @@ internal sealed class VolumeController : IController
 
     private static bool Drain(IControllerContext context, Volume volume)
     {
-        foreach (
-            ClusterTask task in volume
-                .PublishStatus.SelectMany(s => context.Head.TasksByNode(s.NodeId))
-                .Where(t => Uses(t, volume.Id) && t.DesiredState <= TaskState.Complete)
-                .ToList()
-        )
+        List<ClusterTask> tasksWithVolume = volume
+            .PublishStatus.SelectMany(s => context.Head.TasksByNode(s.NodeId))
+            .Where(t => Uses(t, volume.Id) && t.DesiredState <= TaskState.Complete)
+            .ToList();
+        foreach (ClusterTask task in tasksWithVolume)
         {
             if (!context.TryUpdateOrSkip(task, tx => tx.SetDesiredState(task.Id, TaskState.Shutdown)))
             {

@@ -10,8 +10,10 @@ internal sealed class WatchHistory(int maxChanges)
     private readonly Lock _lock = new();
     private readonly Queue<FeedItem> _items = new();
     private int _changes;
-    private ulong _before;
-    private ulong _last;
+
+    // The history has all changes after the first of these log indexes, up to the second.
+    private ulong _startIndex;
+    private ulong _lastIndex;
     private bool _hasStarted;
     private readonly List<TaskCompletionSource> _waiters = [];
 
@@ -24,7 +26,7 @@ internal sealed class WatchHistory(int maxChanges)
             {
                 _items.Clear();
                 _changes = 0;
-                _before = item.Index;
+                _startIndex = item.Index;
             }
             else if (item.Changes.Count > 0)
             {
@@ -34,11 +36,11 @@ internal sealed class WatchHistory(int maxChanges)
                 {
                     FeedItem oldest = _items.Dequeue();
                     _changes -= oldest.Changes.Count;
-                    _before = oldest.Index;
+                    _startIndex = oldest.Index;
                 }
             }
 
-            _last = item.Index;
+            _lastIndex = item.Index;
             _hasStarted = true;
             _waiters.ForEach(static w => w.TrySetResult());
             _waiters.Clear();
@@ -55,13 +57,13 @@ internal sealed class WatchHistory(int maxChanges)
     {
         lock (_lock)
         {
-            bool isReached = _hasStarted && _last >= upTo;
+            bool isReached = _hasStarted && _lastIndex >= upTo;
             if (!isReached)
             {
                 _waiters.Add(waiter);
             }
 
-            steps = after < _before ? null : [.. _items.Where(i => i.Index > after && i.Index <= upTo)];
+            steps = after < _startIndex ? null : [.. _items.Where(i => i.Index > after && i.Index <= upTo)];
             return isReached;
         }
     }

@@ -132,6 +132,8 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
         feed.TryRead(out FeedItem? start);
         ulong reached = start!.Index;
         ulong known = request.ResumeFrom?.Index ?? reached;
+
+        // The client can come from a manager that is ahead of this one. So its version is wrong only if the cluster has not reached it.
         if (known > reached && (await _read(cancellation)).Index < known)
         {
             throw CreateAbortedError(
@@ -144,7 +146,7 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
         await messages.WriteAsync(new WatchMessage { Version = new ObjectVersion { Index = known } }, CancellationToken.None);
         foreach (FeedItem item in missed)
         {
-            await SendChangesAsync(item);
+            await SendItemAsync(item);
         }
 
         while (await feed.WaitAsync(cancellation))
@@ -158,22 +160,21 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
                     );
                 }
 
-                await SendChangesAsync(item);
+                await SendItemAsync(item);
             }
         }
 
         throw CreateStoppingError();
 
-        async Task SendChangesAsync(FeedItem item)
+        async Task SendItemAsync(FeedItem item)
         {
             if (item.Index <= known)
             {
                 return;
             }
 
-            foreach (
-                WatchMessage message in WatchEvents.CreateMessages(item, filter, request.IncludeOldObject, known, _options.MaxMessageBytes)
-            )
+            IEnumerable<WatchMessage> itemMessages = WatchEvents.CreateMessages(item, filter, request.IncludeOldObject, known, _options.MaxMessageBytes);
+            foreach (WatchMessage message in itemMessages)
             {
                 cancellation.ThrowIfCancellationRequested();
                 await messages.WriteAsync(message, CancellationToken.None);

@@ -73,11 +73,13 @@ public readonly ref struct DnsMessage
         message = default;
         int at = HeaderBytes;
         DnsQuestion question = default;
-        if (
-            bytes.Length < HeaderBytes
-            || BinaryPrimitives.ReadUInt16BigEndian(bytes[4..]) is var questions
-                && (questions > 1 || (questions == 1 && !DnsQuestion.TryRead(bytes, ref at, out question)))
-        )
+        if (bytes.Length < HeaderBytes)
+        {
+            return false;
+        }
+
+        ushort questions = BinaryPrimitives.ReadUInt16BigEndian(bytes[4..]);
+        if (questions > 1 || (questions == 1 && !DnsQuestion.TryRead(bytes, ref at, out question)))
         {
             return false;
         }

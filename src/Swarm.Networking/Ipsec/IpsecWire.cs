@@ -149,7 +149,9 @@ internal static class IpsecWire
                     sequence = attribute.Read<uint>();
                     break;
                 case WideReplayAttribute:
-                    (sequence, window) = attribute.Read<WideReplay>() is var replay ? (replay.Sent, replay.Window) : default;
+                    WideReplay replay = attribute.Read<WideReplay>();
+                    sequence = replay.Sent;
+                    window = replay.Window;
                     break;
                 default:
                     break;

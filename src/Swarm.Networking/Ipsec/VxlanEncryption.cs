@@ -243,9 +243,8 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
         client.Apply(changes, failures);
 
         // If an association or policy no longer exists, its removal is not an error.
-        foreach (
-            NetlinkFailure failure in failures.Where(f => !changes.IsRemoval(f.Index) || f.Errno is not (NoSuchAssociation or NoSuchPolicy))
-        )
+        IEnumerable<NetlinkFailure> realFailures = failures.Where(f => !changes.IsRemoval(f.Index) || f.Errno is not (NoSuchAssociation or NoSuchPolicy));
+        foreach (NetlinkFailure failure in realFailures)
         {
             throw changes.ErrorOf(failure);
         }

@@ -19,8 +19,10 @@ internal abstract record LinkKind
     internal void Put(NetlinkBatch batch)
     {
         // <linux/if_link.h>: IFLA_INFO_KIND, IFLA_INFO_DATA
-        batch.Put(1, Name);
-        int data = batch.BeginNest(2);
+        const ushort InfoKind = 1;
+        const ushort InfoData = 2;
+        batch.Put(InfoKind, Name);
+        int data = batch.BeginNest(InfoData);
         PutData(batch);
         batch.EndNest(data);
     }
@@ -133,6 +135,8 @@ internal sealed record VxlanLink(uint NetworkId) : LinkKind("vxlan")
                 Id => link with { NetworkId = attribute.Read<uint>() },
                 Local or Local6 => link with { LocalAddress = LinkWire.AddressOf(attribute) },
                 UdpPort => link with { Port = attribute.BigEndian },
+
+                // The value has two ports of 2 bytes each, in network byte order (struct ifla_vxlan_port_range).
                 PortRange when attribute.Value.Length >= 4 => link with
                 {
                     FirstSourcePort = attribute.BigEndian,

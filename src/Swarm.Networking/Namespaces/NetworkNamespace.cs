@@ -222,13 +222,16 @@ public sealed class NetworkNamespace : IDisposable
             throw Failed("open the folder of network namespaces", Folder);
         }
 
+        if (LibC.mount("", Folder, "none", Linux.MS_SHARED | Linux.MS_REC, 0) >= 0)
+        {
+            return;
+        }
+
+        // Only a mount point can be shared. EINVAL means that the folder is not one yet, so it is first mounted on itself.
         if (
-            LibC.mount("", Folder, "none", Linux.MS_SHARED | Linux.MS_REC, 0) < 0
-            && (
-                Marshal.GetLastPInvokeError() != Linux.EINVAL
-                || LibC.mount(Folder, Folder, "none", Linux.MS_BIND | Linux.MS_REC, 0) < 0
-                || LibC.mount("", Folder, "none", Linux.MS_SHARED | Linux.MS_REC, 0) < 0
-            )
+            Marshal.GetLastPInvokeError() != Linux.EINVAL
+            || LibC.mount(Folder, Folder, "none", Linux.MS_BIND | Linux.MS_REC, 0) < 0
+            || LibC.mount("", Folder, "none", Linux.MS_SHARED | Linux.MS_REC, 0) < 0
         )
         {
             throw Failed("share the folder of network namespaces", Folder);

@@ -52,10 +52,14 @@ internal ref struct NetlinkAttributes(ReadOnlySpan<byte> bytes)
     /// <returns>False at the end.</returns>
     public bool MoveNext()
     {
-        if (
-            _rest.Length < HeaderBytes
-            || MemoryMarshal.Read<ushort>(_rest) is var length && (length < HeaderBytes || length > _rest.Length)
-        )
+        if (_rest.Length < HeaderBytes)
+        {
+            _rest = default;
+            return false;
+        }
+
+        ushort length = MemoryMarshal.Read<ushort>(_rest);
+        if (length < HeaderBytes || length > _rest.Length)
         {
             _rest = default;
             return false;

@@ -82,7 +82,14 @@ internal ref struct NetlinkMessages(ReadOnlySpan<byte> bytes)
     public bool MoveNext()
     {
         const int Header = NetlinkBatch.HeaderBytes;
-        if (_rest.Length < Header || MemoryMarshal.Read<uint>(_rest) is var length && (length < Header || length > _rest.Length))
+        if (_rest.Length < Header)
+        {
+            _rest = default;
+            return false;
+        }
+
+        uint length = MemoryMarshal.Read<uint>(_rest);
+        if (length < Header || length > _rest.Length)
         {
             _rest = default;
             return false;

@@ -61,9 +61,11 @@ public sealed class HostNetworking : IAsyncDisposable
             throw new NotSupportedException($"This machine does not support the balancer {Balancer}. It supports: {Capabilities}.");
         }
 
-        // On the host, iptables is preferred. If other programs drop packets with iptables, only iptables rules can accept them.
         bool hasIpvs = Balancer == BalancerKind.Ipvs;
-        IptablesBackend? ownRules = Capabilities.HasNftables && Balancer != BalancerKind.Iptables ? null : Capabilities.Iptables;
+        bool ownRulesUseNftables = Capabilities.HasNftables && Balancer != BalancerKind.Iptables;
+        IptablesBackend? ownRules = ownRulesUseNftables ? null : Capabilities.Iptables;
+
+        // On the host, iptables is preferred. If other programs drop packets with iptables, only iptables rules can accept them.
         _namespaces = new ManagedNamespaces(hasIpvs, Capabilities.Iptables, ownRules, _options.DrainTime);
         _plan = new OverlayPlan(hasIpvs, _options.IdleTimeout);
         _clientAddressProblem = new(() =>
@@ -87,7 +89,10 @@ public sealed class HostNetworking : IAsyncDisposable
     /// <summary>The balancer in use.</summary>
     public BalancerKind Balancer { get; }
 
-    /// <summary>The reason why this host translates the addresses of all clients. Empty if it can keep them. The first call tries the rules.</summary>
+    /// <summary>
+    /// The reason why this host cannot keep the source addresses of clients. Empty if it can. The first call tests whether the kernel
+    /// accepts the necessary firewall rules.
+    /// </summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string ClientAddressProblem => _clientAddressProblem.Value;
@@ -134,7 +139,7 @@ public sealed class HostNetworking : IAsyncDisposable
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            return _desired is null ? new NetworkingReport([], []) : Reconcile(_desired, isRead: true);
+            return _desired is null ? new NetworkingReport([], []) : Reconcile(_desired, readKernel: true);
         }
     }
 
@@ -171,7 +176,10 @@ public sealed class HostNetworking : IAsyncDisposable
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             var lines = new List<string>();
-            foreach (string name in ManagedNamespaces.GetObsolete(owner, []).Where(NetworkNamespace.Exists).Order(StringComparer.Ordinal))
+
+            // With an empty list of desired namespaces, GetObsolete returns all namespaces of the owner.
+            IEnumerable<string> namespaces = ManagedNamespaces.GetObsolete(owner, []).Where(NetworkNamespace.Exists);
+            foreach (string name in namespaces.Order(StringComparer.Ordinal))
             {
                 using ManagedNamespace managed = _namespaces.OpenExisting(name, owner);
                 IEnumerable<KernelEntry> entries = managed.Kernel.Read([]).Where(static e => e is not RulesEntry);
@@ -193,14 +201,21 @@ public sealed class HostNetworking : IAsyncDisposable
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            return
-            [
-                .. (_desired?.Networks ?? []).SelectMany(n =>
-                    _namespaces.Get(OverlayPlan.SandboxOf(_desired!.Owner, n)) is { } managed
-                        ? StatisticsReader.Read(n, managed.Kernel, Balancer == BalancerKind.Ipvs)
-                        : []
-                ),
-            ];
+            if (_desired is null)
+            {
+                return [];
+            }
+
+            var statistics = new List<BackendStatistics>();
+            foreach (OverlayNetwork network in _desired.Networks)
+            {
+                if (_namespaces.Get(OverlayPlan.SandboxOf(_desired.Owner, network)) is { } managed)
+                {
+                    statistics.AddRange(StatisticsReader.Read(network, managed.Kernel, Balancer == BalancerKind.Ipvs));
+                }
+            }
+
+            return statistics.AsReadOnly();
         }
     }
 
@@ -307,13 +322,19 @@ public sealed class HostNetworking : IAsyncDisposable
         }
     }
 
-    private HostNetworks WithoutUnsupported(HostNetworks desired) =>
-        desired.Networks.Any(static n => n.KeptAddresses is not null) && ClientAddressProblem.Length > 0
-            ? desired with
-            {
-                Networks = [.. desired.Networks.Select(static n => n.KeptAddresses is null ? n : n with { KeptAddresses = null })],
-            }
-            : desired;
+    private HostNetworks WithoutUnsupported(HostNetworks desired)
+    {
+        bool keepsAddresses = desired.Networks.Any(static n => n.KeptAddresses is not null);
+        if (!keepsAddresses || ClientAddressProblem.Length == 0)
+        {
+            return desired;
+        }
+
+        return desired with
+        {
+            Networks = [.. desired.Networks.Select(static n => n.KeptAddresses is null ? n : n with { KeptAddresses = null })],
+        };
+    }
 
     private void ThrowIfOtherOwner(HostNetworks desired)
     {
@@ -367,7 +388,7 @@ public sealed class HostNetworking : IAsyncDisposable
         }
     }
 
-    private NetworkingReport Reconcile(HostNetworks desired, bool isRead)
+    private NetworkingReport Reconcile(HostNetworks desired, bool readKernel)
     {
         long started = _options.Time.GetTimestamp();
         var changes = new List<string>();
@@ -375,12 +396,12 @@ public sealed class HostNetworking : IAsyncDisposable
         _dnsServers?.Update(desired, _namespaces.Open, failures);
 
         // Removes old tunnels before their encryption ends, and enables encryption before new tunnels are created.
-        changes.AddRange(
-            _namespaces.Remove(desired.Owner, OverlayPlan.NamespacesOf(desired), failures).Select(static r => $"{r}: remove the namespace")
-        );
-        HostNetworks safe = _encryption.Apply(desired, isRead, changes, failures);
-        safe = _onDemand.Check(safe, isRead, failures);
-        IReadOnlyList<NamespacePlan> plans = _plan.CreatePlans(_ports.Reserve(safe, failures), _dnsServers, _forwarding.Check(desired));
+        IEnumerable<string> removed = _namespaces.Remove(desired.Owner, OverlayPlan.NamespacesOf(desired), failures);
+        changes.AddRange(removed.Select(static r => $"{r}: remove the namespace"));
+        HostNetworks safe = _encryption.Apply(desired, readKernel, changes, failures);
+        safe = _onDemand.Check(safe, readKernel, failures);
+        HostNetworks withReservedPorts = _ports.Reserve(safe, failures);
+        IReadOnlyList<NamespacePlan> plans = _plan.CreatePlans(withReservedPorts, _dnsServers, _forwarding.Check(desired));
         DateTimeOffset now = Now;
         HashSet<string> open = [.. plans.Select(static p => p.Namespace)];
         for (int pass = 0; pass < MaxPasses && open.Count > 0; pass++)
@@ -393,7 +414,7 @@ public sealed class HostNetworking : IAsyncDisposable
             {
                 try
                 {
-                    Reconcile(plan, isRead || pass > 0, now, changes, rejected, again);
+                    Reconcile(plan, readKernel || pass > 0, now, changes, rejected, again);
                 }
                 catch (IOException e)
                 {
@@ -402,7 +423,9 @@ public sealed class HostNetworking : IAsyncDisposable
                 }
             }
 
-            if (pass == MaxPasses - 1 || again.Count == 0)
+            // A later pass can correct an error, so only the errors of the last pass are reported.
+            bool isLastPass = pass == MaxPasses - 1 || again.Count == 0;
+            if (isLastPass)
             {
                 failures.AddRange(rejected);
             }
@@ -420,20 +443,20 @@ public sealed class HostNetworking : IAsyncDisposable
 
     private void Reconcile(
         NamespacePlan plan,
-        bool isRead,
+        bool readKernel,
         DateTimeOffset now,
         List<string> changes,
         List<Exception> failures,
         HashSet<string> again
     )
     {
-        ManagedNamespace managed = _namespaces.GetOrCreate(plan, _desired!.Owner, ref isRead);
+        ManagedNamespace managed = _namespaces.GetOrCreate(plan, _desired!.Owner, ref readKernel);
 
         // If a part is the same array as before, it is not compared. So with thousands of services, only the changed ones are compared.
-        HashSet<KernelEntry[]> same = isRead ? [] : [.. managed.Parts];
+        HashSet<KernelEntry[]> same = readKernel ? [] : [.. managed.Parts];
         same.IntersectWith(plan.Parts);
         IEnumerable<KernelEntry> desired = plan.Parts.Where(p => !same.Contains(p)).SelectMany(static p => p);
-        IEnumerable<KernelEntry> present = isRead
+        IEnumerable<KernelEntry> present = readKernel
             ? managed.Draining.ExcludeDraining(managed.Kernel.Read([.. plan.Entries]))
             : managed.Parts.Where(p => !same.Contains(p)).SelectMany(static p => p);
         List<KernelChange> steps = managed.Draining.DelayRemovals(KernelDifference.Between(present, desired), now);
@@ -450,7 +473,8 @@ public sealed class HostNetworking : IAsyncDisposable
 
         managed.Parts = plan.Parts;
         changes.AddRange(steps.Select(s => Describe(plan.Namespace, s)));
-        if (steps.Exists(s => isRead || s.Entry is LinkEntry))
+        bool needsAnotherPass = readKernel ? steps.Count > 0 : steps.Exists(static s => s.Entry is LinkEntry);
+        if (needsAnotherPass)
         {
             again.Add(plan.Namespace);
         }

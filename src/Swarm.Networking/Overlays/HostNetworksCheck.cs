@@ -58,31 +58,28 @@ internal static class HostNetworksCheck
             yield return $"Keys: two keys have the tag {duplicate}. Use different tags.";
         }
 
-        foreach (
-            OverlayPeer peer in desired
-                .Networks.SelectMany(static n => n.Peers)
-                .Where(p => p.Host.AddressFamily != desired.Address.AddressFamily)
-        )
+        IEnumerable<OverlayPeer> peersOfOtherFamily = desired
+            .Networks.SelectMany(static n => n.Peers)
+            .Where(p => p.Host.AddressFamily != desired.Address.AddressFamily);
+        foreach (OverlayPeer peer in peersOfOtherFamily)
         {
             yield return $"A peer has the address {peer.Host}, but this host has {desired.Address}: use addresses of the same family for all hosts.";
         }
 
         (string Network, OverlayEndpoint Task)[] tasks = [.. desired.Networks.SelectMany(static n => n.Endpoints.Select(e => (n.Name, e)))];
-        foreach (
-            string duplicate in FindDuplicates(tasks, static t =>
-                $"{t.Task.Interface} of {(t.Task.IsExternal ? "the host" : t.Task.Namespace)}"
-            )
-        )
+        IEnumerable<string> duplicateLinks = FindDuplicates(tasks, static t =>
+            $"{t.Task.Interface} of {(t.Task.IsExternal ? "the host" : t.Task.Namespace)}"
+        );
+        foreach (string duplicate in duplicateLinks)
         {
             yield return $"Two networks use the link {duplicate}: set a different Interface for the task in one of them.";
         }
 
         string own = ManagedNamespaces.PrefixOf(desired.Owner);
-        foreach (
-            (_, OverlayEndpoint task) in tasks.Where(t =>
-                (t.Task.Namespace.Length == 0 && !t.Task.IsExternal) || t.Task.Namespace.StartsWith(own, StringComparison.Ordinal)
-            )
-        )
+        IEnumerable<(string Network, OverlayEndpoint Task)> withoutOwnNamespace = tasks.Where(t =>
+            (t.Task.Namespace.Length == 0 && !t.Task.IsExternal) || t.Task.Namespace.StartsWith(own, StringComparison.Ordinal)
+        );
+        foreach ((_, OverlayEndpoint task) in withoutOwnNamespace)
         {
             yield return $"The task {task.Name} needs its own network namespace, with a name that does not start with {own}.";
         }
@@ -155,18 +152,16 @@ internal static class HostNetworksCheck
             yield return $"{at} {address} of {whose} is not in {string.Join(", ", network.Subnets)}.";
         }
 
-        foreach (
-            IGrouping<IPAddress, (string Whose, IPAddress)> shared in all.GroupBy(static a => a.Address).Where(static g => g.Count() > 1)
-        )
+        IEnumerable<IGrouping<IPAddress, (string Whose, IPAddress)>> sharedAddresses = all.GroupBy(static a => a.Address).Where(static g => g.Count() > 1);
+        foreach (IGrouping<IPAddress, (string Whose, IPAddress)> shared in sharedAddresses)
         {
             yield return $"{at} {shared.Key} belongs to {string.Join(" and ", shared.Select(static s => s.Whose))}.";
         }
 
-        foreach (
-            OverlayEndpoint endpoint in network.Endpoints.Where(static e =>
-                e.Addresses.Count == 0 || e.Interface is "lo" or { Length: 0 or > 15 }
-            )
-        )
+        IEnumerable<OverlayEndpoint> invalidEndpoints = network.Endpoints.Where(static e =>
+            e.Addresses.Count == 0 || e.Interface is "lo" or { Length: 0 or > 15 }
+        );
+        foreach (OverlayEndpoint endpoint in invalidEndpoints)
         {
             yield return $"{at} the task {endpoint.Name} needs an address, and an Interface with a name of up to 15 characters that is not lo.";
         }
@@ -183,12 +178,10 @@ internal static class HostNetworksCheck
             .. network.Peers.Select(static p => p.Addresses),
         ];
         IPAddress[] marked = [.. network.Services.SelectMany(static s => s.VirtualAddresses)];
-        foreach (
-            string shared in FindDuplicates([.. links.Where(static l => l.Count > 0)], static l =>
-                    $"link address {OverlayPlan.LinkAddressOf(l)}"
-                )
-                .Concat(FindDuplicates(marked, static a => $"mark {OverlayPlan.MarkOf(a):x} ({a.AddressFamily})"))
-        )
+        IReadOnlyList<IPAddress>[] linksWithAddress = [.. links.Where(static l => l.Count > 0)];
+        IEnumerable<string> duplicateLinks = FindDuplicates(linksWithAddress, static l => $"link address {OverlayPlan.LinkAddressOf(l)}");
+        IEnumerable<string> duplicateMarks = FindDuplicates(marked, static a => $"mark {OverlayPlan.MarkOf(a):x} ({a.AddressFamily})");
+        foreach (string shared in duplicateLinks.Concat(duplicateMarks))
         {
             yield return $"{at} two addresses lead to the same {shared}: use IPv6 addresses that differ in their last 32 bits.";
         }
@@ -198,18 +191,16 @@ internal static class HostNetworksCheck
             yield return $"{at} two services have the name {name}. Use different names.";
         }
 
-        foreach (
-            OverlayBackend backend in network.Services.SelectMany(static s => s.Backends).Where(static b => b.Weight is < 0 or > 65535)
-        )
+        IEnumerable<OverlayBackend> withInvalidWeight = network.Services.SelectMany(static s => s.Backends).Where(static b => b.Weight is < 0 or > 65535);
+        foreach (OverlayBackend backend in withInvalidWeight)
         {
             yield return $"{at} the weight of {backend.Name} is {backend.Weight}. Use a value from 0 to 65535.";
         }
 
-        foreach (
-            OverlayService service in network.Services.Where(static s =>
-                s.Persistence < TimeSpan.Zero || s.Persistence.Ticks % TimeSpan.TicksPerSecond > 0 || s.Persistence.TotalDays > 1
-            )
-        )
+        IEnumerable<OverlayService> withInvalidPersistence = network.Services.Where(static s =>
+            s.Persistence < TimeSpan.Zero || s.Persistence.Ticks % TimeSpan.TicksPerSecond > 0 || s.Persistence.TotalDays > 1
+        );
+        foreach (OverlayService service in withInvalidPersistence)
         {
             yield return $"{at} the persistence of {service.Name} is {service.Persistence}. Use whole seconds, up to 1 day.";
         }

@@ -99,9 +99,8 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
                 .Select(n => namespaces.Get(OverlayPlan.SandboxOf(desired.Owner, n)))
                 .OfType<ManagedNamespace>(),
         ];
-        foreach (
-            (ManagedNamespace sandbox, PacketLog log) in _logs.Where(l => l.Value.Reading.IsCompleted || !needed.Contains(l.Key)).ToArray()
-        )
+        var obsoleteLogs = _logs.Where(l => l.Value.Reading.IsCompleted || !needed.Contains(l.Key)).ToArray();
+        foreach ((ManagedNamespace sandbox, PacketLog log) in obsoleteLogs)
         {
             log.Dispose();
             _logs.Remove(sandbox);

@@ -66,17 +66,22 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     /// Gets the setting with the time after which the kernel stops to track TCP connections without packets. A longer time is also
     /// accepted.
     /// </summary>
-    internal static IEnumerable<KernelEntry> GetTrackingTimeout(TimeSpan idleTimeout) =>
-        idleTimeout == default
-            ? []
-            :
-            [
-                new SettingEntry("net/netfilter/nf_conntrack_tcp_timeout_established", SecondsOf(idleTimeout))
-                {
-                    IsOptional = true,
-                    IsMinimum = true,
-                },
-            ];
+    internal static IEnumerable<KernelEntry> GetTrackingTimeout(TimeSpan idleTimeout)
+    {
+        if (idleTimeout == default)
+        {
+            return [];
+        }
+
+        return
+        [
+            new SettingEntry("net/netfilter/nf_conntrack_tcp_timeout_established", SecondsOf(idleTimeout))
+            {
+                IsOptional = true,
+                IsMinimum = true,
+            },
+        ];
+    }
 
     /// <summary>
     /// Computes the plans for all namespaces. The namespaces of networks come first, because links to the host and to tasks are created
@@ -95,11 +100,10 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
         {
             sandboxes.Add(new NamespacePlan(SandboxOf(desired.Owner, network), IsOwn: true, [.. SandboxParts(host, desired, network)]));
             bool isDirect = hasIpvs && network.IsDirectReturn;
-            foreach (
-                OverlayEndpoint endpoint in network.Endpoints.Where(e =>
-                    !e.IsExternal || (e.Namespace.Length > 0 && (isDirect || e.HasDnsServer))
-                )
-            )
+            IEnumerable<OverlayEndpoint> endpointsToConfigure = network.Endpoints.Where(e =>
+                !e.IsExternal || (e.Namespace.Length > 0 && (isDirect || e.HasDnsServer))
+            );
+            foreach (OverlayEndpoint endpoint in endpointsToConfigure)
             {
                 if (!tasks.TryGetValue(endpoint.Namespace, out List<KernelEntry[]>? parts))
                 {
@@ -316,14 +320,8 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
             yield return new AddressEntry(Bridge, virtualAddress, isIPv6 ? 128 : 32);
             if (hasIpvs)
             {
-                foreach (
-                    KernelEntry entry in IpvsEntries(
-                        service,
-                        IpvsServiceKey.ByMark(MarkOf(virtualAddress), virtualAddress.AddressFamily),
-                        0,
-                        isDirect
-                    )
-                )
+                var serviceKey = IpvsServiceKey.ByMark(MarkOf(virtualAddress), virtualAddress.AddressFamily);
+                foreach (KernelEntry entry in IpvsEntries(service, serviceKey, 0, isDirect))
                 {
                     yield return entry;
                 }
@@ -348,11 +346,10 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
         // This scheduler supports all weights, so it never has to be changed. During a change of the scheduler, the kernel rejects new
         // connections.
         yield return new ServiceEntry(new IpvsService(key) { Scheduler = "wrr", Persistence = service.Persistence });
-        foreach (
-            (IPAddress address, int weight) in service
-                .Backends.SelectMany(static b => b.Addresses.Select(a => (Address: a, b.Weight)))
-                .Where(b => b.Address.AddressFamily == key.Family)
-        )
+        IEnumerable<(IPAddress Address, int Weight)> destinations = service
+            .Backends.SelectMany(static b => b.Addresses.Select(a => (Address: a, b.Weight)))
+            .Where(b => b.Address.AddressFamily == key.Family);
+        foreach ((IPAddress address, int weight) in destinations)
         {
             yield return new DestinationEntry(
                 key,

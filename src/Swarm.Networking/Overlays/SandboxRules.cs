@@ -143,15 +143,16 @@ internal static class SandboxRules
             };
         }
 
-        PacketRule balanced = hasIpvs
-            ? toTask with
-            {
-                Mark = (PublishedPortForwarding.MeshMark, PublishedPortForwarding.MarkKinds, false),
-            }
-            : toTask with
-            {
-                IsTranslated = true,
-            };
+        PacketRule balanced;
+        if (hasIpvs)
+        {
+            balanced = toTask with { Mark = (PublishedPortForwarding.MeshMark, PublishedPortForwarding.MarkKinds, false) };
+        }
+        else
+        {
+            balanced = toTask with { IsTranslated = true };
+        }
+
         foreach (PacketRule rule in ClientAddressRules.Limit(balanced, network, balancer, host))
         {
             yield return rule;

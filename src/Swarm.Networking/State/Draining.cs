@@ -50,9 +50,8 @@ internal sealed class Draining(TimeSpan time)
             else if (change is { Before: ServiceEntry service, After: null })
             {
                 // The kernel removes the destinations together with their service.
-                foreach (
-                    object key in _disabled.Where(q => q.Value.Entry.Service == service.Service.Key).Select(static q => q.Key).ToArray()
-                )
+                var keysOfService = _disabled.Where(q => q.Value.Entry.Service == service.Service.Key).Select(static q => q.Key).ToArray();
+                foreach (object key in keysOfService)
                 {
                     _disabled.Remove(key);
                 }

@@ -52,16 +52,16 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
     /// <summary>Gets the namespace of a plan. Creates the namespace if it belongs to the owner and does not exist.</summary>
     /// <param name="plan">The plan.</param>
     /// <param name="owner">The owner of the plan.</param>
-    /// <param name="isRead">
+    /// <param name="readKernel">
     /// Whether to check that the name still refers to the same namespace. Is set to true if the namespace was not open before, because its
     /// content must then be read.
     /// </param>
-    public ManagedNamespace GetOrCreate(NamespacePlan plan, string owner, ref bool isRead)
+    public ManagedNamespace GetOrCreate(NamespacePlan plan, string owner, ref bool readKernel)
     {
         // The name can now refer to another namespace, or to none.
         if (
             _namespaces.TryGetValue(plan.Namespace, out ManagedNamespace? managed)
-            && isRead
+            && readKernel
             && plan.Namespace.Length > 0
             && !managed.Kernel.Namespace.IsAt(PathOf(plan.Namespace))
         )
@@ -84,7 +84,7 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
 
             managed = OpenExisting(plan.Namespace, owner);
             _namespaces.Add(plan.Namespace, managed);
-            isRead = true;
+            readKernel = true;
             if (plan.Namespace.Length > 0)
             {
                 using LinkClient links = managed.Kernel.Namespace.Run(static () => new LinkClient());

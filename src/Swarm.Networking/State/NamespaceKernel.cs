@@ -101,9 +101,8 @@ internal sealed class NamespaceKernel : IDisposable
         );
         bool IsLate(KernelChange change) => beginsToWait && change.Before is not null && KernelSteps.IsDisabling(change);
         steps.ApplyIpvs([.. changes.Where(c => !IsLate(c))]);
-        foreach (
-            KernelChange change in changes.Where(static c => c.Entry is RulesEntry or FrameRulesEntry or SettingEntry or IpvsTimeoutEntry)
-        )
+        IEnumerable<KernelChange> rulesAndSettings = changes.Where(static c => c.Entry is RulesEntry or FrameRulesEntry or SettingEntry or IpvsTimeoutEntry);
+        foreach (KernelChange change in rulesAndSettings)
         {
             Try(failures, () => Set(change));
         }

@@ -23,15 +23,11 @@ internal static class NamespaceSettings
         }
 
         string value = File.ReadAllText(path).Trim();
-        return
+        bool meetsMinimum =
             desired.IsMinimum
             && long.TryParse(value, out long current)
-            && current >= long.Parse(desired.Value, CultureInfo.InvariantCulture)
-            ? desired
-            : desired with
-            {
-                Value = value,
-            };
+            && current >= long.Parse(desired.Value, CultureInfo.InvariantCulture);
+        return meetsMinimum ? desired : desired with { Value = value };
     }
 
     /// <summary>Writes a setting.</summary>

@@ -105,7 +105,13 @@ internal sealed class DiskContents
     private bool IsUsable(ulong index, ulong term, in SnapshotMark mark)
     {
         LogReplay replay = Log!.Replay;
-        return index < mark.Index && index >= replay.BaseIndex && replay.TermOf(index) is var known && (known == 0 || known == term);
+        if (index >= mark.Index || index < replay.BaseIndex)
+        {
+            return false;
+        }
+
+        ulong knownTerm = replay.TermOf(index);
+        return knownTerm == 0 || knownTerm == term;
     }
 
     private void Add(IBlockFileSystem files, string path, bool isMarked, ulong index, ulong term, ILogCipher cipher)

@@ -53,7 +53,8 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
             throw new FormatException("The other side is not a member of a Swarm.Raft group.");
         }
 
-        if (from.ReadByte() is var version && version != Version)
+        byte version = from.ReadByte();
+        if (version != Version)
         {
             throw new FormatException(
                 $"The other member uses version {version} of the connection, but this member supports only version {Version}."

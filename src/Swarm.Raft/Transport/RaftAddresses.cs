@@ -101,7 +101,8 @@ public sealed class RaftAddresses
     {
         ArgumentNullException.ThrowIfNull(input);
         using var from = new BinaryReader(input, Encoding.UTF8, leaveOpen: true);
-        if (from.ReadByte() is var version && version != FormatVersion)
+        byte version = from.ReadByte();
+        if (version != FormatVersion)
         {
             throw new InvalidDataException(
                 $"The addresses of the members have format {version}, but this program supports only format {FormatVersion}."

@@ -111,7 +111,8 @@ public static class RaftMessageCodec
     public static RaftMessage Decode(ReadOnlyMemory<byte> data)
     {
         var from = new LittleEndianReader(data);
-        if (from.ReadByte() is var version && version != Version)
+        byte version = from.ReadByte();
+        if (version != Version)
         {
             throw new FormatException(
                 $"A Raft message has version {version}, but this program supports only version {Version}. "

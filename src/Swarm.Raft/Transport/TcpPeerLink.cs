@@ -68,7 +68,8 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
             // Send the waiting messages together.
             while (connection.Waiting < BatchBytes && _queue.Reader.TryRead(out RaftMessage message))
             {
-                if (RaftMessageCodec.GetSize(message) is var size && size > owner.Options.MaxMessageBytes)
+                long size = RaftMessageCodec.GetSize(message);
+                if (size > owner.Options.MaxMessageBytes)
                 {
                     owner.Report(
                         $"A message of {size} bytes for member {id} was dropped. Propose smaller entries, or increase "

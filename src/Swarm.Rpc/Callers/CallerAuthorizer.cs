@@ -86,12 +86,12 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
 
         caller = WithStoredRole(caller, method);
         CallerRole role = GetEffectiveRole(caller, allowed);
-        return IsAllowed(role, allowed)
-            ? caller with
-            {
-                Role = role,
-            }
-            : throw new RpcException(Explain(caller.Role, allowed, method, problem));
+        if (!IsAllowed(role, allowed))
+        {
+            throw new RpcException(Explain(caller.Role, allowed, method, problem));
+        }
+
+        return caller with { Role = role };
     }
 
     /// <summary>Checks whether a client may still receive messages of an open call.</summary>
@@ -242,13 +242,15 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
 
     // A demoted manager keeps its certificate until it expires. The consensus has its own list of members, and must also work for a member
     // whose state is old.
-    private CallerIdentity WithStoredRole(CallerIdentity caller, string method) =>
-        caller.Role == CallerRole.Manager && !IsConsensus(method) && rules.IsWorker(caller.NodeId)
-            ? caller with
-            {
-                Role = CallerRole.Worker,
-            }
-            : caller;
+    private CallerIdentity WithStoredRole(CallerIdentity caller, string method)
+    {
+        if (caller.Role == CallerRole.Manager && !IsConsensus(method) && rules.IsWorker(caller.NodeId))
+        {
+            return caller with { Role = CallerRole.Worker };
+        }
+
+        return caller;
+    }
 
     private bool IsFormerManager(PeerIdentity peer, CallerIdentity caller, string method) =>
         caller.Role == CallerRole.Manager && rules.IsWorker(caller.NodeId) && !(IsConsensus(method) && rules.HasNewerCertificate(peer));

@@ -44,9 +44,11 @@ internal sealed class ResponseStream<T>(IServerStreamWriter<T> inner) : IServerS
             SynchronizationContext.SetSynchronizationContext(null);
             try
             {
-                return _writing = cancellationToken.CanBeCanceled
+                Task writing = cancellationToken.CanBeCanceled
                     ? WriteCancellableAsync(message, cancellationToken)
                     : inner.WriteAsync(message, _end.Token);
+                _writing = writing;
+                return writing;
             }
             finally
             {

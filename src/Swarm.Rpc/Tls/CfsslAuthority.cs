@@ -149,15 +149,15 @@ public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvi
 
     private static string ReadErrors(JsonElement root)
     {
-        string[] errors =
-            root.TryGetProperty("errors", out JsonElement all) && all.ValueKind == JsonValueKind.Array
-                ?
-                [
-                    .. all.EnumerateArray()
-                        .Where(static e => e.ValueKind == JsonValueKind.Object && e.TryGetProperty("message", out _))
-                        .Select(static e => e.GetProperty("message").ToString()),
-                ]
-                : [];
+        string[] errors = [];
+        if (root.TryGetProperty("errors", out JsonElement all) && all.ValueKind == JsonValueKind.Array)
+        {
+            errors = all.EnumerateArray()
+                .Where(static e => e.ValueKind == JsonValueKind.Object && e.TryGetProperty("message", out _))
+                .Select(static e => e.GetProperty("message").ToString())
+                .ToArray();
+        }
+
         return errors.Length > 0 ? string.Join("; ", errors) : "no reason";
     }
 
@@ -180,7 +180,10 @@ public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvi
                 CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
                 ClientCertificateContext = credentials() is { } own ? TlsMaterial.Of(own).Context : null,
                 RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
-                    (problem = Validate(address, certificate, chain, rootPem)) is null,
+                {
+                    problem = Validate(address, certificate, chain, rootPem);
+                    return problem is null;
+                },
             },
         };
         using var http = new HttpClient(handler) { Timeout = Timeout, MaxResponseContentBufferSize = MaxResponseBytes };
@@ -209,7 +212,21 @@ public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvi
         }
     }
 
-    private string? Validate(Uri address, X509Certificate? certificate, X509Chain? chain, ByteString rootPem) =>
-        TlsMaterial.Validate(certificate, chain, TlsMaterial.OpenRoots(rootPem), CertificatePurpose.Server, _time.GetUtcNow())
-        ?? (((X509Certificate2)certificate!).MatchesHostname(address.Host) ? null : $"its certificate is not valid for {address.Host}");
+    private string? Validate(Uri address, X509Certificate? certificate, X509Chain? chain, ByteString rootPem)
+    {
+        string? problem = TlsMaterial.Validate(
+            certificate,
+            chain,
+            TlsMaterial.OpenRoots(rootPem),
+            CertificatePurpose.Server,
+            _time.GetUtcNow()
+        );
+        if (problem is not null)
+        {
+            return problem;
+        }
+
+        var serverCertificate = (X509Certificate2)certificate!;
+        return serverCertificate.MatchesHostname(address.Host) ? null : $"its certificate is not valid for {address.Host}";
+    }
 }

@@ -99,7 +99,9 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
             CloseIfDone(known);
         }
 
-        return _pool = new Pool(dialer(), own);
+        var newPool = new Pool(dialer(), own);
+        _pool = newPool;
+        return newPool;
     }
 
     // Call this with the lock. Disposing the invoker does not end requests whose response has started.

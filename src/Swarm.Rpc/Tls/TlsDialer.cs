@@ -122,7 +122,10 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
                     CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
                     ClientCertificateContext = own,
                     RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
-                        (problem = ValidateServer(certificate, chain)) is null,
+                    {
+                        problem = ValidateServer(certificate, chain);
+                        return problem is null;
+                    },
                 },
                 cancellationToken
             );

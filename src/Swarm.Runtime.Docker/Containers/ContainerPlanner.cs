@@ -108,18 +108,7 @@ internal static partial class ContainerPlanner
             CapDrop = OrNull(spec.CapabilityDrop),
             OomScoreAdj = spec.OomScoreAdj,
             PidsLimit = spec.PidsLimit > 0 ? spec.PidsLimit : null,
-            Ulimits =
-                spec.Ulimits.Count == 0
-                    ? null
-                    :
-                    [
-                        .. spec.Ulimits.Select(static limit => new Ulimit
-                        {
-                            Name = limit.Name,
-                            Soft = limit.Soft,
-                            Hard = limit.Hard,
-                        }),
-                    ],
+            Ulimits = spec.Ulimits.Count == 0 ? null : [.. GetUlimits(spec)],
             ExtraHosts = ExtraHosts(spec),
             DNS = OrNull(spec.DnsConfig?.Nameservers),
             DNSSearch = OrNull(spec.DnsConfig?.Search),
@@ -280,4 +269,7 @@ internal static partial class ContainerPlanner
             throw new TaskControllerException($"{what} is not a valid duration", e);
         }
     }
+
+    private static IEnumerable<Ulimit> GetUlimits(ContainerSpec spec) =>
+        spec.Ulimits.Select(static limit => new Ulimit { Name = limit.Name, Soft = limit.Soft, Hard = limit.Hard });
 }

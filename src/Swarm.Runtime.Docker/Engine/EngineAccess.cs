@@ -221,13 +221,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             DockerApiException { StatusCode: HttpStatusCode.ServiceUnavailable } => true,
 
             // During its shutdown, an engine loses its connection to containerd before it closes its own socket.
-            DockerApiException { StatusCode: HttpStatusCode.InternalServerError } api => GetMessage(api) is var text
-                && (
-                    text.Contains("transport is closing", StringComparison.Ordinal)
-                    || text.Contains("connection error: desc", StringComparison.Ordinal)
-                    || text.Contains("context canceled", StringComparison.Ordinal)
-                    || text.Contains("containerd.sock", StringComparison.Ordinal)
-                ),
+            DockerApiException { StatusCode: HttpStatusCode.InternalServerError } api => IsContainerdConnectionError(GetMessage(api)),
             _ => false,
         };
 
@@ -319,6 +313,12 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             throw CreateUnreachableError(e);
         }
     }
+
+    private static bool IsContainerdConnectionError(string text) =>
+        text.Contains("transport is closing", StringComparison.Ordinal)
+        || text.Contains("connection error: desc", StringComparison.Ordinal)
+        || text.Contains("context canceled", StringComparison.Ordinal)
+        || text.Contains("containerd.sock", StringComparison.Ordinal);
 }
 
 /// <summary>A client and its API version.</summary>

@@ -237,9 +237,8 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
         public void Report(JSONMessage value)
         {
             Error ??= value.Error?.Message;
-            foreach (
-                string line in (value.Stream ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-            )
+            string[] outputLines = (value.Stream ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+            foreach (string line in outputLines)
             {
                 if (line.StartsWith(Named, StringComparison.Ordinal))
                 {

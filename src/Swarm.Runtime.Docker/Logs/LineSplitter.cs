@@ -112,19 +112,24 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
         return b == (byte)' ';
     }
 
-    private static LogAttr[]? ParseDetails(string text) =>
-        text.Length == 0
-            ? null
-            :
-            [
-                .. text.Split(',')
-                    .Select(static pair => pair.Split('=', 2))
-                    .Select(static pair => new LogAttr
-                    {
-                        Key = WebUtility.UrlDecode(pair[0]),
-                        Value = pair.Length > 1 ? WebUtility.UrlDecode(pair[1]) : "",
-                    }),
-            ];
+    private static LogAttr[]? ParseDetails(string text)
+    {
+        if (text.Length == 0)
+        {
+            return null;
+        }
+
+        return
+        [
+            .. text.Split(',')
+                .Select(static pair => pair.Split('=', 2))
+                .Select(static pair => new LogAttr
+                {
+                    Key = WebUtility.UrlDecode(pair[0]),
+                    Value = pair.Length > 1 ? WebUtility.UrlDecode(pair[1]) : "",
+                }),
+        ];
+    }
 
     // The collected bytes are not a valid time, so they belong to the text.
     private void AddTimestampAsText(List<TaskLogLine> lines)

@@ -143,11 +143,11 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         try
         {
             List<NetworkResponse> remaining = [];
-            foreach (
-                NetworkResponse network in (await ListAsync(cancellationToken)).Where(n =>
-                    EngineNetworkPlanner.IsOwn(n, nodeId) || (n.Driver == driver && driver.Length > 0)
-                )
-            )
+            List<NetworkResponse> allNetworks = await ListAsync(cancellationToken);
+            IEnumerable<NetworkResponse> ownNetworks = allNetworks.Where(n =>
+                EngineNetworkPlanner.IsOwn(n, nodeId) || (n.Driver == driver && driver.Length > 0)
+            );
+            foreach (NetworkResponse network in ownNetworks)
             {
                 // Users cannot join a network that the cluster no longer has, for example because the node has left the cluster.
                 if (!EngineNetworkPlanner.IsAttachable(network, nodeId, attachable) && network.Driver == driver)
@@ -180,14 +180,17 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
             (client, token) => client.Networks.InspectNetworkAsync(networkId, token),
             cancellationToken
         );
-        return network?.Containers is { } containers
-            ?
-            [
-                .. containers.Select(static c =>
-                    (c.Value.EndpointID, c.Key.StartsWith(UnknownContainer, StringComparison.Ordinal) ? "" : c.Key)
-                ),
-            ]
-            : [];
+        if (network?.Containers is not { } containers)
+        {
+            return [];
+        }
+
+        return
+        [
+            .. containers.Select(static c =>
+                (c.Value.EndpointID, c.Key.StartsWith(UnknownContainer, StringComparison.Ordinal) ? "" : c.Key)
+            ),
+        ];
     }
 
     /// <summary>Gets whether an engine runs on this machine.</summary>

@@ -27,11 +27,8 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     {
         // As in Docker, a container that does not run keeps its network. Otherwise, it would later start without one.
         string[] states = onlyOfUsers ? ["running", "paused"] : [];
-        foreach (
-            ContainerListResponse container in (await ListAsync([network.Name], states, cancellationToken)).Where(c =>
-                !onlyOfUsers || IsOfUser(c)
-            )
-        )
+        IList<ContainerListResponse> connected = await ListAsync([network.Name], states, cancellationToken);
+        foreach (ContainerListResponse container in connected.Where(c => !onlyOfUsers || IsOfUser(c)))
         {
             // The next network with this name can have other addresses.
             EndpointSettings endpoint = new()

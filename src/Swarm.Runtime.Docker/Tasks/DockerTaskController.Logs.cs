@@ -99,9 +99,13 @@ internal sealed partial class DockerTaskController
         catch (Exception e) when (EngineAccess.IsUnreachable(e) || e is SwarmException { Code: SwarmErrorCode.Unavailable })
         {
             cancellationToken.ThrowIfCancellationRequested();
+            if (goesOn)
+            {
+                return false;
+            }
 
             // Without this exception, a reader that does not follow would accept an incomplete output as complete.
-            return goesOn ? false : throw e as SwarmException ?? services.Access.CreateUnreachableError(e);
+            throw e as SwarmException ?? services.Access.CreateUnreachableError(e);
         }
         catch (DockerApiException e)
         {

@@ -46,8 +46,9 @@ internal static class ExecLauncher
             descriptors.Add((Number(work), SupervisorScript.WorkDescriptor));
         }
 
+        string defaultDirectory = work is null ? directory.Work : SupervisorScript.WorkByDescriptor;
         int pid = Spawner.Start(
-            ExecScript.Arguments(plan.WorkingDirectory ?? (work is null ? directory.Work : SupervisorScript.WorkByDescriptor), plan),
+            ExecScript.Arguments(plan.WorkingDirectory ?? defaultDirectory, plan),
             TaskEnvironment.Make(task, plan, directory, hasRelativePaths: work is not null, record.DependencyDirectory, services.Options),
             descriptors,
             plan.User,

@@ -81,7 +81,9 @@ internal sealed class ServiceUsers
                 user = IsFree(next) ? new ServiceUser(next, service) : null;
             }
 
-            return _tasks[task.Id] = user ?? throw new TaskControllerException("this node has no free user id for the task");
+            ServiceUser assigned = user ?? throw new TaskControllerException("this node has no free user id for the task");
+            _tasks[task.Id] = assigned;
+            return assigned;
         }
     }
 
@@ -127,7 +129,8 @@ internal sealed class ServiceUsers
 
             lock (_lock)
             {
-                return _tasks[task.Id] = user;
+                _tasks[task.Id] = user;
+                return user;
             }
         }
     }
@@ -155,8 +158,11 @@ internal sealed class ServiceUsers
         return LibC.fchownat(LibC.CurrentDirectory, in LibC.ToCString(path)[0], user, unchanged, 0) == 0;
     }
 
-    private uint? FindServiceOwner(string volume) =>
-        FileStatus.Get(volume, followLink: true).User is var user && _range?.Contains(user) == true ? user : null;
+    private uint? FindServiceOwner(string volume)
+    {
+        uint user = FileStatus.Get(volume, followLink: true).User;
+        return _range?.Contains(user) == true ? user : null;
+    }
 
     // Another node on this machine may have selected the same id.
     private bool IsFree(uint id) =>

@@ -21,8 +21,11 @@ internal sealed record ProcessScan(IReadOnlyList<ProcessEntry> All, ILookup<stri
     // A process may clear its environment. Then the files of its output identify its task.
     private static string? MarkerOf(int pid) =>
         ProcessTable.ReadVariable(pid, ProcessPlanner.TaskDirectoryVariable)
-        ?? (ProcessTable.ReadDescriptor(pid, 1) is { } stdout ? TaskDirectory.WorkByOutput(stdout) : null)
-        ?? (ProcessTable.ReadDescriptor(pid, 2) is { } stderr ? TaskDirectory.WorkByOutput(stderr) : null);
+        ?? MarkerOfOutput(pid, descriptor: 1)
+        ?? MarkerOfOutput(pid, descriptor: 2);
+
+    private static string? MarkerOfOutput(int pid, int descriptor) =>
+        ProcessTable.ReadDescriptor(pid, descriptor) is { } file ? TaskDirectory.WorkByOutput(file) : null;
 }
 
 /// <summary>

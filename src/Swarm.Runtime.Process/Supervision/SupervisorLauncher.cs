@@ -48,8 +48,9 @@ internal static class SupervisorLauncher
         (SafeFileHandle read, SafeFileHandle write) = ProcessWatcher.Pipe();
         using SafeFileHandle goRead = read,
             goWrite = write;
+        string defaultDirectory = work is null ? directory.Work : SupervisorScript.WorkByDescriptor;
         int pid = Spawner.Start(
-            SupervisorScript.Arguments(plan.WorkingDirectory ?? (work is null ? directory.Work : SupervisorScript.WorkByDescriptor), plan),
+            SupervisorScript.Arguments(plan.WorkingDirectory ?? defaultDirectory, plan),
             TaskEnvironment.Make(task, plan, directory, hasRelativePaths: work is not null, record.DependencyDirectory, options),
             [
                 (Number(goRead), 0),

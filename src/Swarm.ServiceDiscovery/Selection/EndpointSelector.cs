@@ -68,7 +68,12 @@ internal sealed class EndpointSelector(
         if (FindSharedAddress(task) is { } address)
         {
             PortConfig? inside = PortSelection.Select(ports, query);
-            uint? number = inside?.TargetPort ?? (query.Port is null ? 0 : PortSelection.GetNumber(query));
+            uint? number = inside?.TargetPort;
+            if (number is null)
+            {
+                number = query.Port is null ? 0 : PortSelection.GetNumber(query);
+            }
+
             if (number is { } port)
             {
                 Add(task.Id, address.ToString(), port, inside);

@@ -53,11 +53,13 @@ internal sealed class SpecSharing
         NetworkAttachment[]? shared = null;
         for (int i = 0; i < attachments.Count; i++)
         {
-            if (
-                attachments[i].Network is { } own
-                && Select(own, (Network?)root.Find(ObjectKind.Network, own.Id)) is var known
-                && !ReferenceEquals(own, known)
-            )
+            if (attachments[i].Network is not { } own)
+            {
+                continue;
+            }
+
+            Network? known = Select(own, (Network?)root.Find(ObjectKind.Network, own.Id));
+            if (!ReferenceEquals(own, known))
             {
                 shared ??= [.. attachments];
                 shared[i] = attachments[i].WithNetwork(known);

@@ -57,7 +57,13 @@ internal sealed class TreeCursor<TKey, TValue>
             return IsAtEnd.CompareTo(other.IsAtEnd);
         }
 
-        return _hasKey && other._hasKey ? TKey.Compare(_key, other._key) : _hasKey.CompareTo(other._hasKey);
+        if (_hasKey && other._hasKey)
+        {
+            return TKey.Compare(_key, other._key);
+        }
+
+        // A cursor without a key is still at the start of its tree, so it comes first.
+        return _hasKey.CompareTo(other._hasKey);
     }
 
     /// <summary>Moves to the first child or entry of the current subtree.</summary>

@@ -252,8 +252,14 @@ internal sealed class TimerSet
         }
 
         var due = new List<string>();
-        while (_byDue.Count > 0 && _byDue.Min is var first && first.Due <= now)
+        while (_byDue.Count > 0)
         {
+            var first = _byDue.Min;
+            if (first.Due > now)
+            {
+                break;
+            }
+
             Cancel(first.Key);
             due.Add(first.Key);
         }

@@ -27,12 +27,11 @@ public static class ClusterLeftovers
         ArgumentNullException.ThrowIfNull(state);
         long limit = state.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Spec?.Orchestration?.TaskHistoryRetentionLimit
             ?? SwarmDefaults.TaskHistoryRetentionLimit;
-        foreach (
-            IGrouping<string, ClusterTask> tasks in state
-                .All<ClusterTask>()
-                .Where(static t => t.ServiceId.Length > 0)
-                .GroupBy(static t => t.ServiceId, StringComparer.Ordinal)
-        )
+        IEnumerable<IGrouping<string, ClusterTask>> tasksByService = state
+            .All<ClusterTask>()
+            .Where(static t => t.ServiceId.Length > 0)
+            .GroupBy(static t => t.ServiceId, StringComparer.Ordinal);
+        foreach (IGrouping<string, ClusterTask> tasks in tasksByService)
         {
             string? found;
             if (state.Get<Service>(tasks.Key) is not { } service)
@@ -73,11 +72,10 @@ public static class ClusterLeftovers
         // The managers need the history to count the restart attempts.
         ulong attempts = service.Spec.Task?.Restart?.MaxAttempts ?? 0;
         ulong keep = attempts > 0 ? attempts + 1 : (ulong)Math.Max(limit, 1);
-        foreach (
-            IGrouping<(ulong, string), ClusterTask> slot in tasks
-                .Where(static t => t.DesiredState < TaskState.Remove)
-                .GroupBy(static t => (t.Slot, t.Slot == 0 ? t.NodeId : ""))
-        )
+        IEnumerable<IGrouping<(ulong, string), ClusterTask>> tasksBySlot = tasks
+            .Where(static t => t.DesiredState < TaskState.Remove)
+            .GroupBy(static t => (t.Slot, t.Slot == 0 ? t.NodeId : ""));
+        foreach (IGrouping<(ulong, string), ClusterTask> slot in tasksBySlot)
         {
             // The newest task always stays. Tasks that have not stopped cannot be deleted.
             int stopped = slot.Count(static t => t.DesiredState > TaskState.Running && HasStopped(t));
@@ -101,11 +99,10 @@ public static class ClusterLeftovers
 
     private static string? FindOldSpec(IStoreReader state)
     {
-        foreach (
-            IGrouping<string, Resource> revisions in state
-                .ResourcesByKind(ServiceRevisions.Kind)
-                .GroupBy(static r => ServiceRevisions.GetServiceId(r) ?? "", StringComparer.Ordinal)
-        )
+        IEnumerable<IGrouping<string, Resource>> revisionsByService = state
+            .ResourcesByKind(ServiceRevisions.Kind)
+            .GroupBy(static r => ServiceRevisions.GetServiceId(r) ?? "", StringComparer.Ordinal);
+        foreach (IGrouping<string, Resource> revisions in revisionsByService)
         {
             if (state.Get<Service>(revisions.Key) is null)
             {

@@ -45,7 +45,7 @@ public sealed class TunnelRulesTests
         foreach ((uint id, IPAddress[] peers, bool isEncrypted, bool isAccepted) in cases)
         {
             // The rule of another network does not match the packets.
-            rules.Apply(Desired(hosts.Host(1), (id, peers, isEncrypted), (TunnelHosts.Network + 2, [hosts.Host(0)], false)), isRead: false);
+            rules.Apply(Desired(hosts.Host(1), (id, peers, isEncrypted), (TunnelHosts.Network + 2, [hosts.Host(0)], false)), readKernel: false);
             sender.Send([++number]);
             if (isAccepted)
             {
@@ -54,7 +54,7 @@ public sealed class TunnelRulesTests
         }
 
         // Packets keep their order, so the others were dropped.
-        Assert.True(rules.Apply(Desired(hosts.Host(1)), isRead: false));
+        Assert.True(rules.Apply(Desired(hosts.Host(1)), readKernel: false));
         sender.Send([99]);
         Assert.Equal(99, Receive(receiver));
     }
@@ -79,7 +79,7 @@ public sealed class TunnelRulesTests
                         .. Enumerable.Range(5000, i % 3).Select(static id => ((uint)id, Array.Empty<IPAddress>(), false)),
                     ]
                 ),
-                isRead: false
+                readKernel: false
             );
 
         Change(0);
@@ -102,7 +102,7 @@ public sealed class TunnelRulesTests
         foreach (bool hasNftables in (bool[])[false, true, false])
         {
             var rules = new TunnelRules(host, hasNftables, iptables);
-            Assert.True(rules.Apply(Desired(Host, (4097, [], true)), isRead: true));
+            Assert.True(rules.Apply(Desired(Host, (4097, [], true)), readKernel: true));
 
             Assert.Equal(hasNftables, new NftClient(host).Read(new NftTable(NftFamily.IPv4, "swarm-esp", [])) is not null);
             string chains = FirewallTool.Run(host, iptables == IptablesBackend.Nft ? "iptables-nft-save" : "iptables-legacy-save", []);
@@ -115,15 +115,15 @@ public sealed class TunnelRulesTests
     {
         using NetworkNamespace host = NetworkNamespace.Create();
         var rules = new TunnelRules(host, hasNftables: true, IptablesBackend.Nft);
-        rules.Apply(Desired(Host, (4097, [], true)), isRead: true);
+        rules.Apply(Desired(Host, (4097, [], true)), readKernel: true);
 
         // A chain without a hook cannot get one.
         HostNetworks desired = Desired(Host, (4098, [], true));
         FirewallTool.Run(host, "nft", ["-f", "-"], "delete table ip swarm-esp\nadd table ip swarm-esp\nadd chain ip swarm-esp input\n");
-        Assert.Throws<FirewallException>(() => rules.Apply(desired, isRead: false));
+        Assert.Throws<FirewallException>(() => rules.Apply(desired, readKernel: false));
 
         FirewallTool.Run(host, "nft", ["delete", "table", "ip", "swarm-esp"]);
-        Assert.True(rules.Apply(desired, isRead: false));
+        Assert.True(rules.Apply(desired, readKernel: false));
         Assert.NotNull(new NftClient(host).Read(new NftTable(NftFamily.IPv4, "swarm-esp", [])));
     }
 
@@ -134,15 +134,15 @@ public sealed class TunnelRulesTests
         using NetworkNamespace host = NetworkNamespace.Create();
         var rules = new TunnelRules(host, hasNftables: true, iptables: null);
         HostNetworks desired = Desired(Host, (4097, [], true));
-        Assert.True(rules.Apply(desired, isRead: true));
-        Assert.False(rules.Apply(desired, isRead: true));
+        Assert.True(rules.Apply(desired, readKernel: true));
+        Assert.False(rules.Apply(desired, readKernel: true));
 
         FirewallTool.Run(host, "nft", ["flush", "ruleset"]);
-        Assert.True(rules.Apply(desired, isRead: true));
+        Assert.True(rules.Apply(desired, readKernel: true));
         Assert.Contains("missing", FirewallTool.Run(host, "nft", ["list", "ruleset"]), StringComparison.Ordinal);
 
         // The next run of the program removes the rules, too.
-        Assert.True(new TunnelRules(host, hasNftables: true, iptables: null).Apply(Desired(Host), isRead: true));
+        Assert.True(new TunnelRules(host, hasNftables: true, iptables: null).Apply(Desired(Host), readKernel: true));
         Assert.Equal("", FirewallTool.Run(host, "nft", ["list", "ruleset"]));
     }
 

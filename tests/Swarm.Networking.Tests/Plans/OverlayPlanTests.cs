@@ -43,7 +43,7 @@ public sealed class OverlayPlanTests
         var failures = new List<Exception>();
         HostNetworks desired = Desired with { Networks = [Back with { IsEncrypted = true }] };
 
-        HostNetworks safe = new HostEncryption(host, hasNftables: false, iptables: null).Apply(desired, isRead: true, [], failures);
+        HostNetworks safe = new HostEncryption(host, hasNftables: false, iptables: null).Apply(desired, readKernel: true, [], failures);
 
         Assert.Single(failures);
         Assert.DoesNotContain(new OverlayPlan(hasIpvs: false).CreatePlans(safe).SelectMany(static p => p.Entries), static e =>

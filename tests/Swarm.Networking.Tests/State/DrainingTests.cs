@@ -31,14 +31,14 @@ public sealed class DrainingTests
                 KernelEntry[] last = [];
                 DateTimeOffset now = DateTimeOffset.UnixEpoch;
                 foreach (
-                    (KernelEntry[] desired, int seconds, bool isRead) in history.Append(
+                    (KernelEntry[] desired, int seconds, bool readKernel) in history.Append(
                         (history[^1].Desired, (int)s_time.TotalSeconds, true)
                     )
                 )
                 {
                     now += TimeSpan.FromSeconds(seconds);
                     List<KernelChange> steps = draining.DelayRemovals(
-                        KernelDifference.Between(isRead ? draining.ExcludeDraining(kernel.Entries) : last, desired),
+                        KernelDifference.Between(readKernel ? draining.ExcludeDraining(kernel.Entries) : last, desired),
                         now
                     );
                     foreach (

@@ -233,7 +233,10 @@ internal sealed partial class GossipMachine
         }
 
         List<string> common = [.. message.Networks.Distinct(StringComparer.Ordinal).Where(_database.Networks.ContainsKey)];
-        common.ForEach(network => _database.Networks[network].IsSynchronized = true);
+        foreach (string commonNetwork in common)
+        {
+            _database.Networks[commonNetwork].IsSynchronized = true;
+        }
 
         if (message.IsRequest && NetworkDatabase.CanRespond(message.Time))
         {

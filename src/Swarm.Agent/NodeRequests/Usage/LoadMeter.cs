@@ -92,25 +92,28 @@ internal sealed class LoadMeter(
         string error = task.Controller is null or ITaskUsageSource
             ? ""
             : "this kind of task cannot be measured, for example work inside a host program";
-        return used is null && error.Length == 0
-            ? []
-            :
-            [
-                new LoadValue
-                {
-                    Source = ScalingTarget.Cpu,
-                    TaskId = task.Id,
-                    Value = (used?.NanoCpus ?? 0) / 1e9,
-                    Error = error,
-                },
-                new LoadValue
-                {
-                    Source = ScalingTarget.Memory,
-                    TaskId = task.Id,
-                    Value = used?.MemoryBytes ?? 0,
-                    Error = error,
-                },
-            ];
+        if (used is null && error.Length == 0)
+        {
+            return [];
+        }
+
+        return
+        [
+            new LoadValue
+            {
+                Source = ScalingTarget.Cpu,
+                TaskId = task.Id,
+                Value = (used?.NanoCpus ?? 0) / 1e9,
+                Error = error,
+            },
+            new LoadValue
+            {
+                Source = ScalingTarget.Memory,
+                TaskId = task.Id,
+                Value = used?.MemoryBytes ?? 0,
+                Error = error,
+            },
+        ];
     }
 
     private async Task ReadProgramAsync(string name, ServiceLoad load)

@@ -141,7 +141,11 @@ internal sealed partial class LoadReporter(
                 // The other sources still need the list, and their waiting clients still need a task.
                 _isTrafficKnown = false;
                 IReadOnlyCollection<string> waiting = (e as UncountedClientsException)?.Waiting ?? [];
-                loads.ForEach(load => load.Traffic.IsClientWaiting |= waiting.Contains(load.ServiceId));
+                foreach (ServiceLoad load in loads)
+                {
+                    load.Traffic.IsClientWaiting |= waiting.Contains(load.ServiceId);
+                }
+
                 LogNotCounted(logger, ErrorText.Of(e));
             }
         }

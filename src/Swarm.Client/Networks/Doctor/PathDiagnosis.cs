@@ -104,10 +104,9 @@ internal static class PathDiagnosis
     private static IEnumerable<NetworkProblem> FindBrokenTasks(Sent[] all, HashSet<(string From, string To)> lost)
     {
         // If a node reaches nothing on the node of the task, this says nothing about the task.
-        foreach (
-            IGrouping<string, Sent> sent in all.Where(s => s.Task is not null && !lost.Contains((s.From.Id, s.To.Id)))
-                .GroupBy(static s => s.Result.Check.Target)
-        )
+        IEnumerable<IGrouping<string, Sent>> sentByTarget = all.Where(s => s.Task is not null && !lost.Contains((s.From.Id, s.To.Id)))
+            .GroupBy(static s => s.Result.Check.Target);
+        foreach (IGrouping<string, Sent> sent in sentByTarget)
         {
             Sent[] missing = [.. sent.Where(static s => s.IsLost)];
             if (missing.Length == 0)

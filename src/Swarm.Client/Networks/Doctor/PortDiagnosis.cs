@@ -20,9 +20,8 @@ internal static class PortDiagnosis
         IReadOnlyList<Node> all
     )
     {
-        foreach (
-            IGrouping<(string, PortConfig), PublishedPortResult> port in ports.GroupBy(static p => (p.Target.Service.Id, p.Target.Port))
-        )
+        IEnumerable<IGrouping<(string, PortConfig), PublishedPortResult>> resultsByPort = ports.GroupBy(static p => (p.Target.Service.Id, p.Target.Port));
+        foreach (IGrouping<(string, PortConfig), PublishedPortResult> port in resultsByPort)
         {
             PublishedPortResult[] closed = [.. port.Where(static p => p.Error.Length > 0)];
             if (closed.Length == 0)

@@ -20,8 +20,8 @@ public sealed partial record ImageReference(string Registry, string Repository, 
     public const string DefaultRegistry = "docker.io";
 
     /// <summary>
-    /// The registry of images that no registry has, for example in <c>localhost/web:1.4</c>. If a node has such an image, it uses the image
-    /// without asking a registry. So nobody can replace the image through a registry, and tasks start faster.
+    /// The registry name for images that exist only on nodes, as in <c>localhost/web:1.4</c>. If a node has such an image, it uses the
+    /// image without asking a registry. So nobody can replace the image through a registry, and tasks start faster.
     /// </summary>
     public const string LocalRegistry = "localhost";
 
@@ -63,16 +63,24 @@ public sealed partial record ImageReference(string Registry, string Repository, 
     {
         ImageReference image = Split(text, out string name);
         SpecRules.ImageForm.Require(name.Length > 0 && image.Tag is not "", text);
+
+        // A text that ends with "@" counts as a reference without a digest.
         return image.Digest is "" ? image with { Tag = image.TagOrDefault, Digest = null } : image;
     }
 
     /// <summary>Checks the grammar. A digest can have any algorithm. An image id of 64 hexadecimal digits is not valid.</summary>
-    internal static bool IsValid(string text) =>
-        text.Length <= MaxText
-        && Split(text, out string name) is var image
-        && name.Length <= MaxName
-        && (image.Digest is null || AnyDigestPattern().IsMatch(image.Digest))
-        && image.FindNameProblem(text) is null;
+    internal static bool IsValid(string text)
+    {
+        if (text.Length > MaxText)
+        {
+            return false;
+        }
+
+        ImageReference image = Split(text, out string name);
+        return name.Length <= MaxName
+            && (image.Digest is null || AnyDigestPattern().IsMatch(image.Digest))
+            && image.FindNameProblem(text) is null;
+    }
 
     /// <summary>Says why an engine cannot use a reference. Null if it can.</summary>
     public static string? FindProblem(string text)
@@ -107,10 +115,19 @@ public sealed partial record ImageReference(string Registry, string Repository, 
     // The name is the text without its tag and its digest.
     private static ImageReference Split(string text, out string name)
     {
+        name = text;
+        string? tag = DefaultTag;
+        string? digest = null;
         int at = text.IndexOf('@', StringComparison.Ordinal);
-        string? digest = at < 0 ? null : text[(at + 1)..];
-        string? tag = at < 0 ? DefaultTag : null;
-        name = at < 0 ? text : text[..at];
+        if (at >= 0)
+        {
+            // A reference with a digest has no default tag.
+            name = text[..at];
+            tag = null;
+            digest = text[(at + 1)..];
+        }
+
+        // A colon before the last slash belongs to the port of the registry.
         int colon = name.LastIndexOf(':');
         if (colon > name.LastIndexOf('/'))
         {

@@ -71,16 +71,15 @@ public sealed record RegistryCredentials
         using (var writer = new Utf8JsonWriter(json))
         {
             writer.WriteStartObject();
-            foreach (
-                (string name, string value) in new[]
-                {
-                    ("username", Username),
-                    ("password", Password),
-                    ("identitytoken", IdentityToken),
-                    ("registrytoken", RegistryToken),
-                    ("serveraddress", ServerAddress),
-                }
-            )
+            (string Name, string Value)[] fields =
+            [
+                ("username", Username),
+                ("password", Password),
+                ("identitytoken", IdentityToken),
+                ("registrytoken", RegistryToken),
+                ("serveraddress", ServerAddress),
+            ];
+            foreach ((string name, string value) in fields)
             {
                 if (value.Length > 0)
                 {

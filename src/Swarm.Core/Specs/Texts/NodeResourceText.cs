@@ -33,9 +33,8 @@ public static class NodeResourceText
                 .SelectMany(static text => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
                 .Select(ParseOne),
         ];
-        foreach (
-            var kind in resources.GroupBy(static r => r.NamedResourceSpec?.Kind ?? r.DiscreteResourceSpec.Kind, StringComparer.Ordinal)
-        )
+        var resourcesByKind = resources.GroupBy(static r => r.NamedResourceSpec?.Kind ?? r.DiscreteResourceSpec.Kind, StringComparer.Ordinal);
+        foreach (var kind in resourcesByKind)
         {
             int names = kind.Select(static r => r.NamedResourceSpec?.Value).OfType<string>().Distinct(StringComparer.Ordinal).Count();
             TextRules.NodeResourceMixed.Require(names == kind.Count() || (names == 0 && kind.Count() == 1), kind.Key);

@@ -47,9 +47,8 @@ internal sealed class EngineTable(ContainerPlacer placer)
         }
 
         // Another engine can have started at the address.
-        foreach (
-            string former in _engines.Where(e => e.Value.Address == address && e.Key != details.Id).Select(static e => e.Key).ToArray()
-        )
+        string[] formerIds = _engines.Where(e => e.Value.Address == address && e.Key != details.Id).Select(static e => e.Key).ToArray();
+        foreach (string former in formerIds)
         {
             Remove(former);
         }

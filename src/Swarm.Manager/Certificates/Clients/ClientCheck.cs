@@ -67,11 +67,19 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         }
     }
 
-    private bool IsAllowed(ICallerIdentity caller, StoreView state) =>
-        ClientRecords.Exists(state, caller.NodeId)
-        || (
-            state.Get<Node>(caller.NodeId) is not null
-            && manager.GetWorkerClientRole(caller.NodeId) is var role
-            && (role == CallerRole.Client || role == caller.Role)
-        );
+    private bool IsAllowed(ICallerIdentity caller, StoreView state)
+    {
+        if (ClientRecords.Exists(state, caller.NodeId))
+        {
+            return true;
+        }
+
+        if (state.Get<Node>(caller.NodeId) is null)
+        {
+            return false;
+        }
+
+        CallerRole role = manager.GetWorkerClientRole(caller.NodeId);
+        return role == CallerRole.Client || role == caller.Role;
+    }
 }

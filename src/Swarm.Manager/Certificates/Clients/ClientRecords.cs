@@ -128,9 +128,17 @@ internal static class ClientRecords
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.NotFound"/>: there is no such client.</exception>
     public static ClientInfo Revoke(IStoreTransaction tx, string reference)
     {
-        Resource stored = Find(tx, reference)
-            ?? (tx.Get<Resource>(reference) is { Kind: Kind } found ? found : null)
-            ?? throw new SwarmException(SwarmErrorCode.NotFound, $"client {reference} not found. 'swarmctl client ls' lists all clients");
+        Resource? stored = Find(tx, reference);
+        if (stored is null && tx.Get<Resource>(reference) is { Kind: Kind } foundById)
+        {
+            stored = foundById;
+        }
+
+        if (stored is null)
+        {
+            throw new SwarmException(SwarmErrorCode.NotFound, $"client {reference} not found. 'swarmctl client ls' lists all clients");
+        }
+
         ClientInfo client = Read(stored);
         CertificateBlacklist.Add(tx, GetCluster(tx), stored.Id, client.ExpiresAt);
         tx.Remove<Resource>(stored.Id);

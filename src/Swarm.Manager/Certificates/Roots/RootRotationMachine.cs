@@ -260,7 +260,11 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
         {
             _nextRequest = now + RequestInterval;
             string[] next = [.. _requests.Take(MaxRequests)];
-            Array.ForEach(next, id => _repeat[id] = now + RepeatDelay);
+            foreach (string id in next)
+            {
+                _repeat[id] = now + RepeatDelay;
+            }
+
             _changed.UnionWith(next);
             Write(new RootRotationOutput.Request(next));
         }

@@ -280,7 +280,9 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
             ForwardingLog.Leader(_logger, leader.NodeId, leader.Address);
         }
 
-        return _route = new LeaderRoute(state, state.Leader is { } peer ? _connector.Connect(peer.Address, SwarmRoleNames.Manager) : null);
+        var newRoute = new LeaderRoute(state, state.Leader is { } peer ? _connector.Connect(peer.Address, SwarmRoleNames.Manager) : null);
+        _route = newRoute;
+        return newRoute;
     }
 
     private void Retire(LeaderRoute route)

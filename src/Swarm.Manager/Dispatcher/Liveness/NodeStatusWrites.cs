@@ -52,12 +52,8 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
         foreach (NodeWrite write in _waiting.Values.OrderBy(GetExtraRetries))
         {
             int size = (view.Get<Node>(write.NodeId)?.CalculateSize() ?? 0) + (write.Description?.CalculateSize() ?? 0);
-            if (
-                _inFlight.Count > 0
-                && (
-                    GetExtraRetries(write) > 0 || _inFlight.Count >= options.MaxWriteItems || bytes + size > DispatcherOptions.MaxWriteBytes
-                )
-            )
+            bool isFull = _inFlight.Count >= options.MaxWriteItems || bytes + size > DispatcherOptions.MaxWriteBytes;
+            if (_inFlight.Count > 0 && (GetExtraRetries(write) > 0 || isFull))
             {
                 break;
             }

@@ -67,7 +67,11 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     {
         if (state <= TaskState.Accepted && _keysByTask.TryGetValue(taskId, out List<string>? keys))
         {
-            keys.ForEach(key => _entries[key].MayRun = false);
+            // The node has not started the task, so an error of the driver can reject the task from now on.
+            foreach (string key in keys)
+            {
+                _entries[key].MayRun = false;
+            }
         }
     }
 
@@ -88,9 +92,11 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         ClusterTask? task = _entries.TryGetValue(key, out Entry? entry) ? view.Get<ClusterTask>(entry.TaskId) : null;
         if (entry is not null && task is not null && view.Get<Secret>(entry.SecretId) is { } secret)
         {
-            error ??= data.Length is > 0 and < SpecValidator.SecretBytesLimit
-                ? null
-                : $"the driver returned {data.Length} bytes. Use at least 1 and less than {SpecValidator.SecretBytesLimit} bytes";
+            if (error is null && (data.IsEmpty || data.Length >= SpecValidator.SecretBytesLimit))
+            {
+                error = $"the driver returned {data.Length} bytes. Use at least 1 and less than {SpecValidator.SecretBytesLimit} bytes";
+            }
+
             if (error is null)
             {
                 entry.Value = secret.WithSpec(secret.Spec.WithData(data));
@@ -110,11 +116,13 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     /// <summary>Deletes the data of a task that no longer needs it.</summary>
     public void OnTaskChanged(ClusterTask? before, ClusterTask? after)
     {
-        if (
-            (before ?? after) is { } task
-            && (after is null || !TaskAssignments.NeedsDependencies(after))
-            && _keysByTask.Remove(task.Id, out List<string>? keys)
-        )
+        if (after is not null && TaskAssignments.NeedsDependencies(after))
+        {
+            return;
+        }
+
+        ClusterTask? task = before ?? after;
+        if (task is not null && _keysByTask.Remove(task.Id, out List<string>? keys))
         {
             foreach (string key in keys)
             {
@@ -194,7 +202,8 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     {
         if (!_entries[key].MayRun && DispatcherCommand.RejectTask.CanBeRejected(task))
         {
-            _rejections.Add(outputs.Post(new DispatcherCommand.RejectTask(managerNodeId, task.Id, reason)), key);
+            long write = outputs.Post(new DispatcherCommand.RejectTask(managerNodeId, task.Id, reason));
+            _rejections.Add(write, key);
         }
         else
         {

@@ -392,8 +392,12 @@ internal sealed class TaskAllocator : IController
         }
 
         // The status of a task has the reason. Networks, services and nodes have no such status.
-        string? warning = owner.Kind == ObjectKind.Service ? _ports.CheckUsage() : step.Warning;
-        string? problem = warning ?? (isNews && owner.Kind != ObjectKind.Task ? step.Shortage?.Message : null);
+        string? problem = owner.Kind == ObjectKind.Service ? _ports.CheckUsage() : step.Warning;
+        if (problem is null && isNews && owner.Kind != ObjectKind.Task)
+        {
+            problem = step.Shortage?.Message;
+        }
+
         if (problem is not null)
         {
             context.ReportWarning(problem);

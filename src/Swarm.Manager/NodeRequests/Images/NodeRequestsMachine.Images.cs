@@ -18,14 +18,17 @@ internal sealed partial class NodeRequestsMachine
     public IReadOnlyList<Node> SelectImageNodes(ImageNodes? selection)
     {
         IStoreReader view = _view ?? throw NotLeading;
-        return selection is { NodeIds.Count: > 0 }
-            ?
-            [
-                .. selection
-                    .NodeIds.Distinct(StringComparer.Ordinal)
-                    .Select(id => view.Get<Node>(id) ?? throw new SwarmException(SwarmErrorCode.NotFound, $"node {id} not found")),
-            ]
-            : [.. view.All<Node>().Where(RunsContainers)];
+        if (selection is null || selection.NodeIds.Count == 0)
+        {
+            return [.. view.All<Node>().Where(RunsContainers)];
+        }
+
+        return
+        [
+            .. selection
+                .NodeIds.Distinct(StringComparer.Ordinal)
+                .Select(id => view.Get<Node>(id) ?? throw new SwarmException(SwarmErrorCode.NotFound, $"node {id} not found")),
+        ];
     }
 
     /// <summary>Sends a request for images to a node. The node then connects with <see cref="ConnectExec"/>.</summary>

@@ -64,12 +64,11 @@ internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
 
         var finished = new HashSet<SlotKey>();
         ulong completed = 0;
-        foreach (
-            IGrouping<SlotKey, ClusterTask> tasks in state
-                .TasksByService(job.Id)
-                .Where(t => t.GetRun() == run)
-                .GroupBy(t => SlotKey.Of(t, job))
-        )
+        IEnumerable<IGrouping<SlotKey, ClusterTask>> slotsOfRun = state
+            .TasksByService(job.Id)
+            .Where(t => t.GetRun() == run)
+            .GroupBy(t => SlotKey.Of(t, job));
+        foreach (IGrouping<SlotKey, ClusterTask> tasks in slotsOfRun)
         {
             var slot = new SlotTasks(tasks, TaskState.Complete);
             if (Array.Exists(slot.All, static t => t.ObservedState() == TaskState.Complete))

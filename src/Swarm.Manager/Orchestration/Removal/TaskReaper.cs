@@ -55,10 +55,14 @@ internal sealed class TaskReaper : IController
                 EnqueueAll(head.TasksByService(service.Id), head);
             }
         }
-        else if (change.New is Cluster && LimitOf(head) is var limit && limit != _limit)
+        else if (change.New is Cluster)
         {
-            _limit = limit;
-            EnqueueAll(head.All<ClusterTask>(), head);
+            long limit = LimitOf(head);
+            if (limit != _limit)
+            {
+                _limit = limit;
+                EnqueueAll(head.All<ClusterTask>(), head);
+            }
         }
     }
 

@@ -66,9 +66,10 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
 
         // If the host replaces its /etc/resolv.conf, the kernel removes the mount that hides this file from the task. The task then uses
         // the servers of the host. So queries to these servers are also redirected.
-        IPAddress[] servers = found.IsShared
-            ? [Address]
-            :
+        IPAddress[] servers = [Address];
+        if (!found.IsShared)
+        {
+            servers =
             [
                 .. _upstreams
                     .Where(static u => u.Port == DnsPort && u.AddressFamily == AddressFamily.InterNetwork)
@@ -76,6 +77,8 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
                     .Prepend(Address)
                     .Distinct(),
             ];
+        }
+
         var rules = new List<PacketRule>();
         (IpvsProtocol, IPEndPoint)[] listeners =
         [

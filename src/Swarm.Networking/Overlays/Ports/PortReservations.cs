@@ -60,15 +60,18 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
         [
             .. unpublished.Where(static p => p.Reason.Length > 0).Select(static p => (p.Protocol, p.Port)),
         ];
-        return taken.Count == 0
-            ? desired
-            : desired with
-            {
-                Networks =
-                [
-                    .. desired.Networks.Select(n => n with { Ports = [.. n.Ports.Where(p => !taken.Contains((p.Protocol, p.Port)))] }),
-                ],
-            };
+        if (taken.Count == 0)
+        {
+            return desired;
+        }
+
+        return desired with
+        {
+            Networks =
+            [
+                .. desired.Networks.Select(n => n with { Ports = [.. n.Ports.Where(p => !taken.Contains((p.Protocol, p.Port)))] }),
+            ],
+        };
     }
 
     public void Dispose()
@@ -175,7 +178,8 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
                 socket.DualMode = true;
             }
 
-            socket.Bind(new IPEndPoint(address ?? (isIPv6 ? IPAddress.IPv6Any : IPAddress.Any), port));
+            IPAddress anyAddress = isIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+            socket.Bind(new IPEndPoint(address ?? anyAddress, port));
             if (protocol == IpvsProtocol.Tcp)
             {
                 socket.Listen();

@@ -23,9 +23,8 @@ internal static class PublishedPortForwarding
     /// <param name="uplink">The address of the link to the host, in the namespace of the network.</param>
     public static IEnumerable<PacketRule> RedirectToNetwork(OverlayNetwork network, IPAddress uplink)
     {
-        foreach (
-            PublishedPort port in network.Ports.Where(p => p.HostAddress is null || p.HostAddress.AddressFamily == uplink.AddressFamily)
-        )
+        IEnumerable<PublishedPort> portsOfFamily = network.Ports.Where(p => p.HostAddress is null || p.HostAddress.AddressFamily == uplink.AddressFamily);
+        foreach (PublishedPort port in portsOfFamily)
         {
             var rule = new PacketRule(PacketHook.TranslateArriving, new PacketAction.Redirect([new PacketTarget(uplink, 0, 1)]))
             {
@@ -108,11 +107,14 @@ internal static class PublishedPortForwarding
     private static OverlayService ServiceOf(OverlayNetwork network, PublishedPort port)
     {
         OverlayService service = network.Services.First(s => s.Name == port.Service);
-        return port.IsLocal
-            ? service with
-            {
-                Backends = [.. service.Backends.Where(b => network.Endpoints.Any(e => b.Addresses.Any(e.Addresses.Contains)))],
-            }
-            : service;
+        if (!port.IsLocal)
+        {
+            return service;
+        }
+
+        return service with
+        {
+            Backends = [.. service.Backends.Where(b => network.Endpoints.Any(e => b.Addresses.Any(e.Addresses.Contains)))],
+        };
     }
 }

@@ -26,18 +26,18 @@ internal sealed class HostEncryption(NetworkNamespace host, bool hasNftables, Ip
     /// Configures rules and encryption in the kernel. Call this method after old tunnels were removed and before new tunnels are created.
     /// </summary>
     /// <param name="desired">The networks of the host.</param>
-    /// <param name="isRead">Whether to check that the rules still exist.</param>
+    /// <param name="readKernel">Whether to check that the rules still exist.</param>
     /// <param name="changes">Receives the applied changes.</param>
     /// <param name="failures">Receives an exception for each rejected change.</param>
     /// <returns>
     /// The desired state. If something failed, it does not contain the tunnels of encrypted networks. Other networks keep their tunnels,
     /// because their tasks need them.
     /// </returns>
-    public HostNetworks Apply(HostNetworks desired, bool isRead, ICollection<string> changes, ICollection<Exception> failures)
+    public HostNetworks Apply(HostNetworks desired, bool readKernel, ICollection<string> changes, ICollection<Exception> failures)
     {
         try
         {
-            if (_rules.Apply(desired, isRead))
+            if (_rules.Apply(desired, readKernel))
             {
                 changes.Add($"host: set the rules for the tunnels of {desired.Networks.Count} networks");
             }

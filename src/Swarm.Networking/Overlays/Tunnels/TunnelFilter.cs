@@ -143,18 +143,24 @@ internal sealed class TunnelFilter(HostNetworks desired)
     private string Add(List<IptablesChain> chains, OverlayNetwork network, IPAddress[] peers, string suffix)
     {
         string name = string.Create(CultureInfo.InvariantCulture, $"{Prefix}{network.Id:X}{suffix}");
-        string[] rules =
-            peers.Length <= MaxRules
-                ? [.. peers.Select(static p => $"-s {p} -j RETURN")]
-                :
-                [
-                    .. peers
-                        .Chunk((peers.Length + MaxRules - 1) / MaxRules)
-                        .Select(
-                            (part, i) =>
-                                $"-m iprange --src-range {part[0]}-{part[^1]} -g {Add(chains, network, part, $"{suffix}{(suffix.Length > 0 ? "" : "-")}{i:X}")}"
-                        ),
-                ];
+        var rules = new List<string>();
+        if (peers.Length <= MaxRules)
+        {
+            rules.AddRange(peers.Select(static p => $"-s {p} -j RETURN"));
+        }
+        else
+        {
+            int peersPerRange = (peers.Length + MaxRules - 1) / MaxRules;
+            IPAddress[][] ranges = [.. peers.Chunk(peersPerRange)];
+            string separator = suffix.Length > 0 ? "" : "-";
+            for (int i = 0; i < ranges.Length; i++)
+            {
+                IPAddress[] range = ranges[i];
+                string rangeChain = Add(chains, network, range, $"{suffix}{separator}{i:X}");
+                rules.Add($"-m iprange --src-range {range[0]}-{range[^1]} -g {rangeChain}");
+            }
+        }
+
         chains.Add(new IptablesChain("mangle", name, [.. rules, "-j DROP"]));
         return name;
     }

@@ -22,10 +22,10 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
 
     /// <summary>Sets the rules if they have changed.</summary>
     /// <param name="desired">The networks of the host. Without networks, the rules are removed.</param>
-    /// <param name="isRead">Whether to check that the rules still exist.</param>
+    /// <param name="readKernel">Whether to check that the rules still exist.</param>
     /// <returns>Whether something was changed.</returns>
     /// <exception cref="FirewallException">The rules were rejected, or there is no tool to set them.</exception>
-    public bool Apply(HostNetworks desired, bool isRead)
+    public bool Apply(HostNetworks desired, bool readKernel)
     {
         var filter = new TunnelFilter(desired);
         string text;
@@ -42,7 +42,7 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
             text = string.Join('\n', filter.ToChains().SelectMany(static c => c.Rules));
         }
 
-        if (text == _desired && (!isRead || IsUnchanged(filter)))
+        if (text == _desired && (!readKernel || IsUnchanged(filter)))
         {
             return false;
         }
@@ -61,7 +61,7 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
                 // Before version 1.0.1, nftables does not support such a set. If nftables has already worked, the next call tries again.
                 _hasNftables = false;
                 _desired = null;
-                return Apply(desired, isRead);
+                return Apply(desired, readKernel);
             }
         }
         else if (before.Length > 0)

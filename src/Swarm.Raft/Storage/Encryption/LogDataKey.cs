@@ -99,7 +99,9 @@ internal sealed class LogDataKey : IDisposable
             Span<byte> salt = stackalloc byte[AesGcmLogCipher.SaltBytes];
             _random.Fill(salt);
             _encrypting?.Dispose();
-            return _encrypting = new LogKeySession(_material, salt);
+            var newSession = new LogKeySession(_material, salt);
+            _encrypting = newSession;
+            return newSession;
         }
     }
 

@@ -37,8 +37,11 @@ internal static class BatchCodec
     }
 
     /// <summary>Reads the number of entries from the start of a possibly damaged batch; 0 if the number is impossible.</summary>
-    internal static int ReadCount(ReadOnlySpan<byte> start, int length) =>
-        BinaryPrimitives.ReadUInt32LittleEndian(start[4..]) is var count && count <= length / EntryOverhead ? (int)count : 0;
+    internal static int ReadCount(ReadOnlySpan<byte> start, int length)
+    {
+        uint count = BinaryPrimitives.ReadUInt32LittleEndian(start[4..]);
+        return count <= length / EntryOverhead ? (int)count : 0;
+    }
 
     /// <summary>Decodes a batch. The data of the entries is not copied.</summary>
     internal static HardState? Read(ArraySegment<byte> body, List<LogEntry> entries, string file, long offset)

@@ -228,13 +228,15 @@ internal sealed class WriteAheadLog : IDisposable
         HardState = hardState ?? HardState;
     }
 
-    private HardState? Uncommitted(HardState? hardState) =>
-        hardState is { } hard && (hard.Term != HardState.Term || hard.Vote != HardState.Vote)
-            ? hard with
-            {
-                Commit = HardState.Commit,
-            }
-            : null;
+    private HardState? Uncommitted(HardState? hardState)
+    {
+        if (hardState is { } hard && (hard.Term != HardState.Term || hard.Vote != HardState.Vote))
+        {
+            return hard with { Commit = HardState.Commit };
+        }
+
+        return null;
+    }
 
     private Span<byte> Begin(int body)
     {

@@ -82,9 +82,8 @@ public sealed class SimulatedDisk : IBlockFileSystem
                 1 => 100,
                 _ => 1 + _random.Next(99),
             };
-            foreach (
-                SimulatedContents file in _visible.Values.Concat(_durable.Values).Concat(_pending.Select(p => p.File)).Distinct().ToArray()
-            )
+            SimulatedContents[] allFiles = _visible.Values.Concat(_durable.Values).Concat(_pending.Select(p => p.File)).Distinct().ToArray();
+            foreach (SimulatedContents file in allFiles)
             {
                 file.LosePower(_random, luck);
             }

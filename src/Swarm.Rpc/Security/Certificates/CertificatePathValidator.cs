@@ -42,8 +42,17 @@ internal static class CertificatePathValidator
         try
         {
             var search = new Search(intermediates, roots, now);
-            return CheckLeaf(leaf, purpose, now)
-                ?? (search.FindPath(leaf, []) ? null : search.Problem ?? "the certificate is not signed by a trusted root");
+            if (CheckLeaf(leaf, purpose, now) is { } leafProblem)
+            {
+                return leafProblem;
+            }
+
+            if (search.FindPath(leaf, []))
+            {
+                return null;
+            }
+
+            return search.Problem ?? "the certificate is not signed by a trusted root";
         }
         catch (CryptographicException e)
         {

@@ -263,12 +263,13 @@ public sealed class CertificateDirectory
 
     private void KeepFormerRoot(ByteString next)
     {
-        if (
-            Read(RootFile) is { } root
-            && !root.Equals(next)
-            && JoinToken.DigestOf(root) is var digest
-            && !ReadFormerRoots().Contains(digest)
-        )
+        if (Read(RootFile) is not { } root || root.Equals(next))
+        {
+            return;
+        }
+
+        string digest = JoinToken.DigestOf(root);
+        if (!ReadFormerRoots().Contains(digest))
         {
             string[] digests = [.. ReadFormerRoots().TakeLast(MaxFormerRoots - 1), digest];
             SafeFile.WriteNew(File(FormerRootsFile), ByteString.CopyFromUtf8(string.Join('\n', digests)).Span);

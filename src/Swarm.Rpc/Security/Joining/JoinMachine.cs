@@ -50,11 +50,13 @@ internal sealed class JoinMachine
     {
         if (_current is null)
         {
-            return _last = new JoinStep.FetchRoot(_options.CallTimeout);
+            _last = new JoinStep.FetchRoot(_options.CallTimeout);
+            return _last;
         }
 
         _root = _current.RootPem;
-        return _last = RequestCertificate();
+        _last = RequestCertificate();
+        return _last;
     }
 
     /// <summary>Processes the outcome of the last step and returns the next step.</summary>
@@ -73,7 +75,8 @@ internal sealed class JoinMachine
             ),
             _ => throw new InvalidOperationException($"the outcome {outcome} does not belong to the step {_last}"),
         };
-        return _last = next;
+        _last = next;
+        return next;
     }
 
     private JoinStep OnRootReceived(ByteString root)

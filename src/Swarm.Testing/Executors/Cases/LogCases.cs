@@ -170,8 +170,10 @@ internal static class LogCases
         try
         {
             await bench.EventuallyAsync("all lines are available", async () =>
-                (seen = await ReadAsync(bench, subject)).Count >= Out.Length + Err.Length
-            );
+            {
+                seen = await ReadAsync(bench, subject);
+                return seen.Count >= Out.Length + Err.Length;
+            });
         }
         catch (ConformanceException e)
         {

@@ -59,8 +59,10 @@ internal static class StatusCases
             ?? throw new ConformanceException("the target has the feature Ports, but its controllers do not implement IPortStatusSource");
         PortStatus? status = null;
         await bench.EventuallyAsync("a port is reported", async () =>
-            (status = await source.GetPortStatusAsync(bench.Cancellation))?.Ports.Count > 0
-        );
+        {
+            status = await source.GetPortStatusAsync(bench.Cancellation);
+            return status?.Ports.Count > 0;
+        });
         CaseContext.Require(
             status!.Ports is [{ TargetPort: Port, PublishedPort: >= 1 and <= 65535 }],
             $"the work listens on port {Port}, but its port status is {status}"

@@ -67,12 +67,12 @@ internal static class LinearizabilityChecker
             }
         }
 
-        return gaveUp is null
-            ? new LinearizabilityResult(LinearizabilityVerdict.Linearizable, explored, "")
-            : gaveUp with
-            {
-                StatesExplored = explored,
-            };
+        if (gaveUp is not null)
+        {
+            return gaveUp with { StatesExplored = explored };
+        }
+
+        return new LinearizabilityResult(LinearizabilityVerdict.Linearizable, explored, "");
     }
 }
 

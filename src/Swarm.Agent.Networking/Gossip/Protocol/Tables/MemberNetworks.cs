@@ -47,12 +47,11 @@ internal sealed class MemberNetworks(GossipContext context)
     {
         foreach (SortedDictionary<string, State> networks in _members.Values)
         {
-            foreach (
-                string old in networks
-                    .Where(n => n.Value.LeftAt is { } left && context.Now - left > context.Options.TombstoneTime)
-                    .Select(static n => n.Key)
-                    .ToList()
-            )
+            List<string> expired = networks
+                .Where(n => n.Value.LeftAt is { } left && context.Now - left > context.Options.TombstoneTime)
+                .Select(static n => n.Key)
+                .ToList();
+            foreach (string old in expired)
             {
                 networks.Remove(old);
             }

@@ -80,15 +80,20 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
     }
 
     /// <summary>Gets the entries of other members that are reachable.</summary>
-    public IReadOnlyList<GossipEntry> GetEntries(string network) =>
-        !_networks.TryGetValue(network, out NetworkTables? tables)
-            ? []
-            :
-            [
-                .. tables
-                    .Entries.Where(e => e.DeletedUntil is null && e.Owner != members.Self.Name && members.IsReachable(e.Owner))
-                    .Select(e => new GossipEntry(network, e.Table, e.Key, e.Value) { Owner = e.Owner }),
-            ];
+    public IReadOnlyList<GossipEntry> GetEntries(string network)
+    {
+        if (!_networks.TryGetValue(network, out NetworkTables? tables))
+        {
+            return [];
+        }
+
+        return
+        [
+            .. tables
+                .Entries.Where(e => e.DeletedUntil is null && e.Owner != members.Self.Name && members.IsReachable(e.Owner))
+                .Select(e => new GossipEntry(network, e.Table, e.Key, e.Value) { Owner = e.Owner }),
+        ];
+    }
 
     /// <summary>Gets the networks in which both this member and another one are.</summary>
     public IReadOnlyList<string> GetCommonNetworks(string member) => [.. _networks.Keys.Where(n => Attachments.Contains(member, n))];
@@ -150,12 +155,11 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
         int space = MaxSyncBytes;
 
         // If there are too many entries, the others get the own entries from this member, and the remaining entries from their owners.
-        foreach (
-            (string network, TableEntry entry) in networks
-                .Where(_networks.ContainsKey)
-                .SelectMany(n => _networks[n].Entries.Select(e => (Network: n, Entry: e)))
-                .OrderBy(e => e.Entry.Owner == members.Self.Name ? 0 : 1)
-        )
+        IEnumerable<(string Network, TableEntry Entry)> ownEntriesFirst = networks
+            .Where(_networks.ContainsKey)
+            .SelectMany(n => _networks[n].Entries.Select(e => (Network: n, Entry: e)))
+            .OrderBy(e => e.Entry.Owner == members.Self.Name ? 0 : 1);
+        foreach ((string network, TableEntry entry) in ownEntriesFirst)
         {
             byte[] data = ToData(network, entry);
             space -= data.Length;
@@ -245,11 +249,10 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
             }
         }
 
-        foreach (
-            TableEntry deleted in tables
-                .Entries.Where(e => e.Owner == members.Self.Name && e.DeletedUntil is null && !paths.Contains(e.Path))
-                .ToList()
-        )
+        List<TableEntry> obsoleteEntries = tables
+            .Entries.Where(e => e.Owner == members.Self.Name && e.DeletedUntil is null && !paths.Contains(e.Path))
+            .ToList();
+        foreach (TableEntry deleted in obsoleteEntries)
         {
             Delete(network, tables, deleted);
         }
