@@ -51,7 +51,12 @@ public sealed class SwarmEnvironmentOptions
         }
 
         // A path in the program has priority over the variables.
-        string? file = ClientFile ?? (ControlSocket is null ? Find(ClientVariable) : null);
+        string? file = ClientFile;
+        if (file is null && ControlSocket is null)
+        {
+            file = Find(ClientVariable);
+        }
+
         return file is not null ? SwarmClient.FromFile(file) : new SwarmClient(ControlSocket ?? Find(SocketVariable) ?? DefaultSocket);
     }
 

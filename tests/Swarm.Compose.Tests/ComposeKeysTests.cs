@@ -215,7 +215,8 @@ public sealed class ComposeKeysTests
 
     private static void AddForms(ComposeNode node, string path, HashSet<string> used)
     {
-        used.Add($"{path} {(node.IsNull ? "null" : node is ComposeMap ? "map" : node is ComposeList ? "list" : "scalar")}");
+        string form = node switch { { IsNull: true } => "null", ComposeMap => "map", ComposeList => "list", _ => "scalar" };
+        used.Add($"{path} {form}");
         foreach (ComposeEntry entry in (node as ComposeMap)?.Entries ?? [])
         {
             string start = path.Length == 0 ? "" : path + ".";

@@ -35,9 +35,8 @@ internal sealed class AcmeFlags
     /// <param name="spec">The spec of the cluster.</param>
     public static void AddFields(FieldList fields, ClusterSpec spec)
     {
-        foreach (
-            (string label, string heading) in new[] { (UrlLabel, "Authority for host names"), (ContactLabel, "Contact for host names") }
-        )
+        (string Label, string Heading)[] rows = [(UrlLabel, "Authority for host names"), (ContactLabel, "Contact for host names")];
+        foreach ((string label, string heading) in rows)
         {
             if (spec.Annotations?.Labels.GetValueOrDefault(label) is { } value)
             {

@@ -6,11 +6,11 @@ namespace Swarm.Hosting;
 /// Immutable.
 /// </summary>
 /// <remarks>
-/// Store the highest <see cref="Number"/> in one row of your database, and check it in each transaction. Then a node that was paused for a long
+/// Store the highest <see cref="FencingToken"/> in one row of your database, and check it in each transaction. Then a node that was paused for a long
 /// time cannot overwrite the data of its successor. The page <c>docs/background-work.md</c> shows the SQL.
 /// </remarks>
 /// <param name="Name">The name of the work.</param>
-/// <param name="Number">
-/// The number of the term. Each new term has a higher number, on any node. The numbers have gaps, because they contain the time.
+/// <param name="FencingToken">
+/// The fencing token. Each new term has a higher token, on any node. The tokens have gaps, because they contain the time.
 /// </param>
-public sealed record LeaderTerm(string Name, long Number);
+public sealed record LeaderTerm(string Name, long FencingToken);

@@ -203,7 +203,7 @@ internal sealed class LeaseRunner : IAsyncDisposable
 
     private void ReportProblem(Exception error)
     {
-        SwarmException? reason = error as SwarmException ?? (error is RpcException failed ? RpcErrors.ToSwarmException(failed) : null);
+        SwarmException? reason = error is RpcException failed ? RpcErrors.ToSwarmException(failed) : error as SwarmException;
         string problem = reason?.Message ?? error.Message;
         if (reason?.Code == SwarmErrorCode.Unimplemented && problem != _problem)
         {

@@ -482,10 +482,12 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
         if (_ending is null)
         {
             _outputs.Add(new NodeLifeOutput.CancelAll());
-            return _ending = new Ending(error, endsTasks, deletesState);
+            _ending = new Ending(error, endsTasks, deletesState);
+            return _ending;
         }
 
-        return _ending = _ending with { EndsTasks = _ending.EndsTasks || endsTasks };
+        _ending = _ending with { EndsTasks = _ending.EndsTasks || endsTasks };
+        return _ending;
     }
 
     private void EndCall(Exception? error)

@@ -4,8 +4,8 @@ namespace Swarm.Hosting;
 /// <summary>One attempt of the run of a job. A class that was added with <c>AddJob</c> can request it in its constructor. Immutable.</summary>
 /// <param name="name">The name of the job.</param>
 /// <param name="argument">The argument of the run.</param>
-/// <param name="number">The number of the attempt.</param>
-public sealed class JobContext(string name, string argument, long number)
+/// <param name="fencingToken">The fencing token of the attempt.</param>
+public sealed class JobContext(string name, string argument, long fencingToken)
 {
     /// <summary>Gets the name of the job.</summary>
     public string Name { get; } = name;
@@ -14,8 +14,8 @@ public sealed class JobContext(string name, string argument, long number)
     public string Argument { get; } = argument;
 
     /// <summary>
-    /// Gets the number with which a database can reject an old writer. Each new run has a higher number, on any node. So does each retry or
-    /// replacement within a run. The numbers have gaps, because they contain the time. The page <c>docs/background-work.md</c> shows the SQL.
+    /// Gets the fencing token. Each new run has a higher token, on any node. So does each retry or
+    /// replacement within a run. The tokens have gaps, because they contain the time. The page <c>docs/background-work.md</c> shows the SQL.
     /// </summary>
-    public long Number { get; } = number;
+    public long FencingToken { get; } = fencingToken;
 }

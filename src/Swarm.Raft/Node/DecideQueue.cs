@@ -93,12 +93,17 @@ internal sealed class DecideQueue
         {
             Decide(_inputs);
         }
-        catch (RaftStateException e)
+        catch (Exception e)
         {
             _node.Stop(e);
 
             // Requests that were not processed yet also need a result.
             RejectInputs();
+            if (e is not RaftStateException)
+            {
+                // This is a bug, so a simulation must end.
+                throw;
+            }
         }
 
         _inputs.Clear();

@@ -62,6 +62,7 @@ public sealed class RaftNode : IAsyncDisposable
         Applying = new ApplyQueue(this, _core, storage, machine, observer, _start);
         Snapshots = new SnapshotSchedule(this, _core, storage, machine, _start.Index);
         WorkQueues = workQueues ?? RaftWorkQueues.OfThreads(options.Core.Id);
+        WorkQueues.ReportUnhandledTo(Stop);
     }
 
     /// <summary>Gets the id of this member.</summary>

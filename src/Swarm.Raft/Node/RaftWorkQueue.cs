@@ -26,6 +26,9 @@ internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
         }
     }
 
+    /// <summary>Gets or sets the receiver of exceptions that the work has not handled. The queue then runs its next item.</summary>
+    public Action<Exception>? OnUnhandled { get; set; }
+
     public void Post(Action work)
     {
         ArgumentNullException.ThrowIfNull(work);
@@ -112,7 +115,14 @@ internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
                 }
             }
 
-            work();
+            try
+            {
+                work();
+            }
+            catch (Exception e) when (OnUnhandled is { } report)
+            {
+                report(e);
+            }
         }
     }
 }

@@ -35,8 +35,11 @@ public sealed class RaftWorkQueues : IAsyncDisposable
     /// <summary>Gets the queue that writes snapshots.</summary>
     public IRaftWorkQueue Snapshots { get; }
 
+    private IRaftWorkQueue[] All => [Snapshots, Writing, Applying, Deciding];
+
     /// <summary>
     /// Creates the queues for a real program. The two queues that use the disk have their own threads. The others use the thread pool.
+    /// An unexpected exception in these queues stops the member, and <see cref="IRaftObserver.Failed"/> receives it.
     /// </summary>
     /// <param name="id">The id of the member, for the names of the threads.</param>
     /// <returns>New work queues.</returns>
@@ -50,9 +53,18 @@ public sealed class RaftWorkQueues : IAsyncDisposable
     /// <returns>A task that completes when these queues are idle. Do not await it inside a queue.</returns>
     public async ValueTask DisposeAsync()
     {
-        foreach (IAsyncDisposable workQueue in ((IRaftWorkQueue[])[Snapshots, Writing, Applying, Deciding]).OfType<IAsyncDisposable>())
+        foreach (IAsyncDisposable workQueue in All.OfType<IAsyncDisposable>())
         {
             await workQueue.DisposeAsync();
+        }
+    }
+
+    /// <summary>Passes unhandled exceptions on real threads to the member. Otherwise they would end the process.</summary>
+    internal void ReportUnhandledTo(Action<Exception> receiver)
+    {
+        foreach (RaftWorkQueue workQueue in All.OfType<RaftWorkQueue>())
+        {
+            workQueue.OnUnhandled = receiver;
         }
     }
 }

@@ -162,9 +162,25 @@ internal sealed class ExecStreams
     private void Loop()
     {
         byte[] buffer = new byte[MaxReadBytes];
-        while (Step(buffer))
+        try
         {
-            // Each step waits for the next event.
+            while (Step(buffer))
+            {
+                // Each step waits for the next event.
+            }
+        }
+        catch (Exception e)
+        {
+            // On this thread, an exception would end the process. So the caller receives it.
+            lock (_lock)
+            {
+                _closed = true;
+                _exit.TrySetException(e);
+                CloseAll();
+            }
+
+            // The caller still uses the other handles. Their finalizers close them.
+            return;
         }
 
         _process.Dispose();

@@ -66,7 +66,7 @@ internal static unsafe class Spawner
 
                 pid = Spawn(arguments, environment, descriptors, terminal, asOther: user is not null);
             }
-            catch (IOException e)
+            catch (Exception e)
             {
                 failure = e;
             }

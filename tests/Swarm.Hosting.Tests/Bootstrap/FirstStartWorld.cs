@@ -166,12 +166,8 @@ internal sealed class FirstStartWorld
 
         int index = (first + left) % peers.Count;
         Machine peer = _machines[Array.IndexOf(_all, peers[index])];
-        replies[index] = new PeerReply(
-            peer.Address,
-            !Reaches(machine, peer) ? null
-                : peer.IsManager ? new PeerStateResponse { ClusterId = peer.Cluster, JoinToken = "token" }
-                : peer.Served
-        );
+        PeerStateResponse? state = peer.IsManager ? new PeerStateResponse { ClusterId = peer.Cluster, JoinToken = "token" } : peer.Served;
+        replies[index] = new PeerReply(peer.Address, Reaches(machine, peer) ? state : null);
         machine.Next = () => Ask(machine, peers, replies, first, left - 1);
     }
 

@@ -90,7 +90,7 @@ public sealed class AddJobTests : IAsyncDisposable
         bool Write(JobContext job, string author)
         {
             using SqliteTransaction transaction = database.BeginTransaction();
-            if (Execute(sql[1], ("@term", job.Number)) == 0)
+            if (Execute(sql[1], ("@term", job.FencingToken)) == 0)
             {
                 return false;
             }

@@ -108,12 +108,12 @@ public sealed class PausedHostTests : IDisposable
     {
         using SqliteConnection database = Open(home);
         using SqliteTransaction transaction = database.BeginTransaction();
-        if (Execute(database, Sql[1], job.Number) == 0)
+        if (Execute(database, Sql[1], job.FencingToken) == 0)
         {
             return $"{author}: rejected";
         }
 
-        Execute(database, "INSERT INTO invoices VALUES (@author, @term)", job.Number, author);
+        Execute(database, "INSERT INTO invoices VALUES (@author, @term)", job.FencingToken, author);
         transaction.Commit();
         return $"{author}: accepted";
     }

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
 
@@ -152,11 +153,33 @@ public sealed class LeaderMachineRunnerTests : IDisposable
         Assert.All(calls, static call => Assert.True(call.IsCompletedSuccessfully));
     }
 
+    [Theory]
+    [InlineData(typeof(KeyNotFoundException))]
+    [InlineData(typeof(InvalidOperationException))]
+    public void Request_StateMachineThrows_EndsItsStreamWithAnError(Type bug)
+    {
+        void Process(string request, DateTimeOffset now) => throw (Exception)Activator.CreateInstance(bug)!;
+
+        Task call = _runner.ServeAsync(new MessageSink(), (stream, _) => _runner.StartReading(stream, new EndlessRequests(), Process, default), default);
+        _slow.Pump();
+
+        SwarmException error = Assert.IsType<SwarmException>(call.Exception?.InnerException);
+        Assert.Equal(SwarmErrorCode.Internal, error.Code);
+        Assert.IsType(bug, error.InnerException);
+    }
+
     private void Write(Action<IStoreTransaction> command)
     {
         Task written = _writer.SubmitAsync("test", command);
         _fast.Pump();
         Assert.True(written.IsCompletedSuccessfully);
+    }
+
+    private sealed class EndlessRequests : IAsyncStreamReader<string>
+    {
+        public string Current => "request";
+
+        public Task<bool> MoveNext(CancellationToken cancellationToken) => Task.FromResult(true);
     }
 
     private sealed class MessageSink : IServerStreamWriter<string>

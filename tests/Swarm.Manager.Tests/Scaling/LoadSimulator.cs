@@ -33,10 +33,7 @@ internal static class LoadSimulator
                         "wave" => 9 - (7 * Math.Cos(t * Math.Tau / 1200)),
                         "peak" => t is >= 305 and < 365 ? 15.5 : 2.5,
                         "noise" => 8 * (0.75 + (0.5 * random.NextDouble())),
-                        "failed metric" => t < 605 ? 9.5
-                        : t < 1205 ? -9.5
-                        : t < 1265 ? 2.5
-                        : 9.5,
+                        "failed metric" => t switch { < 605 => 9.5, < 1205 => -9.5, < 1265 => 2.5, _ => 9.5 },
                         _ => 25 * Math.Pow(random.NextDouble(), 8) * (1.05 + Math.Sin(t / 200.0)),
                     }
                 ),

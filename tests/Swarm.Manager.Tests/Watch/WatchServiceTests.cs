@@ -432,15 +432,8 @@ public sealed class WatchServiceTests : IAsyncDisposable
             }
 
             actions.Add(new StoreAction { Action = kind, Config = Config(id, "n") });
-            told.Add(
-                (
-                    index,
-                    removes ? WatchActionRemove
-                    : isThere ? WatchActionUpdate
-                    : WatchActionCreate,
-                    id
-                )
-            );
+            WatchActionKind write = isThere ? WatchActionUpdate : WatchActionCreate;
+            told.Add((index, removes ? WatchActionRemove : write, id));
             _ = removes ? ids.Remove(id) : ids.Add(id);
         }
 

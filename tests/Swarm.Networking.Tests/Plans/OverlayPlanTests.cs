@@ -43,8 +43,10 @@ public sealed class OverlayPlanTests
         var failures = new List<Exception>();
         HostNetworks desired = Desired with { Networks = [Back with { IsEncrypted = true }] };
 
-        HostNetworks safe = new HostEncryption(host, hasNftables: false, iptables: null).Apply(desired, readKernel: true, [], failures);
+        var encryption = new HostEncryption(host, hasNftables: false, iptables: null);
+        HostNetworks safe = encryption.Apply(desired, readKernel: true, [], failures);
 
+        Assert.True(encryption.HasFailed);
         Assert.Single(failures);
         Assert.DoesNotContain(new OverlayPlan(hasIpvs: false).CreatePlans(safe).SelectMany(static p => p.Entries), static e =>
             e is LinkEntry { Kind: "vxlan" }

@@ -26,9 +26,7 @@ public sealed class MembershipProperties
 
             return new ConfChangeV2(
                 singles.Select(static s => new ConfChangeSingle((ConfChangeType)s.Item1, s.Item2)),
-                kind <= 6 ? ConfChangeTransition.Auto
-                    : kind <= 8 ? ConfChangeTransition.JointImplicit
-                    : ConfChangeTransition.JointExplicit
+                kind switch { <= 6 => ConfChangeTransition.Auto, <= 8 => ConfChangeTransition.JointImplicit, _ => ConfChangeTransition.JointExplicit }
             );
         }
     );

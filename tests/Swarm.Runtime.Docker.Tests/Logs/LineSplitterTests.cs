@@ -65,11 +65,8 @@ public class LineSplitterTests
                 .Where(static t => t.Length > 0)
                 .Aggregate(new List<string> { "", "", "" }, (sum, t) =>
                 {
-                    sum[
-                        t == "next" ? 2
-                        : sum[0].Length < Chunk ? 0
-                        : 1
-                    ] += t;
+                    int part = sum[0].Length < Chunk ? 0 : 1;
+ sum[t == "next" ? 2 : part] += t;
                     return sum;
                 })
         );

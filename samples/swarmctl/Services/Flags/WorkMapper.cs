@@ -25,7 +25,7 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
             return;
         }
 
-        Option? unsupported = flags.ContainerOnly.FirstOrDefault(result.IsSet) ?? (result.IsSet(flags.Image) ? flags.Image : null);
+        Option? unsupported = flags.ContainerOnly.Append(flags.Image).FirstOrDefault(result.IsSet);
         Cli.Require(unsupported is null, $"{unsupported?.Name} works only for containers, but this service does not run containers");
         if (spec.Generic is { Kind: RuntimeNames.Process })
         {

@@ -142,9 +142,7 @@ internal sealed class KeeperWorld(int wanted)
                     m.Key,
                     _addresses[m.Key],
                     m.Key == Leader,
-                    !IsOn(m.Key) ? Reachability.Unreachable
-                        : m.Value ? Reachability.Reachable
-                        : Reachability.Unknown
+                    IsOn(m.Key) switch { false => Reachability.Unreachable, true when m.Value => Reachability.Reachable, true => Reachability.Unknown }
                 )
                 {
                     IsLearner = !m.Value,

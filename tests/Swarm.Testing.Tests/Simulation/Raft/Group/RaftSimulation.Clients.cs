@@ -217,9 +217,7 @@ public sealed partial class RaftSimulation
             );
 
     private static string Describe(SimulatedMember m) =>
-        m.Node is { } node
-            ? $"{m.Id} term {node.Term} leader {node.Leader} applied {node.AppliedIndex}"
-            : $"{m.Id} {(m.IsLost ? "lost" : m.IsRetired ? "retired" : "down")}";
+m switch { { Node: { } node } => $"{m.Id} term {node.Term} leader {node.Leader} applied {node.AppliedIndex}", { IsLost: true } => $"{m.Id} lost", { IsRetired: true } => $"{m.Id} retired", _ => $"{m.Id} down" };
 
     private sealed record Operation(int Client, long Call, RegisterInput Input, Task Task, SimulatedMember Member, RegisterMachine Machine);
 }

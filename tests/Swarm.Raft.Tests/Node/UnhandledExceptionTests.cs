@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Raft.Tests.Node;
+
+/// <summary>Tests bugs on the real threads of a member. Without the handling of these exceptions, the process of the tests ends.</summary>
+public sealed class UnhandledExceptionTests : IRaftTransport, IRaftObserver
+{
+    private readonly InvalidOperationException _bug = new("a bug");
+    private readonly TaskCompletionSource<Exception> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task WorkQueue_Throws_MemberStopsWithTheReason(int queue)
+    {
+        await using RaftNode node = Start();
+        IRaftWorkQueue[] queues = [node.WorkQueues.Deciding, node.WorkQueues.Writing, node.WorkQueues.Applying, node.WorkQueues.Snapshots];
+
+        queues[queue].Post(() => throw _bug);
+
+        Assert.Same(_bug, await _failure.Task.WaitAsync(TestLimits.Hang));
+        RaftException error = await Assert.ThrowsAsync<RaftException>(node.GetStatusAsync);
+        Assert.Equal(RaftErrorCode.Stopped, error.Code);
+    }
+
+    [Fact]
+    public async Task Turn_Throws_ItsOtherRequestsAreRejected()
+    {
+        await using RaftNode node = Start();
+        var request = new TaskCompletionSource<Task>();
+
+        node.WorkQueues.Deciding.Post(() =>
+        {
+            node.Inbox.Call(() => throw _bug, null);
+            request.SetResult(node.GetStatusAsync());
+        });
+
+        await Assert.ThrowsAsync<RaftException>(() => request.Task.Unwrap().WaitAsync(TestLimits.Hang));
+    }
+
+    void IRaftTransport.Send(ReadOnlySpan<RaftMessage> messages) { }
+
+    void IRaftTransport.SendSnapshot(RaftMessage message, Func<Stream?> open) { }
+
+    void IRaftObserver.StartedLeading(ulong term, ulong lastIndex) { }
+
+    void IRaftObserver.StoppedLeading(ulong term) { }
+
+    void IRaftObserver.LeaderChanged(ulong leader, ulong term) { }
+
+    void IRaftObserver.Failed(Exception reason) => _failure.SetResult(reason);
+
+    private RaftNode Start()
+    {
+        RaftInitialState initial = RaftInitialState.Bootstrap([new ConfChange(ConfChangeType.AddNode, 1)]);
+        var node = new RaftNode(new RaftNodeOptions { Core = { Id = 1 } }, initial, MemoryStorage.Of(initial), new ListMachine(), this, this);
+        node.Start();
+        return node;
+    }
+}
