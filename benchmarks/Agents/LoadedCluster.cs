@@ -8,7 +8,7 @@ using Swarm.Api.Objects;
 
 namespace Agents;
 
-/// <summary>The processor time in seconds of all managers and of the load, and the size of the largest manager.</summary>
+/// <summary>The CPU time in seconds of all managers and of the load, and the size of the largest manager.</summary>
 internal sealed record ProcessUsage(double ManagerSeconds, double LoadSeconds, long Memory, int Threads);
 
 /// <summary>The processes of a run: the managers, and the processes with the nodes.</summary>

@@ -14,7 +14,7 @@ using Swarm.Core.Internal;
 
 namespace Agents;
 
-/// <summary>A simulated node. It makes the calls of a real agent, with the same time limits and the same delays after errors.</summary>
+/// <summary>A simulated node. It makes the calls of a real agent, with the same timeouts and the same delays after errors.</summary>
 internal sealed class ThinNode : IDisposable
 {
     private const int MaxBackoffSeconds = 8;
@@ -70,7 +70,7 @@ internal sealed class ThinNode : IDisposable
         SslStreamCertificateContext? certificate = null;
         for (double backoff = 0; !IsKilled; )
         {
-            // Real nodes have their own processors. Here, too many handshakes at the same time would all exceed their time limit.
+            // Real nodes have their own CPUs. Here, too many handshakes at the same time would all exceed their timeout.
             await _group.Slots.WaitAsync();
             _hasSlot = 1;
             try

@@ -8,7 +8,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Benchmarks;
 
-/// <summary>Measures how long the executor needs for one task in the host program: prepare, start, stop and remove.</summary>
+/// <summary>Measures how long the executor needs for one task in the application: prepare, start, stop and remove.</summary>
 [MemoryDiagnoser]
 public class InProcessTaskBenchmarks
 {

@@ -30,7 +30,7 @@ public class PlacementPluginBenchmarks
         _binPackedLoad = new SchedulingLoad(Services, new Annotations { Labels = { [PlacementLabels.Strategy] = "binpack" } });
     }
 
-    /// <summary>Schedules the tasks without plugins of a host program.</summary>
+    /// <summary>Schedules the tasks without plugins of an application.</summary>
     /// <returns>The number of placed tasks.</returns>
     [Benchmark(Baseline = true)]
     public int Plain() => _load.Schedule(_options);

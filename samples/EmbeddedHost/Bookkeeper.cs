@@ -8,7 +8,7 @@ internal sealed class Bookkeeper(LeaderTerm term) : BackgroundService
 {
     protected override Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        Console.WriteLine($"term {term.Number} starts here");
+        Console.WriteLine($"term {term.FencingToken} starts here");
         return Task.Delay(Timeout.InfiniteTimeSpan, stoppingToken);
     }
 }

@@ -4,6 +4,7 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent.Assignments;
+using Swarm.Agent.Internal;
 using Swarm.Agent.Logs;
 using Swarm.Agent.Nodes;
 using Swarm.Agent.Requests;
@@ -109,7 +110,8 @@ public sealed class SwarmAgent : IAsyncDisposable
         _reporter = new StatusReporter(options, _mailbox, _logger);
         _logs = new LogPublisher(new LogsMachine(options), _tasks, _mailbox, _logger);
         _requests = CreateRequests(options, executors, connector, mailboxes, networksMailbox, out _load);
-        _session = new SessionRunner(options, new SessionMachine(options, managers, random), connector, _mailbox, new Events(this), _logger);
+        var machine = new SessionMachine(options, managers, random);
+        _session = new SessionRunner(options, machine, connector, _mailbox, new Events(this), _logger);
         ConnectParts(options);
     }
 
@@ -189,7 +191,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     /// <summary>Gets the reason why the node cannot run new tasks, for example because its disk is full.</summary>
     /// <value>One line, without the problems of executors. Empty if there is no problem.</value>
     /// <remarks>
-    /// The first session starts after the time limit for the networks. So a node with networks that respond in time reports no problem.
+    /// The first session starts after the timeout for the networks. So a node with networks that respond in time reports no problem.
     /// </remarks>
     public string Problem
     {
@@ -345,7 +347,14 @@ public sealed class SwarmAgent : IAsyncDisposable
             Ended = _volumes.Continue,
         };
 
-    private RequestFollower CreateRequests(SwarmAgentOptions options, IReadOnlyList<IExecutor> executors, IRpcConnector connector, IMailboxFactory mailboxes, Mailbox networksMailbox, out LoadMeter load)
+    private RequestFollower CreateRequests(
+        SwarmAgentOptions options,
+        IReadOnlyList<IExecutor> executors,
+        IRpcConnector connector,
+        IMailboxFactory mailboxes,
+        Mailbox networksMailbox,
+        out LoadMeter load
+    )
     {
         // Copying large images must not delay the heartbeats.
         Mailbox imagesMailbox = executors.Any(static e => e.Images is not null) ? mailboxes.Create($"images-{options.NodeId}") : _mailbox;

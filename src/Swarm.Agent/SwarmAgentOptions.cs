@@ -42,15 +42,15 @@ public sealed class SwarmAgentOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public INodeNetworks? Networks { get; set; }
 
-    /// <summary>Gets the parts of the host program that send clients to tasks, such as a gateway. Called once, when the first service scales.</summary>
+    /// <summary>Gets the parts of the application that send clients to tasks, such as a gateway. Called once, when the first service scales.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Func<IEnumerable<Swarm.Core.Internal.ITrafficSource>> TrafficSources { get; set; } = static () => [];
 
-    /// <summary>The metrics of the host program on which services can scale. Their names must differ.</summary>
+    /// <summary>The metrics of the application on which services can scale. Their names must differ.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public IReadOnlyList<Swarm.Agent.Internal.ProgramMetric> Metrics { get; set; } = [];
+    public IReadOnlyList<Swarm.Agent.Internal.ApplicationMetric> Metrics { get; set; } = [];
 
     /// <summary>The storage plugins of this machine. The caller owns them, and disposes them after the agent.</summary>
     /// <value>Default: null. Then the node gets no tasks with cluster volumes.</value>

@@ -16,7 +16,7 @@ public partial class SwarmClient
     /// </summary>
     /// <param name="path">The path of the file.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
-    /// <param name="callTimeout">The time limit for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
+    /// <param name="callTimeout">The timeout for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
     /// <returns>The client.</returns>
     /// <exception cref="SwarmException">
     /// NotFound: the file cannot be read. InvalidArgument: it is not a valid client file. Unauthenticated: it has expired. If the client
@@ -33,7 +33,7 @@ public partial class SwarmClient
     /// <param name="manager">The address of the manager: https://HOST:PORT.</param>
     /// <param name="credentials">The certificates and the key of the client, for example from <see cref="ClientFile.Credentials"/>.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
-    /// <param name="callTimeout">The time limit for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
+    /// <param name="callTimeout">The timeout for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
     /// <returns>The client.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the address has another form.</exception>
     public static SwarmClient Connect(Uri manager, ClientCredentials credentials, TimeProvider? time = null, TimeSpan? callTimeout = null)
@@ -54,7 +54,7 @@ public partial class SwarmClient
     /// <param name="managers">The addresses of the managers, as HOST:PORT. At least one.</param>
     /// <param name="credentials">The certificates and the key of the client, for example from <see cref="ClientFile.Credentials"/>.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
-    /// <param name="callTimeout">The time limit for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
+    /// <param name="callTimeout">The timeout for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
     /// <returns>The client.</returns>
     /// <exception cref="SwarmException">InvalidArgument: there is no address, or an address is not valid.</exception>
     public static SwarmClient Connect(

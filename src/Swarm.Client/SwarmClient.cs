@@ -16,7 +16,7 @@ namespace Swarm.Client;
 /// </remarks>
 public partial class SwarmClient : IAsyncDisposable
 {
-    /// <summary>The default time limit for one response of a manager: 1 minute.</summary>
+    /// <summary>The default timeout for one response of a manager: 1 minute.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static readonly TimeSpan DefaultCallTimeout = TimeSpan.FromMinutes(1);
@@ -30,7 +30,7 @@ public partial class SwarmClient : IAsyncDisposable
     /// <param name="invoker">Sends the calls.</param>
     /// <param name="time">The clock for waiting. Default: the system clock.</param>
     /// <param name="callTimeout">
-    /// The time limit for one response. After it, the call fails with <c>DeadlineExceeded</c>. Must be greater than 0. Default: no limit.
+    /// The timeout for one response. After it, the call fails with <c>DeadlineExceeded</c>. Must be greater than 0. Default: no limit.
     /// Streams (logs, backups) have no limit.
     /// </param>
     public SwarmClient(CallInvoker invoker, TimeProvider? time = null, TimeSpan? callTimeout = null)
@@ -67,7 +67,7 @@ public partial class SwarmClient : IAsyncDisposable
     /// <summary>Creates a client for the manager on this machine. The first call opens the connection.</summary>
     /// <param name="controlSocketPath">The path of the manager's control socket.</param>
     /// <param name="time">The clock for waiting. Default: the system clock.</param>
-    /// <param name="callTimeout">The time limit for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
+    /// <param name="callTimeout">The timeout for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
     public SwarmClient(string controlSocketPath, TimeProvider? time = null, TimeSpan? callTimeout = null)
         : this(ConnectSocket(controlSocketPath), time, callTimeout ?? DefaultCallTimeout) { }
 
@@ -127,7 +127,7 @@ public partial class SwarmClient : IAsyncDisposable
     /// <summary>Gets the operations for the container images of the nodes.</summary>
     public virtual ImageOperations Images { get; }
 
-    /// <summary>Gets the operations that start the jobs of host programs.</summary>
+    /// <summary>Gets the operations that start the jobs of applications.</summary>
     public virtual JobOperations Jobs { get; }
 
     /// <summary>

@@ -49,6 +49,6 @@ public enum SwarmErrorCode
     /// <summary>A defect in this software. gRPC: Internal.</summary>
     Internal,
 
-    /// <summary>The time limit was exceeded. gRPC: DeadlineExceeded.</summary>
+    /// <summary>The timeout was exceeded. gRPC: DeadlineExceeded.</summary>
     DeadlineExceeded,
 }

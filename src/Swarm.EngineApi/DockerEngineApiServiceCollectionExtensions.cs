@@ -14,14 +14,14 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds Docker's Engine API to a host program.</summary>
+/// <summary>Adds Docker's Engine API to an application.</summary>
 public static class DockerEngineApiServiceCollectionExtensions
 {
     /// <summary>
     /// Adds the services of Docker's Engine API. Also call <c>AddSwarmNode</c>, and <c>app.MapDockerEngineApi()</c>. Only the owner of the
     /// process and the <see cref="DockerEngineApiOptions.SocketGroup"/> can connect to the unix sockets of the web server.
     /// </summary>
-    /// <param name="services">The services of the host program.</param>
+    /// <param name="services">The services of the application.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
     /// <returns>The services.</returns>
     public static IServiceCollection AddDockerEngineApi(this IServiceCollection services, Action<DockerEngineApiOptions>? configure = null)

@@ -8,12 +8,12 @@ using Swarm.Store;
 
 namespace Swarm.Hosting;
 
-/// <summary>Passes the controllers, reactors and placement plugins of the host program to the manager part.</summary>
+/// <summary>Passes the controllers, reactors and placement plugins of the application to the manager part.</summary>
 internal static class ManagerExtensions
 {
-    /// <summary>Adds everything that the host program registered.</summary>
+    /// <summary>Adds everything that the application registered.</summary>
     /// <param name="options">The options of the manager part.</param>
-    /// <param name="services">The services of the host program.</param>
+    /// <param name="services">The services of the application.</param>
     /// <exception cref="SwarmException">InvalidArgument: a registration would have no effect, or a plugin is not valid.</exception>
     public static void AddTo(SwarmManagerOptions options, IServiceProvider services)
     {
@@ -44,7 +44,7 @@ internal static class ManagerExtensions
     /// Creates each controller once. The leader creates them much later, so this shows a mistake when the host starts. Call this after the
     /// node was created, because a controller can depend on it.
     /// </summary>
-    /// <param name="services">The services of the host program.</param>
+    /// <param name="services">The services of the application.</param>
     /// <exception cref="SwarmException">InvalidArgument: two controllers have the same name.</exception>
     /// <exception cref="InvalidOperationException">A dependency of a controller is not registered.</exception>
     public static void CheckControllers(IServiceProvider services)
@@ -108,17 +108,17 @@ internal static class ManagerExtensions
     }
 }
 
-/// <summary>A controller that the host program added.</summary>
+/// <summary>A controller that the application added.</summary>
 internal sealed record ControllerRegistration(Func<IServiceProvider, IController> Create);
 
-/// <summary>A reactor that the host program added.</summary>
+/// <summary>A reactor that the application added.</summary>
 internal sealed record ReactorRegistration(Func<IServiceProvider, IReactor> Create);
 
-/// <summary>A placement plugin that the host program added.</summary>
+/// <summary>A placement plugin that the application added.</summary>
 internal sealed record PlacementPluginRegistration(Func<IServiceProvider, IPlacementPlugin> Create);
 
-/// <summary>A secret driver that the host program added.</summary>
+/// <summary>A secret driver that the application added.</summary>
 internal sealed record SecretDriverRegistration(string Name, Func<IServiceProvider, ISecretDriver> Create);
 
-/// <summary>A storage plugin that the host program has registered.</summary>
+/// <summary>A storage plugin that the application has registered.</summary>
 internal sealed record VolumePluginRegistration(string Name, string Socket);

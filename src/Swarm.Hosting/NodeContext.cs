@@ -45,7 +45,7 @@ internal sealed class NodeContext
     /// <summary>Gets the options of the program, without the addresses that the node has selected.</summary>
     public SwarmNodeOptions Configured => _configured;
 
-    /// <summary>Gets whether to stop the tasks when the node stops. The host program can change this option until then.</summary>
+    /// <summary>Gets whether to stop the tasks when the node stops. The application can change this option until then.</summary>
     public bool StopsTasks => _configured.StopTasksOnShutdown;
 
     public SwarmNodeDependencies Dependencies { get; }

@@ -9,7 +9,7 @@ namespace Swarm.Hosting;
 /// <summary>Resolves <see cref="SwarmNodeOptions.Peers"/>, and finds the entry of this node. Thread-safe.</summary>
 /// <param name="peers">The valid value of the option.</param>
 /// <param name="network">Resolves names, and knows the addresses of this machine.</param>
-/// <param name="time">The clock for the time limit of a name.</param>
+/// <param name="time">The clock for the timeout of a name.</param>
 internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork network, TimeProvider time) : IManagerDiscovery
 {
     private const int DefaultPort = 4242;

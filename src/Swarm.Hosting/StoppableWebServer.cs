@@ -7,7 +7,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Swarm.Hosting;
 
-/// <summary>The web server of a host program. A stop of the host before the start of this server is not an error.</summary>
+/// <summary>The web server of an application. A stop of the host before the start of this server is not an error.</summary>
 /// <remarks>
 /// A host starts its web server last, also if it was stopped while the node started. Kestrel then throws, and the program would crash.
 /// </remarks>

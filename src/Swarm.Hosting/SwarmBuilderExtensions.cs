@@ -49,7 +49,7 @@ public static class SwarmBuilderExtensions
     /// The host also creates one instance when it starts, to check the dependencies. Do not register the type as a service. The name of the
     /// controller must be unique among all controllers, also those of the library. Otherwise the host does not start.
     /// </remarks>
-    /// <typeparam name="T">The type of the controller. Its constructor can have singletons of the host program as parameters.</typeparam>
+    /// <typeparam name="T">The type of the controller. Its constructor can have singletons of the application as parameters.</typeparam>
     /// <param name="builder">The builder.</param>
     /// <returns>The builder.</returns>
     public static ISwarmBuilder AddController<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
@@ -66,7 +66,7 @@ public static class SwarmBuilderExtensions
     /// Adds a reactor, which follows the committed changes of the cluster and can have effects outside of it. The leader creates a new
     /// instance for each leadership term, and disposes it at the end of the term. Add it on all nodes that can become managers.
     /// </summary>
-    /// <typeparam name="T">The type of the reactor. Its constructor can have singletons of the host program as parameters.</typeparam>
+    /// <typeparam name="T">The type of the reactor. Its constructor can have singletons of the application as parameters.</typeparam>
     /// <param name="builder">The builder.</param>
     /// <returns>The builder.</returns>
     public static ISwarmBuilder AddReactor<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
@@ -84,7 +84,7 @@ public static class SwarmBuilderExtensions
     /// all nodes that can become managers. If the managers have different plugins, the leader logs it.
     /// </summary>
     /// <typeparam name="T">
-    /// The type of the plugin. Its constructor can have singletons of the host program as parameters, but not the node or its client.
+    /// The type of the plugin. Its constructor can have singletons of the application as parameters, but not the node or its client.
     /// </typeparam>
     /// <param name="builder">The builder.</param>
     /// <returns>The builder.</returns>
@@ -104,7 +104,7 @@ public static class SwarmBuilderExtensions
     /// </summary>
     /// <remarks>A secret uses the driver if its spec contains the name: <c>swarmctl secret create --driver NAME</c>.</remarks>
     /// <typeparam name="T">
-    /// The type of the driver. Its constructor can have singletons of the host program as parameters, but not the node or its client.
+    /// The type of the driver. Its constructor can have singletons of the application as parameters, but not the node or its client.
     /// </typeparam>
     /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the driver.</param>

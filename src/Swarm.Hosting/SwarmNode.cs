@@ -71,7 +71,7 @@ public class SwarmNode : IAsyncDisposable
     internal ManagerConsensus? Consensus => _life.Consensus;
 
     /// <summary>
-    /// Gets a client for the control API of the cluster. The host program and its tasks can use it. On a manager, the client calls the
+    /// Gets a client for the control API of the cluster. The application and its tasks can use it. On a manager, the client calls the
     /// manager in this process. On a worker, it calls any manager. The calls then fail with PermissionDenied unless the cluster allows them
     /// with the setting <see cref="WorkerClients.Label"/>.
     /// </summary>

@@ -8,7 +8,7 @@ using Swarm.Core;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Starts and stops the node with the host. Each time the node becomes a manager, also writes the services that the host program declared.
+/// Starts and stops the node with the host. Each time the node becomes a manager, also writes the services that the application declared.
 /// </summary>
 /// <remarks>
 /// A host starts its services one after the other, and its web server last. So in a web application, a node that needs other machines
@@ -39,7 +39,7 @@ internal sealed class SwarmNodeHostedService(
 
     public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    // Each task has its grace period, and the agent has a total limit. So the time limit of the host is not needed here.
+    // Each task has its grace period, and the agent has a total limit. So the timeout of the host is not needed here.
     public Task StopAsync(CancellationToken cancellationToken) => node.StopAsync();
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;

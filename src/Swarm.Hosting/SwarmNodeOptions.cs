@@ -89,7 +89,7 @@ public sealed class SwarmNodeOptions
     /// Gets or sets whether the node can run without a cluster. If true, a start neither creates nor joins a cluster: call
     /// <see cref="SwarmNode.CreateClusterAsync(CancellationToken)"/> or
     /// <see cref="SwarmNode.JoinAsync(string, string, CancellationToken)"/>. A node that belongs to a cluster continues there.
-    /// If it is locked or cannot start, the host program still starts, and can call <see cref="SwarmNode.UnlockAsync"/> or
+    /// If it is locked or cannot start, the application still starts, and can call <see cref="SwarmNode.UnlockAsync"/> or
     /// <see cref="SwarmNode.LeaveAsync"/>.
     /// </summary>
     /// <value>Default: false. The node belongs to a cluster after the start, or the start fails.</value>
@@ -240,13 +240,13 @@ public sealed class SwarmNodeOptions
     /// <summary>
     /// Gets or sets whether tasks are stopped when the node stops. If false, tasks that can run without the node continue, for example
     /// processes. The node finds them again at its next start. The managers wait one minute for it before they replace the tasks. The node
-    /// reads this value when it stops, so the host program can change it until then.
+    /// reads this value when it stops, so the application can change it until then.
     /// </summary>
     /// <value>Default: true.</value>
     public bool StopTasksOnShutdown { get; set; } = true;
 
     /// <summary>
-    /// Gets or sets the time limit of <see cref="SwarmNode.JoinAsync(string, string, CancellationToken)"/>, and for the start of the manager part.
+    /// Gets or sets the timeout of <see cref="SwarmNode.JoinAsync(string, string, CancellationToken)"/>, and for the start of the manager part.
     /// <see cref="ClusterTimeout"/> limits the wait for the cluster in the options.
     /// </summary>
     /// <value>Default: 60 s.</value>

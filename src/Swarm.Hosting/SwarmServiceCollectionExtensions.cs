@@ -18,14 +18,14 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds a cluster node to a host program.</summary>
+/// <summary>Adds a cluster node to an application.</summary>
 public static class SwarmServiceCollectionExtensions
 {
     /// <summary>
     /// Adds a node that starts and stops with the host. Add at least one executor to the returned builder. To replace a default service,
     /// register your own before this call: clock, mailboxes, stores, transport or certificates.
     /// </summary>
-    /// <param name="services">The services of the host program.</param>
+    /// <param name="services">The services of the application.</param>
     /// <param name="configure">
     /// Sets the options of the node. Default: no changes. Then the node creates its own cluster, which only this machine can reach.
     /// </param>
@@ -81,7 +81,7 @@ public static class SwarmServiceCollectionExtensions
     }
 
     /// <summary>Adds a node that starts and stops with the host, and reads its options from a configuration.</summary>
-    /// <param name="services">The services of the host program.</param>
+    /// <param name="services">The services of the application.</param>
     /// <param name="configuration">
     /// A section whose keys are the properties of <see cref="SwarmNodeOptions"/>. A list is an array, or a text with commas. A time has the form
     /// <c>90s</c> or <c>00:01:30</c>. The section can be empty or missing.
@@ -157,7 +157,7 @@ public static class SwarmServiceCollectionExtensions
         SwarmAgentOptions agent = services.GetRequiredService<IOptions<SwarmAgentOptions>>().Value;
         agent.Networks ??= services.GetService<INodeNetworks>();
         agent.TrafficSources = services.GetServices<ITrafficSource>;
-        agent.Metrics = [.. services.GetServices<Swarm.Agent.Internal.ProgramMetric>()];
+        agent.Metrics = [.. services.GetServices<Swarm.Agent.Internal.ApplicationMetric>()];
         agent.VolumePlugins ??= services.GetService<IVolumePlugins>();
 
         // Storage plugins have another working directory.

@@ -67,7 +67,7 @@ public sealed class ClusterBootstrap
     /// <summary>The certificate and private key of the first manager's node.</summary>
     public NodeCredentials Node { get; }
 
-    /// <summary>Creates the default spec of a new cluster. A host program can change the result before the manager starts.</summary>
+    /// <summary>Creates the default spec of a new cluster. An application can change the result before the manager starts.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static ClusterSpec DefaultSpec =>

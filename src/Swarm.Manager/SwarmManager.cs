@@ -353,14 +353,41 @@ public sealed class SwarmManager : IAsyncDisposable
         }
     }
 
-    private ManagerContext CreateContext(SwarmManagerOptions options, string nodeId, IMailboxFactory mailboxes, IIdGenerator ids, ulong seed, ILoggerFactory loggers)
+    private ManagerContext CreateContext(
+        SwarmManagerOptions options,
+        string nodeId,
+        IMailboxFactory mailboxes,
+        IIdGenerator ids,
+        ulong seed,
+        ILoggerFactory loggers
+    )
     {
         var random = new SeededRandom(seed);
         var admission = new ServiceAdmission(options.EnabledFeatures, ManagerStatuses);
         Func<IController>[] controllers = GetControllers(options, new OrchestrationOptions { Admission = admission });
         ILogger logger = loggers.CreateLogger<StoreWriter>();
-        var writer = new StoreWriter(options.Store, Consensus.Proposer, controllers, mailboxes.Create("store"), random.NextUInt64(), logger);
-        return new ManagerContext(options, nodeId, writer, admission, ManagerStatuses, _parts, mailboxes, random, loggers, ids, _issuer, _mailbox.Time);
+        var writer = new StoreWriter(
+            options.Store,
+            Consensus.Proposer,
+            controllers,
+            mailboxes.Create("store"),
+            random.NextUInt64(),
+            logger
+        );
+        return new ManagerContext(
+            options,
+            nodeId,
+            writer,
+            admission,
+            ManagerStatuses,
+            _parts,
+            mailboxes,
+            random,
+            loggers,
+            ids,
+            _issuer,
+            _mailbox.Time
+        );
     }
 
     private FeatureContext CreateFeatureContext(ManagerContext manager)

@@ -66,7 +66,7 @@ public sealed class SwarmManagerOptions
     public int MaxNetworkAttachments { get; set; } = 1_000;
 
     /// <summary>
-    /// Functions that create the controllers of the host program. The leader calls them at the start of each leadership term. These
+    /// Functions that create the controllers of the application. The leader calls them at the start of each leadership term. These
     /// controllers run after the controllers that every manager has, in this order. All managers must have the same controllers. Default:
     /// none.
     /// </summary>
@@ -79,12 +79,12 @@ public sealed class SwarmManagerOptions
     public IReadOnlyList<IPlacementPlugin> PlacementPlugins { get; set; } = [];
 
     /// <summary>
-    /// Functions that create the reactors of the host program. The leader calls them at the start of each leadership term. Default: none.
+    /// Functions that create the reactors of the application. The leader calls them at the start of each leadership term. Default: none.
     /// </summary>
     public IReadOnlyList<Func<IReactor>> Reactors { get; set; } = [];
 
     /// <summary>
-    /// gRPC services of the host program. This manager serves them with its own services, and does not forward their calls. Callers on
+    /// gRPC services of the application. This manager serves them with its own services, and does not forward their calls. Callers on
     /// other machines can use only the methods in <see cref="Api.MethodRoles"/>. Default: none.
     /// </summary>
     public IReadOnlyList<ServerServiceDefinition> Services { get; set; } = [];

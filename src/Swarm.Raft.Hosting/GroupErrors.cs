@@ -61,7 +61,7 @@ internal static class GroupErrors
     /// <param name="group">The name of the group.</param>
     /// <param name="lost">The ids of the members that lost their directories.</param>
     /// <param name="reports">The reports of the other members.</param>
-    internal static string DescribeLostMajority(string group, ulong[] lost, ICollection<MemberReport> reports)
+    internal static string DescribeLostQuorum(string group, ulong[] lost, ICollection<MemberReport> reports)
     {
         MemberReport best = MemberReport.FindLatest(reports);
         ulong[] silent =

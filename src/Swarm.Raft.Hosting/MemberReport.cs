@@ -71,7 +71,7 @@ internal sealed record MemberReport(ulong ConfiguredId, DirectoryRecord Record)
     /// <summary>Finds the voters that lost their directories, if the other voters are no majority. A joint configuration needs two.</summary>
     /// <param name="reports">The reports of all members, by address. Members that do not respond are missing.</param>
     /// <returns>The ids of the lost voters; empty if the group can still have a leader.</returns>
-    internal static ulong[] FindLostMajority(IReadOnlyDictionary<string, MemberReport> reports)
+    internal static ulong[] FindLostQuorum(IReadOnlyDictionary<string, MemberReport> reports)
     {
         MemberReport? newest = reports.Values.Where(static r => r.Record.Id != 0).MaxBy(static r => r.Applied);
         if (newest is null || reports.Values.Any(static r => r.Leader != 0))

@@ -143,9 +143,9 @@ public sealed partial class RaftGroup
         }
 
         ulong[] voters = MembershipRules.VotersAfter(status, change.Type, change.NodeId);
-        bool keepsMajority =
+        bool keepsQuorum =
             voters.Length == status.Configuration.Voters.Count
-            || await node.IsStoredByMajorityAsync(voters, ((AppliedEntry)(await node.ProposeAsync(default, stop))!).Index);
+            || await node.IsStoredByQuorumAsync(voters, ((AppliedEntry)(await node.ProposeAsync(default, stop))!).Index);
         if (change.Type != ConfChangeType.RemoveNode && _machine.Addresses.IsRemoved(change.NodeId))
         {
             // Another call removed this member while it was being added. Without this check, the member could return, or AddMemberAsync
@@ -155,7 +155,7 @@ public sealed partial class RaftGroup
             );
         }
 
-        if (!keepsMajority)
+        if (!keepsQuorum)
         {
             throw new RaftException(
                 $"After this change, too few of the members {string.Join(", ", voters)} would be reachable for a majority. First start their programs.",

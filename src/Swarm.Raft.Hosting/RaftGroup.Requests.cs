@@ -119,7 +119,7 @@ public sealed partial class RaftGroup
             catch (RaftException e) when (e is { Code: RaftErrorCode.NotLeader, Leader: 0 })
             {
                 throw new RaftException(
-                    _lostMajority ?? GroupErrors.DescribeNoLeader(Name, Members.Keys, _transport!.GetUnreachableMembers()),
+                    _lostQuorum ?? GroupErrors.DescribeNoLeader(Name, Members.Keys, _transport!.GetUnreachableMembers()),
                     e.Code,
                     0,
                     e
@@ -152,7 +152,7 @@ public sealed partial class RaftGroup
         catch (TimeoutException e) when (_start is not null)
         {
             throw new RaftException(
-                _lostMajority ?? $"The Raft group '{Name}' cannot be used yet. {DescribeStart()}",
+                _lostQuorum ?? $"The Raft group '{Name}' cannot be used yet. {DescribeStart()}",
                 RaftErrorCode.NotLeader,
                 0,
                 e

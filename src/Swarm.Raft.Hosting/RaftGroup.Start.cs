@@ -27,7 +27,7 @@ public sealed partial class RaftGroup
     private Task _background = Task.CompletedTask;
     private MemberStart? _start;
     private int _savedVersion;
-    private volatile string? _lostMajority;
+    private volatile string? _lostQuorum;
 
     private static string GetHistoryName(ulong history) => history.ToString("x", CultureInfo.InvariantCulture);
 
@@ -79,7 +79,7 @@ public sealed partial class RaftGroup
             _node.Campaign();
         }
 
-        _lostMajority = null;
+        _lostQuorum = null;
         GroupLog.MemberStarted(_logger, Id, Name, _options.Directory);
         _started.TrySetResult(_node);
     }
@@ -101,7 +101,7 @@ public sealed partial class RaftGroup
             {
                 await Task.Delay(LookInterval, stop);
                 await ReplaceLostMemberAsync(stop);
-                await FindLostMajorityAsync(silent, stop);
+                await FindLostQuorumAsync(silent, stop);
             }
         }
         catch (OperationCanceledException)
@@ -137,7 +137,7 @@ public sealed partial class RaftGroup
 
             if (!_start.IsDecided && round % MaxSilentLooks == 0)
             {
-                await FindLostMajorityAsync(reports, stop);
+                await FindLostQuorumAsync(reports, stop);
             }
 
             if (round % MaxSilentLooks == 0)
@@ -323,30 +323,30 @@ public sealed partial class RaftGroup
         }
     }
 
-    private async Task FindLostMajorityAsync(int silent, CancellationToken stop)
+    private async Task FindLostQuorumAsync(int silent, CancellationToken stop)
     {
         if (Leader != 0)
         {
-            _lostMajority = null;
+            _lostQuorum = null;
         }
         else if (silent >= MaxSilentLooks)
         {
-            await FindLostMajorityAsync(await AskAllAsync(stop), stop);
+            await FindLostQuorumAsync(await AskAllAsync(stop), stop);
         }
     }
 
     /// <summary>Looks again each time: a lost directory may be back, or another member may have continued alone.</summary>
-    private async Task FindLostMajorityAsync(ConcurrentDictionary<string, MemberReport> reports, CancellationToken stop)
+    private async Task FindLostQuorumAsync(ConcurrentDictionary<string, MemberReport> reports, CancellationToken stop)
     {
         reports[_options.Members.GetValueOrDefault(_options.Id, "")] = await CreateReportAsync(stop);
-        ulong[] lost = MemberReport.FindLostMajority(reports);
-        string? problem = lost.Length > 0 ? GroupErrors.DescribeLostMajority(Name, lost, reports.Values) : null;
-        if (problem is not null && problem != _lostMajority)
+        ulong[] lost = MemberReport.FindLostQuorum(reports);
+        string? problem = lost.Length > 0 ? GroupErrors.DescribeLostQuorum(Name, lost, reports.Values) : null;
+        if (problem is not null && problem != _lostQuorum)
         {
             GroupLog.MajorityLost(_logger, problem);
         }
 
-        _lostMajority = problem;
+        _lostQuorum = problem;
     }
 
     private string DescribeStart()

@@ -172,7 +172,7 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
             return HealthCheckResult.Unhealthy(DescribeFailure(failure), failure);
         }
 
-        if (_lostMajority is { } problem)
+        if (_lostQuorum is { } problem)
         {
             return HealthCheckResult.Unhealthy(problem);
         }

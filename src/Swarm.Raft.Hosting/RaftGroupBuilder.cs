@@ -15,7 +15,7 @@ public sealed class RaftGroupBuilder
         Name = name;
     }
 
-    /// <summary>Gets the services of the host program.</summary>
+    /// <summary>Gets the services of the application.</summary>
     public IServiceCollection Services { get; }
 
     /// <summary>Gets the name of the group.</summary>

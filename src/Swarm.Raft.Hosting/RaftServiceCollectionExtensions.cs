@@ -9,7 +9,7 @@ using Swarm.Raft.Hosting;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds Raft groups to a host program.</summary>
+/// <summary>Adds Raft groups to an application.</summary>
 public static class RaftServiceCollectionExtensions
 {
     /// <summary>
@@ -17,7 +17,7 @@ public static class RaftServiceCollectionExtensions
     /// <see cref="RaftGroupBuilder.AddStateMachine"/> on the result. <see cref="RaftGroup"/> is then a keyed service with the name of the
     /// group. If there is only one group, it is also a normal service. If the program has health checks, they include <c>raft-NAME</c>.
     /// </summary>
-    /// <param name="services">The services of the host program.</param>
+    /// <param name="services">The services of the application.</param>
     /// <param name="name">The name of the group: 1 to 256 characters, the same on all members.</param>
     /// <param name="configure">
     /// Sets the options. At least <see cref="RaftGroupOptions.Directory"/> is then required. Default: a group with only this member. Its log

@@ -11,7 +11,7 @@ public sealed class RpcClientOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const int MaxReceiveSize = 256 * 1024 * 1024;
 
-    /// <summary>Gets or sets the time limit for connecting, including the TLS handshake. Default: 10 s.</summary>
+    /// <summary>Gets or sets the timeout for connecting, including the TLS handshake. Default: 10 s.</summary>
     public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Gets or sets the maximum size of a sent message, in bytes. Default: 4 MiB, which is the limit of managers.</summary>

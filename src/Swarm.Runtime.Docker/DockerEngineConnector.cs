@@ -39,7 +39,7 @@ public sealed class DockerEngineConnector
     }
 
     /// <summary>Opens a connection. If the engine uses TLS, the connection is encrypted. Requests on it are plain HTTP/1.1.</summary>
-    /// <param name="cancellationToken">Cancels the attempt. There is no other time limit.</param>
+    /// <param name="cancellationToken">Cancels the attempt. There is no other timeout.</param>
     /// <returns>The connection: a <see cref="System.Net.Sockets.NetworkStream"/> or an <see cref="SslStream"/>. The caller disposes
     /// it.</returns>
     /// <exception cref="SwarmException">FailedPrecondition: the certificates cannot be used.</exception>

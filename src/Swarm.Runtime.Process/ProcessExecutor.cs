@@ -45,7 +45,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
-        if (!ProcessorConstants.IsSupported)
+        if (!ArchitectureConstants.IsSupported)
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
@@ -98,7 +98,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
 
                 // Docker's scheduler compares this value with the platforms of an image, and case matters. So it does not select nodes without a
                 // container runtime. Placement constraints ignore the case.
-                Platform = new Platform { Os = "Linux", Architecture = ProcessorName },
+                Platform = new Platform { Os = "Linux", Architecture = ArchitectureName },
                 Resources = new Resources { NanoCpus = Environment.ProcessorCount * 1_000_000_000L, MemoryBytes = MemoryBytes() },
 
                 // Processes use the network of the node, also if the node cannot connect them to other networks.
@@ -192,10 +192,10 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         new()
         {
             Hostname = _hostname,
-            Platform = new Platform { Os = "linux", Architecture = ProcessorName },
+            Platform = new Platform { Os = "linux", Architecture = ArchitectureName },
         };
 
-    private static string ProcessorName => RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? "aarch64" : "x86_64";
+    private static string ArchitectureName => RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? "aarch64" : "x86_64";
 
     internal ProcessRun FindRun(string taskId)
     {

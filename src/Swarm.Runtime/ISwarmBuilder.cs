@@ -9,6 +9,6 @@ namespace Swarm.Runtime;
 /// </summary>
 public interface ISwarmBuilder
 {
-    /// <summary>The services of the host program.</summary>
+    /// <summary>The services of the application.</summary>
     IServiceCollection Services { get; }
 }

@@ -19,7 +19,7 @@ public static class RuntimePlugins
     /// <summary>The runtime that runs tasks as processes of the operating system.</summary>
     public const string Process = RuntimeNames.Process;
 
-    /// <summary>The runtime that runs tasks inside the host program.</summary>
+    /// <summary>The runtime that runs tasks inside the application.</summary>
     public const string InProcess = RuntimeNames.InProcess;
 
     /// <summary>Gets the name of the runtime that a task needs.</summary>

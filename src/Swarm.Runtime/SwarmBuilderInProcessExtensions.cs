@@ -28,7 +28,7 @@ public static class SwarmBuilderInProcessExtensions
     /// </summary>
     /// <param name="builder">The builder.</param>
     /// <param name="register">Registers the delegates by name on the executor.</param>
-    /// <param name="configure">Changes the options. By default, tasks can use the services of the host program.</param>
+    /// <param name="configure">Changes the options. By default, tasks can use the services of the application.</param>
     /// <returns>The builder.</returns>
     public static ISwarmBuilder UseInProcessExecutor(
         this ISwarmBuilder builder,

@@ -112,7 +112,7 @@ internal sealed class PluginSet
         };
 }
 
-/// <summary>Checks a list of placement plugins, so that a mistake in a host program is found when it starts.</summary>
+/// <summary>Checks a list of placement plugins, so that a mistake in an application is found when it starts.</summary>
 internal static class PluginRules
 {
     private const int MaxName = 63;

@@ -161,7 +161,7 @@ public sealed class TestCluster : IAsyncDisposable
         node.Program?.Kill();
         _network.Crash(node.Name);
         Workload.Crash(node.Name);
-        node.Disk.KillProgram();
+        node.Disk.KillProcess();
         node.Stopped();
 
         // Executors can remember tasks of the killed node.
@@ -352,8 +352,8 @@ public sealed class TestCluster : IAsyncDisposable
             Manager = new SwarmManagerOptions { Store = new StoreWriterOptions { DetectMutation = true } },
             Loggers = _options.Loggers,
         };
-        TestNodeProgram? program = _options.ConfigureNode is { } configure
-            ? new TestNodeProgram(options, dependencies, builder =>
+        TestNodeHost? program = _options.ConfigureNode is { } configure
+            ? new TestNodeHost(options, dependencies, builder =>
                 configure(builder.UseInProcessExecutor(e => Workload.RegisterOn(e, node.Name)))
             )
             : null;

@@ -41,14 +41,14 @@ public sealed class TestClusterNode
     /// <summary>The mailboxes of the running node.</summary>
     internal TestNodeProcess? Process { get; private set; }
 
-    /// <summary>The host program of the running node. Null if <see cref="TestClusterOptions.ConfigureNode"/> is null.</summary>
-    internal TestNodeProgram? Program { get; private set; }
+    /// <summary>The application of the running node. Null if <see cref="TestClusterOptions.ConfigureNode"/> is null.</summary>
+    internal TestNodeHost? Program { get; private set; }
 
     internal InMemoryNodeIdentityStore Identity { get; } = new();
 
     internal InMemoryTaskStateStore Tasks { get; } = new();
 
-    internal void Started(SwarmNode node, TestNodeProcess process, TestNodeProgram? program)
+    internal void Started(SwarmNode node, TestNodeProcess process, TestNodeHost? program)
     {
         Node = node;
         Process = process;

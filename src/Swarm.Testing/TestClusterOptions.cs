@@ -6,7 +6,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Testing;
 
-    /// <summary>Options for a <see cref="TestCluster"/>.</summary>
+/// <summary>Options for a <see cref="TestCluster"/>.</summary>
 public sealed class TestClusterOptions
 {
     /// <summary>

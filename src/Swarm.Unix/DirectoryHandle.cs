@@ -90,7 +90,7 @@ public sealed class DirectoryHandle : IDisposable
     public void CreateFile(string name, ReadOnlySpan<byte> content, UnixFileMode mode, uint? user = null, uint? group = null)
     {
         string path = Path.Combine(_path, name);
-        int flags = Linux.O_WRONLY | Linux.O_CREAT | Linux.O_EXCL | ProcessorConstants.Current.O_NOFOLLOW;
+        int flags = Linux.O_WRONLY | Linux.O_CREAT | Linux.O_EXCL | ArchitectureConstants.Current.O_NOFOLLOW;
         using SafeFileHandle file = LibC.TryOpen(_handle, ToName(name), flags, LibC.OwnerOnly);
         if (file.IsInvalid)
         {
@@ -137,7 +137,7 @@ public sealed class DirectoryHandle : IDisposable
 
     private static DirectoryHandle Open(SafeHandle parent, byte[] name, string path)
     {
-        if (!ProcessorConstants.IsSupported)
+        if (!ArchitectureConstants.IsSupported)
         {
             throw new PlatformNotSupportedException("Work with directory descriptors needs Linux on x64 or arm64.");
         }
@@ -145,7 +145,7 @@ public sealed class DirectoryHandle : IDisposable
         SafeFileHandle handle = LibC.TryOpen(
             parent,
             name,
-            Linux.O_RDONLY | ProcessorConstants.Current.O_DIRECTORY | ProcessorConstants.Current.O_NOFOLLOW
+            Linux.O_RDONLY | ArchitectureConstants.Current.O_DIRECTORY | ArchitectureConstants.Current.O_NOFOLLOW
         );
         return handle.IsInvalid ? throw Failure($"cannot open directory {path}") : new DirectoryHandle(handle, path);
     }

@@ -54,7 +54,7 @@ public static unsafe partial class LibC
     /// <exception cref="IOException">The file cannot be opened.</exception>
     public static SafeFileHandle Open(string path, int flags, uint mode = 0)
     {
-        SafeFileHandle file = TryOpen(path, flags | ProcessorConstants.Current.O_NOFOLLOW, mode);
+        SafeFileHandle file = TryOpen(path, flags | ArchitectureConstants.Current.O_NOFOLLOW, mode);
         return file.IsInvalid ? throw Failure($"cannot open {path}") : file;
     }
 

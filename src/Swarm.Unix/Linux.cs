@@ -5,7 +5,7 @@ using System.ComponentModel;
 namespace Swarm.Unix.Internal;
 
 /// <summary>
-/// Constants of the Linux kernel that have the same value on x64 and arm64. <see cref="ProcessorConstants"/> has the others. The names are
+/// Constants of the Linux kernel that have the same value on x64 and arm64. <see cref="ArchitectureConstants"/> has the others. The names are
 /// those of the kernel headers. A test compares all values with these headers.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

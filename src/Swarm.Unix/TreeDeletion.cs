@@ -142,7 +142,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
     // Returns null if the name is no longer a directory.
     private SafeFileHandle? OpenAndOwn(SafeHandle directory, byte[] entry)
     {
-        int flags = ProcessorConstants.Current.O_DIRECTORY | ProcessorConstants.Current.O_NOFOLLOW;
+        int flags = ArchitectureConstants.Current.O_DIRECTORY | ArchitectureConstants.Current.O_NOFOLLOW;
         SafeFileHandle handle = LibC.TryOpen(directory, entry, Linux.O_RDONLY | flags);
         if (handle.IsInvalid && Marshal.GetLastPInvokeError() == Linux.EACCES)
         {
@@ -192,7 +192,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
     {
         fixed (byte* memory = buffer)
         {
-            nint length = LibC.syscall(ProcessorConstants.Current.SYS_getdents64, directory, (nint)memory, buffer.Length, 0);
+            nint length = LibC.syscall(ArchitectureConstants.Current.SYS_getdents64, directory, (nint)memory, buffer.Length, 0);
             int errno = length < 0 ? Marshal.GetLastPInvokeError() : 0;
 
             // Another thread or program can delete the same directory at the same time.

@@ -2,10 +2,10 @@
 namespace Swarm.Tests;
 
 /// <summary>
-/// The system clock, on which one time limit can end early. So a test can use a limit that no machine is too slow for, and does not wait
+/// The system clock, on which one timeout can end early. So a test can use a limit that no machine is too slow for, and does not wait
 /// until it ends. Thread-safe.
 /// </summary>
-/// <param name="limit">The length of the time limit. Timers of other lengths are not changed.</param>
+/// <param name="limit">The length of the timeout. Timers of other lengths are not changed.</param>
 internal sealed class ClockWithEarlyLimit(TimeSpan limit) : TimeProvider
 {
     private readonly Lock _gate = new();
@@ -24,7 +24,7 @@ internal sealed class ClockWithEarlyLimit(TimeSpan limit) : TimeProvider
         return base.CreateTimer(callback, state, dueTime, period);
     }
 
-    /// <summary>Ends the time limit for all work that has started.</summary>
+    /// <summary>Ends the timeout for all work that has started.</summary>
     public void EndLimit()
     {
         Action[] limits;

@@ -2,7 +2,7 @@
 namespace Swarm.Tests;
 
 /// <summary>
-/// Time limits of tests. They only end tests that hang. A busy machine can need 20 times as long as an idle machine, so no test has a
+/// Timeouts of tests. They only end tests that hang. A busy machine can need 20 times as long as an idle machine, so no test has a
 /// shorter limit for something that must happen.
 /// </summary>
 internal static class TestLimits

@@ -13,7 +13,9 @@ public sealed partial class BeyondSwarmKitTests
     [Fact]
     public void Page_ListsAllNames_AndNoOthers()
     {
-        IEnumerable<string> readmes = RepositoryRoot.Files("src/Swarm.Manager", "README.md").Append(Path.Combine(RepositoryRoot.Path, Page));
+        IEnumerable<string> readmes = RepositoryRoot
+            .Files("src/Swarm.Manager", "README.md")
+            .Append(Path.Combine(RepositoryRoot.Path, Page));
         string page = string.Concat(readmes.Select(File.ReadAllText));
         HashSet<string> documented = [.. Documented().Matches(page).Select(static m => m.Groups[1].Value)];
         HashSet<string> used =

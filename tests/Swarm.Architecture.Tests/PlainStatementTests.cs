@@ -68,7 +68,8 @@ public sealed class PlainStatementTests
                 "give the default value a name",
             IsPatternExpressionSyntax { Pattern: VarPatternSyntax { Designation: SingleVariableDesignationSyntax } } =>
                 "declare the variable in its own statement",
-            ReturnStatementSyntax result when result.Expression.IsKind(SyntaxKind.SimpleAssignmentExpression) => "assign first, then return",
+            ReturnStatementSyntax result when result.Expression.IsKind(SyntaxKind.SimpleAssignmentExpression) =>
+                "assign first, then return",
             CommonForEachStatementSyntax loop when HasLongHeader(loop) => "give the sequence a name",
             _ => null,
         };
@@ -85,7 +86,9 @@ public sealed class PlainStatementTests
             return assignment.Left is DeclarationExpressionSyntax;
         }
 
-        bool isSwap = targets.Arguments.Select(static a => a.ToString()).SequenceEqual(values.Arguments.Select(static a => a.ToString()).Reverse());
+        bool isSwap = targets
+            .Arguments.Select(static a => a.ToString())
+            .SequenceEqual(values.Arguments.Select(static a => a.ToString()).Reverse());
         return !isSwap;
     }
 

@@ -215,7 +215,13 @@ public sealed class ComposeKeysTests
 
     private static void AddForms(ComposeNode node, string path, HashSet<string> used)
     {
-        string form = node switch { { IsNull: true } => "null", ComposeMap => "map", ComposeList => "list", _ => "scalar" };
+        string form = node switch
+        {
+            { IsNull: true } => "null",
+            ComposeMap => "map",
+            ComposeList => "list",
+            _ => "scalar",
+        };
         used.Add($"{path} {form}");
         foreach (ComposeEntry entry in (node as ComposeMap)?.Entries ?? [])
         {

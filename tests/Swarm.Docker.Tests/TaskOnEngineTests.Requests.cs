@@ -62,7 +62,7 @@ public sealed partial class TaskOnEngineTests
 
         TaskMeasurement? measured = await ((ITaskUsageSource)task).MeasureAsync(Cancel);
 
-        Assert.True(measured is { MemoryBytes: > 0 } && measured.Value.ProcessorTime > TimeSpan.Zero, $"{measured}");
+        Assert.True(measured is { MemoryBytes: > 0 } && measured.Value.CpuTime > TimeSpan.Zero, $"{measured}");
         await task.ShutdownAsync(Cancel);
         Assert.Null(await ((ITaskUsageSource)task).MeasureAsync(Cancel));
     }

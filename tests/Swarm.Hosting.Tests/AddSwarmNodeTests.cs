@@ -18,7 +18,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests a node inside a host program.</summary>
+/// <summary>Tests a node inside an application.</summary>
 public sealed class AddSwarmNodeTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();

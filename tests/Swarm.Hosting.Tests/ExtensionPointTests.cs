@@ -15,7 +15,7 @@ using Swarm.Store;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests controllers, reactors and placement plugins that the host program adds to its managers.</summary>
+/// <summary>Tests controllers, reactors and placement plugins that the application adds to its managers.</summary>
 public sealed class ExtensionPointTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();

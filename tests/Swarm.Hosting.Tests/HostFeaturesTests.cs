@@ -15,7 +15,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests what a node provides to its host program, and what the host provides to the tasks.</summary>
+/// <summary>Tests what a node provides to its application, and what the host provides to the tasks.</summary>
 public sealed class HostFeaturesTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 
 namespace Swarm.Install.Tests;
 
-/// <summary>Creates the files for machines with an Arm processor. This machine cannot start their programs.</summary>
+/// <summary>Creates the files for machines with an Arm CPU. This machine cannot start their programs.</summary>
 [Needs(TestMachine.Root)]
 public sealed class ArmReleaseTests
 {

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Raft.Hosting.Tests;
 
-/// <summary>Runs several host programs in this process. Each has a <see cref="Counter"/>, and all are members of one group.</summary>
+/// <summary>Runs several applications in this process. Each has a <see cref="Counter"/>, and all are members of one group.</summary>
 internal sealed class CounterHosts : IAsyncDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("raft-hosts-").FullName;

@@ -79,7 +79,7 @@ public sealed class MemberStartTests
         }
 
         Assert.False(_members[1].IsDecided || _members[2].IsDecided);
-        Assert.Equal([1UL, 2UL], MemberReport.FindLostMajority(_configured.ToDictionary(static m => m.Value, m => Report(m.Key, 0))));
+        Assert.Equal([1UL, 2UL], MemberReport.FindLostQuorum(_configured.ToDictionary(static m => m.Value, m => Report(m.Key, 0))));
     }
 
     [Fact]
@@ -211,7 +211,7 @@ public sealed class MemberStartTests
         reports["b:1"] = Report(2, 0);
         reports["c:1"] = Report(3, 0);
 
-        Assert.Empty(MemberReport.FindLostMajority(reports));
+        Assert.Empty(MemberReport.FindLostQuorum(reports));
     }
 
     [Fact]
@@ -227,7 +227,7 @@ public sealed class MemberStartTests
 
         Assert.Equal(
             [1UL, 2UL],
-            MemberReport.FindLostMajority(
+            MemberReport.FindLostQuorum(
                 new Dictionary<string, MemberReport>
                 {
                     ["1"] = Create(1, 5),

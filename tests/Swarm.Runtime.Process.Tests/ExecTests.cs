@@ -210,7 +210,7 @@ public sealed class ExecTests : IAsyncDisposable
 
         TaskMeasurement? measured = await ((ITaskUsageSource)task).MeasureAsync(Cancel);
 
-        Assert.True(measured!.Value.ProcessorTime > TimeSpan.Zero, $"{measured}");
+        Assert.True(measured!.Value.CpuTime > TimeSpan.Zero, $"{measured}");
         Assert.InRange(measured.Value.MemoryBytes, 64 * 1024, 1024 * 1024 * 1024);
         await task.TerminateAsync(Cancel);
         Assert.Null(await ((ITaskUsageSource)task).MeasureAsync(Cancel));

@@ -77,7 +77,7 @@ public sealed class HostileDirectoryTests : IDisposable
     {
         if (user is not null)
         {
-            Assert.Equal(0, LibC.syscall(ProcessorConstants.Current.SYS_setresuid, (nint)user.Uid, (nint)user.Uid, (nint)user.Uid));
+            Assert.Equal(0, LibC.syscall(ArchitectureConstants.Current.SYS_setresuid, (nint)user.Uid, (nint)user.Uid, (nint)user.Uid));
         }
 
         (byte[] Directory, byte[] Link)[] pairs =

@@ -213,7 +213,7 @@ public sealed class ScalingTests
         string worker = cluster.Nodes[1].Id;
         ServiceSpec program = Web().Build(),
             declared = Get(cluster.State, "mailer").Spec;
-        ServiceSpec url = ServiceBuilder.From(declared.Clone()).Label(ScalingSettings.PageLabel, "http://queue/?token").Build();
+        ServiceSpec url = ServiceBuilder.From(declared.Clone()).Label(ScalingSettings.EndpointLabel, "http://queue/?token").Build();
 
         Assert.Equal((0.0, 900.0, 0.0, 900.0), (Total(worker, program), Total(worker, declared), Total(worker, url), Total(manager, url)));
         Assert.Equal(("", "http://queue/?token"), (Page(worker), Page(manager)));
@@ -238,9 +238,14 @@ public sealed class ScalingTests
         {
             var core = new NodeRequestsMachine(new NodeRequestOptions(), new SeededIdGenerator(new SeededRandom(1)));
             core.StartLeading(cluster.State, default);
-            core.SetScaledServices(new() { Services = { new ScaledService { MetricsPage = "http://queue/?token" } } });
+            core.SetScaledServices(new() { Services = { new ScaledService { MetricsEndpoint = "http://queue/?token" } } });
             core.Follow(1, node, default);
-            return core.Outputs.Take().OfType<MachineOutput.Send<NodeRequest>>().Single().Message.ScaledServices.Services[0].MetricsPage;
+            return core
+                .Outputs.Take()
+                .OfType<MachineOutput.Send<NodeRequest>>()
+                .Single()
+                .Message.ScaledServices.Services[0]
+                .MetricsEndpoint;
         }
     }
 
@@ -258,7 +263,7 @@ public sealed class ScalingTests
         static ServiceDeclaration Declare(string version, int max) =>
             new(
                 Web().Replicas(1, max).Build(),
-                ProgramVersion.TryParse(version, out ProgramVersion? parsed) ? parsed : throw new FormatException()
+                ApplicationVersion.TryParse(version, out ApplicationVersion? parsed) ? parsed : throw new FormatException()
             );
     }
 

@@ -14,7 +14,7 @@ public sealed class ConstantsTests
     public void Constants_OfEachProcessor_AreThoseOfTheKernelHeaders(Architecture architecture)
     {
         bool isArm64 = architecture == Architecture.Arm64;
-        ProcessorConstants own = isArm64 ? ProcessorConstants.Arm64 : ProcessorConstants.X64;
+        ArchitectureConstants own = isArm64 ? ArchitectureConstants.Arm64 : ArchitectureConstants.X64;
         Assert.Equal(
             "",
             KernelHeaders.FindDifferences(isArm64, [.. KernelHeaders.Constants(typeof(Linux)), .. KernelHeaders.Constants(own)])
@@ -26,15 +26,18 @@ public sealed class ConstantsTests
     [Needs("cpp", "/usr/include/linux/fcntl.h", "/usr/aarch64-linux-gnu/include/linux/fcntl.h")]
     public void Constants_OfAnotherProcessor_AreFoundToBeDifferent()
     {
-        string differences = KernelHeaders.FindDifferences(isArm64: true, KernelHeaders.Constants(ProcessorConstants.X64));
+        string differences = KernelHeaders.FindDifferences(isArm64: true, KernelHeaders.Constants(ArchitectureConstants.X64));
         Assert.Contains(" is not 65536", differences, StringComparison.Ordinal);
-        Assert.Equal(typeof(ProcessorConstants).GetProperties().Count(static p => !p.GetMethod!.IsStatic), differences.Split('\n').Length);
+        Assert.Equal(
+            typeof(ArchitectureConstants).GetProperties().Count(static p => !p.GetMethod!.IsStatic),
+            differences.Split('\n').Length
+        );
     }
 
     [Fact]
     public void Current_IsThatOfThisProcessor() =>
         Assert.Same(
-            RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? ProcessorConstants.Arm64 : ProcessorConstants.X64,
-            ProcessorConstants.Current
+            RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? ArchitectureConstants.Arm64 : ArchitectureConstants.X64,
+            ArchitectureConstants.Current
         );
 }

@@ -51,9 +51,9 @@ internal static class KernelHeaders
             .Where(static field => field.IsLiteral)
             .Select(static field => (field.Name, Convert.ToInt64(field.GetRawConstantValue(), CultureInfo.InvariantCulture)));
 
-    /// <summary>Gets the constants of a processor.</summary>
-    public static IEnumerable<(string Name, long Value)> Constants(ProcessorConstants constants) =>
-        typeof(ProcessorConstants)
+    /// <summary>Gets the constants of a CPU.</summary>
+    public static IEnumerable<(string Name, long Value)> Constants(ArchitectureConstants constants) =>
+        typeof(ArchitectureConstants)
             .GetProperties(BindingFlags.Public | BindingFlags.Instance)
             .Select(property => (property.Name, Convert.ToInt64(property.GetValue(constants), CultureInfo.InvariantCulture)));
 

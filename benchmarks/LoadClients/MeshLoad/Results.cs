@@ -54,7 +54,7 @@ internal sealed class Results(TextWriter? log)
 
     private async Task CountAsync(Task<PageResult> request)
     {
-        // After the request, this program can wait for a processor.
+        // After the request, this program can wait for a CPU.
         double started = (DateTimeOffset.UtcNow - DateTimeOffset.UnixEpoch).TotalSeconds;
         PageResult result = await request;
         lock (_gate)

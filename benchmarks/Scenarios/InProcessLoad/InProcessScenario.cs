@@ -5,7 +5,7 @@ using System.Globalization;
 namespace InProcessLoad;
 
 /// <summary>
-/// Measures tasks inside the host program: one host with its state on disk runs one service with many replicas. Each round measures the
+/// Measures tasks inside the application: one host with its state on disk runs one service with many replicas. Each round measures the
 /// time until all tasks are RUNNING in the committed state, and the additional memory. Both values are for one task. The CPU time is also
 /// printed, because other programs on the machine affect it less. Between two rounds, the service and all its tasks are removed.
 /// </summary>

@@ -13,7 +13,7 @@ using Swarm.Store;
 
 namespace InProcessLoad;
 
-/// <summary>A host program that contains a cluster with one node.</summary>
+/// <summary>An application that contains a cluster with one node.</summary>
 internal sealed class LoadHost : IAsyncDisposable
 {
     private const string Work = "wait";

@@ -12,7 +12,7 @@ using Swarm.Store;
 
 namespace LargeSnapshot;
 
-/// <summary>A complete manager with its own state directory, as in a host program.</summary>
+/// <summary>A complete manager with its own state directory, as in an application.</summary>
 internal sealed class LoadedManager : IAsyncDisposable
 {
     private readonly NodeStateDirectory _directory;

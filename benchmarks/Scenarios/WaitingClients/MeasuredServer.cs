@@ -6,7 +6,7 @@ using Swarm.Docker.Testing;
 
 namespace WaitingClients;
 
-/// <summary>A program with Docker's API, its processor time, and the times of its responses.</summary>
+/// <summary>A program with Docker's API, its CPU time, and the times of its responses.</summary>
 internal sealed class MeasuredServer : IAsyncDisposable
 {
     // No node has this label. So all tasks wait, and no container runs.

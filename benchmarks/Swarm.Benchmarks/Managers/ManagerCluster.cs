@@ -15,7 +15,7 @@ using Swarm.Store;
 namespace Managers;
 
 /// <summary>
-/// Complete managers, as in a host program. Each manager has its own listener, certificate and state directory. They use gRPC with mutual
+/// Complete managers, as in an application. Each manager has its own listener, certificate and state directory. They use gRPC with mutual
 /// TLS on loopback.
 /// The first manager is the leader.
 /// </summary>

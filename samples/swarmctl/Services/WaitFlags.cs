@@ -45,7 +45,7 @@ internal sealed class WaitFlags
     /// <exception cref="SwarmException">A service did not converge in time, or its update failed.</exception>
     public Task WaitAsync(Invocation run, params IReadOnlyCollection<string> serviceIds) => WaitAsync(run, serviceIds, static _ => false);
 
-    /// <summary>Waits until services have converged, unless the command is detached. The time limit is for all services together.</summary>
+    /// <summary>Waits until services have converged, unless the command is detached. The timeout is for all services together.</summary>
     /// <param name="run">The run of the command.</param>
     /// <param name="serviceIds">The ids of the services.</param>
     /// <param name="isUnchanged">Gets whether the command has not changed a service. Then an earlier rollback is no error.</param>
@@ -66,7 +66,7 @@ internal sealed class WaitFlags
         SwarmException?[] results;
         try
         {
-            // All waits start now, so they end after the same time limit.
+            // All waits start now, so they end after the same timeout.
             results = await ReportAsync(run, ids, progress => Task.WhenAll(
                     ids.Select(id =>
                         TryAsync(() =>

@@ -7,12 +7,12 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The use of processors and memory by a task, a service or a node.</summary>
+/// <summary>The use of CPUs and memory by a task, a service or a node.</summary>
 /// <param name="Id">The id of the object.</param>
 /// <param name="Name">The name of the object.</param>
 /// <param name="Node">The name of the node of a task. Empty for a service or a node.</param>
 /// <param name="Tasks">The number of tasks.</param>
-/// <param name="NanoCpus">The number of processors in use, in billionths of a processor.</param>
+/// <param name="NanoCpus">The number of CPUs in use, in billionths of a CPU.</param>
 /// <param name="MemoryBytes">The used memory.</param>
 internal sealed record UsageRow(string Id, string Name, string Node, int Tasks, long NanoCpus, long MemoryBytes)
 {

@@ -70,7 +70,8 @@ internal static class HistoryCommands
         {
             ServiceHistory history = await run.Client.Services.GetHistoryAsync(run.Get(id), run.Cancellation);
             ulong after = run.Get(to) ?? history.Current;
-            ulong previous = after == history.Current ? history.Previous : history.Revisions.LastOrDefault(r => r.Number < after)?.Number ?? after;
+            ulong previous =
+                after == history.Current ? history.Previous : history.Revisions.LastOrDefault(r => r.Number < after)?.Number ?? after;
             ulong before = run.Get(from) ?? previous;
             IReadOnlyList<SpecChange> changes = history.Compare(before, after, await ReadNamesAsync(run, history));
             foreach (SpecChange change in changes)

@@ -305,7 +305,11 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
             return endpoint;
         }
 
-        return endpoint with { Namespace = sandbox, HasDnsServer = isAttachment && endpoint.DnsServers.Count == 0 };
+        return endpoint with
+        {
+            Namespace = sandbox,
+            HasDnsServer = isAttachment && endpoint.DnsServers.Count == 0,
+        };
     }
 
     // Call this method in the lock. Without networks in the engine, the engine never calls the plugin.

@@ -121,7 +121,7 @@ internal sealed class PluginServer : IAsyncDisposable
         }
     }
 
-    // The host program handles signals, not this server.
+    // The application handles signals, not this server.
     private sealed class NoLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

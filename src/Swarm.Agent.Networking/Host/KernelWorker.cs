@@ -239,7 +239,10 @@ internal sealed class KernelWorker : IAsyncDisposable
 
             _failures.Clear();
             _failures.UnionWith(current);
-            FirstNetworkFailure = report.Failures.Where(static f => f is not UnpublishedPortException).Select(ToLine).Min(StringComparer.Ordinal);
+            FirstNetworkFailure = report
+                .Failures.Where(static f => f is not UnpublishedPortException)
+                .Select(ToLine)
+                .Min(StringComparer.Ordinal);
         }
     }
 

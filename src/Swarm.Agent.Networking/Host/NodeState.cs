@@ -369,9 +369,9 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
 
     /// <summary>Waits until a condition is true.</summary>
     /// <param name="condition">The condition. It is checked after each call of <see cref="CheckConditions"/>.</param>
-    /// <param name="limit">The time limit.</param>
+    /// <param name="limit">The timeout.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    /// <returns>False if the time limit was reached.</returns>
+    /// <returns>False if the timeout was reached.</returns>
     public async Task<bool> WaitAsync(Func<bool> condition, TimeSpan limit, CancellationToken cancellationToken)
     {
         using var end = new CancellationTokenSource(limit, time);

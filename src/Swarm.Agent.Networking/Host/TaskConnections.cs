@@ -76,7 +76,7 @@ internal sealed class TaskConnections(
         return new TaskNamespace(namespaces.GetPath(task.Id), records.Files.ResolvConf);
     }
 
-    /// <summary>Waits until no node sends new connections to a task, or until the time limit.</summary>
+    /// <summary>Waits until no node sends new connections to a task, or until the timeout.</summary>
     public async Task DrainAsync(string taskId, CancellationToken cancellationToken)
     {
         // The balancer of this node does not need to wait for the managers.

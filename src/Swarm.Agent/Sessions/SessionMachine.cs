@@ -63,7 +63,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     internal bool IsOpen => _phase == Phase.Open;
 
     /// <summary>
-    /// The time limit of a heartbeat. Large clusters have longer periods. Their nodes wait longer, because a new connection costs a busy
+    /// The timeout of a heartbeat. Large clusters have longer periods. Their nodes wait longer, because a new connection costs a busy
     /// manager much more than a late heartbeat.
     /// </summary>
     internal TimeSpan HeartbeatTimeout => _period * 0.75 > options.RpcTimeout ? _period * 0.75 : options.RpcTimeout;

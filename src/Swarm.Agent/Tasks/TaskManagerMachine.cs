@@ -233,7 +233,7 @@ internal sealed class TaskManagerMachine
         }
     }
 
-    /// <summary>Draining exceeded its time limit. Stop the task without a grace period.</summary>
+    /// <summary>Draining exceeded its timeout. Stop the task without a grace period.</summary>
     internal void Terminate()
     {
         if (OutlivesNode)

@@ -217,7 +217,7 @@ internal sealed class TaskStepExecutor(
         return isDelayed ? StopDelay.Get(machine.Task) : TimeSpan.Zero;
     }
 
-    // Runs in the mailbox for executors. The end of the time limit for draining cancels the delay.
+    // Runs in the mailbox for executors. The end of the timeout for draining cancels the delay.
     private async Task ShutdownAsync(TimeSpan delay, CancellationToken cancellationToken)
     {
         if (delay > TimeSpan.Zero)

@@ -6,7 +6,7 @@ namespace Swarm.Agent.Volumes;
 
 /// <summary>
 /// Decides which calls the plugins for cluster volumes need. Each volume has at most one call in flight. Failed calls are repeated with
-/// growing delays. Deterministic state machine without clock or I/O. Not thread-safe.
+/// exponential backoff. Deterministic state machine without clock or I/O. Not thread-safe.
 /// </summary>
 internal sealed class VolumesMachine
 {

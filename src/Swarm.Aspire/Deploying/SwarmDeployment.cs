@@ -121,7 +121,7 @@ internal sealed class SwarmDeployment(SwarmEnvironmentResource environment, Pipe
         }
     }
 
-    // Without these lines, a service whose tasks fail would be silent until the time limit.
+    // Without these lines, a service whose tasks fail would be silent until the timeout.
     private sealed class ReasonReporter(IReportingStep step) : IProgress<ServiceProgress>
     {
         private readonly Dictionary<string, string> _last = new(StringComparer.Ordinal);

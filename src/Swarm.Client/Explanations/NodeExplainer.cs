@@ -222,7 +222,7 @@ internal static class Amounts
 {
     private static readonly string[] _units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
 
-    /// <summary>Formats an amount of CPU. The unit is a billionth of a processor. Example: "1.5".</summary>
+    /// <summary>Formats an amount of CPU. The unit is a billionth of a CPU. Example: "1.5".</summary>
     public static string FormatCpus(long nanoCpus) => (nanoCpus / 1_000_000_000m).ToString("0.##", CultureInfo.InvariantCulture);
 
     /// <summary>Formats a number of bytes. Example: "3.5 GiB".</summary>

@@ -9,7 +9,7 @@ using State = Swarm.Api.Ext.RequestedRun.Types.State;
 namespace Swarm.Client;
 
 /// <summary>
-/// Starts runs of the jobs that host programs have added with <c>AddJob</c>. Each request gets its own run. The runs of one job follow each
+/// Starts runs of the jobs that applications have added with <c>AddJob</c>. Each request gets its own run. The runs of one job follow each
 /// other, in the order of their requests. Thread-safe.
 /// </summary>
 /// <remarks>
@@ -119,7 +119,7 @@ public class JobOperations
                             or SwarmErrorCode.DeadlineExceeded
                 )
             {
-                // The id of the request makes it safe to repeat each call.
+                // The id of the request makes each call idempotent.
             }
 
             await Task.Delay(delay, _calls.Time, cancellationToken);

@@ -255,7 +255,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
 
     /// <summary>Removes a service and waits until all its tasks have ended.</summary>
     /// <param name="id">The id or the name of the service.</param>
-    /// <param name="options">The time limit and the interval between checks.</param>
+    /// <param name="options">The timeout and the interval between checks.</param>
     /// <param name="cancellationToken">Cancels the wait. The service stays removed.</param>
     /// <returns>Completes when no task of the service runs.</returns>
     /// <exception cref="SwarmException">
@@ -333,12 +333,12 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
 
     /// <summary>Waits until exactly the tasks of the current spec run.</summary>
     /// <param name="id">The id or the name of the service.</param>
-    /// <param name="options">The time limit and the interval between checks. Default: all default values.</param>
+    /// <param name="options">The timeout and the interval between checks. Default: all default values.</param>
     /// <param name="progress"><c>Report</c> is called for each change. <c>WaitAsync</c> continues when <c>Report</c> returns.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The progress at the end of the wait, with the phase <see cref="ServicePhase.Converged"/>.</returns>
     /// <exception cref="SwarmException">
-    /// FailedPrecondition: the update is paused. DeadlineExceeded: the time limit has passed. The message contains the last reason. Other
+    /// FailedPrecondition: the update is paused. DeadlineExceeded: the timeout has passed. The message contains the last reason. Other
     /// codes: the service was removed, or a call failed.
     /// </exception>
     public virtual async Task<ServiceProgress> WaitAsync(

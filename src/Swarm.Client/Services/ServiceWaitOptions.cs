@@ -7,7 +7,7 @@ namespace Swarm.Client;
 public sealed class ServiceWaitOptions
 {
     /// <summary>
-    /// Gets or sets the time limit. After it, the wait fails with <c>DeadlineExceeded</c>. Must be greater than 0. Default: 5 minutes.
+    /// Gets or sets the timeout. After it, the wait fails with <c>DeadlineExceeded</c>. Must be greater than 0. Default: 5 minutes.
     /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromMinutes(5);
 

@@ -18,7 +18,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
 
     /// <summary>Waits until exactly the tasks of the current spec run. See <see cref="ServiceOperations.WaitAsync"/>.</summary>
     /// <param name="id">The id of the service.</param>
-    /// <param name="options">The time limit and the interval between checks.</param>
+    /// <param name="options">The timeout and the interval between checks.</param>
     /// <param name="progress">Receives each change.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The progress at the end of the wait.</returns>
@@ -85,7 +85,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
 
     /// <summary>Waits until no task of a removed service runs.</summary>
     /// <param name="id">The id of the service.</param>
-    /// <param name="options">The time limit and the interval between checks.</param>
+    /// <param name="options">The timeout and the interval between checks.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>Completes when all tasks have ended.</returns>
     /// <exception cref="SwarmException">DeadlineExceeded: a task has not ended in time.</exception>

@@ -97,7 +97,7 @@ public class TaskOperations : ObjectOperations<ClusterTask, Filters>
     }
 
     /// <summary>
-    /// Measures how much processor time and memory running tasks use. The nodes measure only while somebody reads, so the first report
+    /// Measures how much CPU time and memory running tasks use. The nodes measure only while somebody reads, so the first report
     /// needs a few seconds.
     /// </summary>
     /// <param name="selection">The ids of services, nodes or tasks. Default: all tasks.</param>

@@ -12,7 +12,7 @@ namespace Swarm.Client;
 public static class TaskWork
 {
     /// <summary>
-    /// Gets the image of a container, the program of a process, the name of work in the host program, or the runtime of any other task.
+    /// Gets the image of a container, the program of a process, the name of work in the application, or the runtime of any other task.
     /// </summary>
     /// <param name="spec">The spec of the task, or null.</param>
     /// <returns>The text. As in Docker's tables, it has the digest of an image only if the image has no tag. Empty without a spec.</returns>

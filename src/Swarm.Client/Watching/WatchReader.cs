@@ -122,7 +122,7 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
 
     private void PrepareRetry(SwarmException error)
     {
-        // Always try at least one new connection, even if the time limit is very short.
+        // Always try at least one new connection, even if the timeout is very short.
         bool isTooLate = _lostSince is { } start && calls.Time.GetElapsedTime(start) >= options.ReconnectTimeout;
         _lostSince ??= calls.Time.GetTimestamp();
         bool isUnavailable =

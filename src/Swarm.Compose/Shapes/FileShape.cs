@@ -127,7 +127,9 @@ internal static class FileShape
                 : definition;
             if (definition.Find("external") is { } external && !scope.Keeps(external) && StackNames.IsExternal(definition))
             {
-                IEnumerable<ComposeEntry> otherEntries = definition.Entries.Where(static e => e.Key is not ("external" or "name") && !Shapes.IsFree(e.Key));
+                IEnumerable<ComposeEntry> otherEntries = definition.Entries.Where(static e =>
+                    e.Key is not ("external" or "name") && !Shapes.IsFree(e.Key)
+                );
                 foreach (ComposeEntry entry in otherEntries)
                 {
                     scope.Warn(entry.At, "this key is ignored: the object exists outside the stack");

@@ -208,7 +208,10 @@ internal static class Shapes
                     return pair;
                 }
 
-                return pair with { Value = pair.Value.IsNull ? createMissing(pair.At) : Normalize(RequireScalar(pair.Value), scope) };
+                return pair with
+                {
+                    Value = pair.Value.IsNull ? createMissing(pair.At) : Normalize(RequireScalar(pair.Value), scope),
+                };
             }
 
             return map.With([.. map.Entries.Select(ReadPair)]);

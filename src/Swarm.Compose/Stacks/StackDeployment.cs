@@ -37,7 +37,7 @@ public sealed class StackDeployment
     public IReadOnlyList<string> Remaining { get; }
 
     /// <summary>Waits until exactly the tasks of the current specs run.</summary>
-    /// <param name="options">The time limit for all services together. Default: all default values.</param>
+    /// <param name="options">The timeout for all services together. Default: all default values.</param>
     /// <param name="progress"><c>Report</c> is called for each change of a service, also for several services at the same time.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>Completes when all services have converged.</returns>
@@ -48,7 +48,7 @@ public sealed class StackDeployment
         CancellationToken cancellationToken = default
     )
     {
-        // All waits start now, so they end after the same time limit.
+        // All waits start now, so they end after the same timeout.
         Task[] waits =
         [
             .. Services.Select(service =>

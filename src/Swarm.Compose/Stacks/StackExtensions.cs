@@ -128,7 +128,7 @@ public static class StackExtensions
     /// <summary>Removes all objects of a stack: services, secrets, configs and networks. Volumes on the nodes stay.</summary>
     /// <param name="client">The client.</param>
     /// <param name="name">The name of the stack.</param>
-    /// <param name="wait">The time limit to wait until all tasks have ended. Default: null, which means that the method does not wait.</param>
+    /// <param name="wait">The timeout to wait until all tasks have ended. Default: null, which means that the method does not wait.</param>
     /// <param name="progress">Receives each change. The method continues when <c>Report</c> returns. Default: none.</param>
     /// <param name="cancellationToken">Cancels the calls. A part of the objects can be removed already.</param>
     /// <returns>The removed objects. Empty if the cluster has no object of the stack.</returns>

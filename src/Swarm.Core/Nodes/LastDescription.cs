@@ -6,7 +6,7 @@ namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Keeps the last description of a node until each part of the node has described itself. Otherwise a node that starts while its container
-/// engine does not respond would seem to have no processors and no memory, and would lose its tasks. Thread-safe.
+/// engine does not respond would seem to have no CPUs and no memory, and would lose its tasks. Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class LastDescription

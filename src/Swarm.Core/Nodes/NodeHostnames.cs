@@ -52,7 +52,10 @@ public static class NodeHostnames
     {
         ArgumentNullException.ThrowIfNull(nodes);
         var replaced = new Dictionary<string, string>(StringComparer.Ordinal);
-        IEnumerable<IGrouping<string, Node>> nodesByHostname = nodes.GroupBy(static n => n.Description?.Hostname ?? "", StringComparer.OrdinalIgnoreCase);
+        IEnumerable<IGrouping<string, Node>> nodesByHostname = nodes.GroupBy(
+            static n => n.Description?.Hostname ?? "",
+            StringComparer.OrdinalIgnoreCase
+        );
         foreach (IGrouping<string, Node> machine in nodesByHostname)
         {
             Node newest = machine.MaxBy(static n =>

@@ -17,7 +17,8 @@ public static class NodeShutdown
 
     /// <summary>Gets whether the program of a node seems to have ended without an announcement.</summary>
     /// <returns>True until the node connects again, or until it is DOWN.</returns>
-    public static bool HasEnded(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: StatusMarkers.NodeEnded };
+    public static bool HasEnded(this Node node) =>
+        node.Status is { State: NodeStatus.Types.State.Disconnected, Message: StatusMarkers.NodeEnded };
 
     /// <summary>Gets whether a task has ended with the program of its node. Containers and processes continue without this program.</summary>
     public static bool HasEndedWith(this Node node, ClusterTask task) =>
@@ -29,7 +30,8 @@ public static class NodeShutdown
 
     /// <summary>Gets whether a node has announced its shutdown and is still stopping its tasks.</summary>
     /// <returns>True from the announcement until the session of the node ends.</returns>
-    public static bool IsLeaving(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: StatusMarkers.NodeStopping };
+    public static bool IsLeaving(this Node node) =>
+        node.Status is { State: NodeStatus.Types.State.Disconnected, Message: StatusMarkers.NodeStopping };
 
     /// <summary>Gets whether a node can stop its tasks in an orderly way: it is drained, or its host is shutting down.</summary>
     public static bool IsDrainedOrLeaving(this Node node) =>

@@ -10,9 +10,9 @@ namespace Swarm.Core.Internal;
 /// <param name="Max">The maximum number of replicas, at least 1.</param>
 /// <param name="Targets">What the service scales on. At least one.</param>
 /// <param name="Window">The stabilisation window: the service keeps the highest number that it needed in this time.</param>
-/// <param name="MetricsPage">The address of the page with the metrics. Empty if the host programs supply them.</param>
+/// <param name="MetricsEndpoint">The address of the page with the metrics. Empty if the applications supply them.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarget> Targets, TimeSpan Window, string MetricsPage)
+public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarget> Targets, TimeSpan Window, string MetricsEndpoint)
 {
     /// <summary>The label with the range, such as "2..20". A service scales by itself while it has this label.</summary>
     internal const string ReplicasLabel = ScaledReplicas.RangeLabel;
@@ -24,7 +24,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
     internal const string WindowLabel = "swarm.scale.window";
 
     /// <summary>The label with the address of a page in Prometheus's format.</summary>
-    internal const string PageLabel = "swarm.scale.metrics-page";
+    internal const string EndpointLabel = "swarm.scale.metrics-page";
 
     private const int MaxTargets = 8;
     private const string LabelPrefix = "swarm.scale.";
@@ -33,11 +33,11 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
     /// <summary>Gets whether the nodes must count the connections to the service.</summary>
     public bool CountsConnections => Min == 0 || Targets.Any(static t => t.Source == ScalingTarget.Connections);
 
-    /// <summary>Gets whether each task has its own page with metrics. Otherwise a metric is the total of the service.</summary>
-    public bool HasPageInTasks => IsPageInTasks(MetricsPage);
+    /// <summary>Gets whether each task has its own metrics endpoint. Otherwise a metric is the total of the service.</summary>
+    public bool HasEndpointInTasks => IsEndpointInTasks(MetricsEndpoint);
 
     /// <summary>Gets whether an address means a page of each task, such as ":9090/metrics" or "/metrics".</summary>
-    public static bool IsPageInTasks(string address) => address is [':' or '/', ..];
+    public static bool IsEndpointInTasks(string address) => address is [':' or '/', ..];
 
     /// <summary>Gets whether gateways send clients to a service.</summary>
     public static bool HasGateway(ServiceSpec spec) =>
@@ -75,7 +75,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
 
         (int min, int max) = ParseRange(range);
         LabelValues.Require(spec.Replicated is not null, "only a replicated service can scale by itself: remove the range of replicas");
-        return new ScalingSettings(min, max, targets, window, LabelValues.Find(spec.Annotations, PageLabel) ?? "");
+        return new ScalingSettings(min, max, targets, window, LabelValues.Find(spec.Annotations, EndpointLabel) ?? "");
     }
 
     /// <summary>Validates the labels of a service, and checks that the service can scale with them.</summary>
@@ -89,9 +89,9 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
             return;
         }
 
-        string page = settings.MetricsPage;
+        string page = settings.MetricsEndpoint;
         LabelValues.Require(
-            page.Length == 0 || IsValidPage(page, settings.HasPageInTasks),
+            page.Length == 0 || IsValidEndpoint(page, settings.HasEndpointInTasks),
             $"the page with metrics is \"{page}\": use :PORT/PATH for a page of each task, or a URL without a password for a page with totals"
         );
         LabelValues.Require(
@@ -104,7 +104,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         bool hasAddress =
             spec.Endpoint?.Mode != EndpointSpec.Types.ResolutionMode.Dnsrr
             && (spec.Endpoint?.Ports.Count > 0 || spec.Task?.Networks.Any(n => isOverlay?.Invoke(n.Target) != false) == true);
-        bool hasTotal = !settings.HasPageInTasks && settings.Targets.Any(static t => t.Metric is not null);
+        bool hasTotal = !settings.HasEndpointInTasks && settings.Targets.Any(static t => t.Metric is not null);
         bool hasGateway = HasGateway(spec);
         LabelValues.Require(
             settings.Min > 0 || hasAddress || hasTotal || hasGateway,
@@ -124,7 +124,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         );
     }
 
-    private static bool IsValidPage(string page, bool isInTasks)
+    private static bool IsValidEndpoint(string page, bool isInTasks)
     {
         string address = isInTasks ? "http://task" + page : page;
         if (page.Length > 1000 || !Uri.TryCreate(address, UriKind.Absolute, out Uri? url))
@@ -143,12 +143,13 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         foreach ((string name, string value) in spec.Annotations.Labels)
         {
             if (
-                name.StartsWith(LabelPrefix, StringComparison.Ordinal) && name is not (ReplicasLabel or OnLabel or WindowLabel or PageLabel)
+                name.StartsWith(LabelPrefix, StringComparison.Ordinal)
+                && name is not (ReplicasLabel or OnLabel or WindowLabel or EndpointLabel)
             )
             {
                 LabelValues.Require(
                     LabelValues.Find(stored?.Annotations, name) == value,
-                    $"there is no label {name}: use {ReplicasLabel}, {OnLabel}, {WindowLabel} or {PageLabel}"
+                    $"there is no label {name}: use {ReplicasLabel}, {OnLabel}, {WindowLabel} or {EndpointLabel}"
                 );
             }
         }

@@ -18,7 +18,7 @@ public static class RuntimeNames
     /// <summary>The runtime that runs tasks as processes of the operating system.</summary>
     public const string Process = "process";
 
-    /// <summary>The runtime that runs tasks inside the host program.</summary>
+    /// <summary>The runtime that runs tasks inside the application.</summary>
     public const string InProcess = "inproc";
 
     /// <summary>

@@ -16,7 +16,7 @@ public static class SwarmTelemetry
     /// <summary>The metrics of tasks as containers.</summary>
     public const string Docker = "Swarm.Runtime.Docker";
 
-    /// <summary>The metrics and activities of tasks inside the host program.</summary>
+    /// <summary>The metrics and activities of tasks inside the application.</summary>
     public const string InProcess = "Swarm.Runtime.InProcess";
 
     /// <summary>The metrics and activities of the cluster state: commands, log entries and controllers.</summary>

@@ -2,7 +2,7 @@
 namespace Swarm.Dashboard.Contract;
 
 /// <summary>The permissions of the viewer.</summary>
-/// <param name="User">The name of the user. Null if the host program has no names.</param>
+/// <param name="User">The name of the user. Null if the application has no names.</param>
 /// <param name="CanChange">True if the viewer may change the cluster and open shells.</param>
 internal sealed record AccessInfo(string? User, bool CanChange)
 {

@@ -37,7 +37,7 @@ internal sealed record NodeRow(string Id, string Name, string Role, string State
     /// <summary>Gets the address of the node. Null if it is unknown.</summary>
     public string? Address { get; init; }
 
-    /// <summary>Gets the number of processors.</summary>
+    /// <summary>Gets the number of CPUs.</summary>
     public double Cpus { get; init; }
 
     /// <summary>Gets the size of the memory in bytes.</summary>
@@ -139,8 +139,8 @@ internal sealed record TaskRow(string Id, string State)
 /// <param name="Services">The use of each service.</param>
 internal sealed record UsageState(IReadOnlyList<UsageRow> Nodes, IReadOnlyList<UsageRow> Services);
 
-/// <summary>The use of processors and memory.</summary>
+/// <summary>The use of CPUs and memory.</summary>
 /// <param name="Id">The id of the node, service or task.</param>
-/// <param name="Cpus">The number of processors in use, for example 1.5.</param>
+/// <param name="Cpus">The number of CPUs in use, for example 1.5.</param>
 /// <param name="MemoryBytes">The memory in use, in bytes.</param>
 internal sealed record UsageRow(string Id, double Cpus, long MemoryBytes);

@@ -97,7 +97,7 @@ internal sealed record DecisionRow(DateTimeOffset? At, ulong From, ulong To, str
 
 /// <summary>The average use by all tasks during 5 minutes.</summary>
 /// <param name="At">The start of these minutes.</param>
-/// <param name="Cpus">The part of the processors of the measured nodes that was in use, from 0 to 1.</param>
+/// <param name="Cpus">The part of the CPUs of the measured nodes that was in use, from 0 to 1.</param>
 /// <param name="Memory">The part of their memory that was in use, from 0 to 1.</param>
 internal sealed record LoadRow(DateTimeOffset At, double Cpus, double Memory);
 

@@ -7,7 +7,7 @@ using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Live;
 
-/// <summary>The use of processors and memory by all tasks during the last day. It is only in memory. Thread-safe.</summary>
+/// <summary>The use of CPUs and memory by all tasks during the last day. It is only in memory. Thread-safe.</summary>
 internal sealed class LoadHistory
 {
     /// <summary>The time between two measurements.</summary>
@@ -20,7 +20,7 @@ internal sealed class LoadHistory
 
     private readonly Lock _lock = new();
     private readonly Queue<LoadRow> _samples = new();
-    private Dictionary<string, TimeSpan> _processorTimes = [];
+    private Dictionary<string, TimeSpan> _cpuTimes = [];
     private DateTimeOffset _measuredAt;
 
     /// <summary>Measures the cluster once in each interval. The nodes measure only for these few seconds.</summary>
@@ -64,11 +64,11 @@ internal sealed class LoadHistory
 
         lock (_lock)
         {
-            // The processor time also contains the load between two measurements.
+            // The CPU time also contains the load between two measurements.
             TimeSpan passed = now - _measuredAt;
             bool isNext = passed >= Interval / 2 && passed <= Step;
             double cpus = tasks.Sum(t =>
-                isNext && _processorTimes.TryGetValue(t.TaskId, out TimeSpan before) && TimeOf(t) >= before
+                isNext && _cpuTimes.TryGetValue(t.TaskId, out TimeSpan before) && TimeOf(t) >= before
                     ? (TimeOf(t) - before) / passed * NanoCpus
                     : t.NanoCpus
             );
@@ -84,7 +84,7 @@ internal sealed class LoadHistory
                 _samples.Dequeue();
             }
 
-            _processorTimes = tasks.DistinctBy(static t => t.TaskId).ToDictionary(static t => t.TaskId, TimeOf, StringComparer.Ordinal);
+            _cpuTimes = tasks.DistinctBy(static t => t.TaskId).ToDictionary(static t => t.TaskId, TimeOf, StringComparer.Ordinal);
             _measuredAt = now;
         }
     }
@@ -109,13 +109,13 @@ internal sealed class LoadHistory
         }
     }
 
-    private static TimeSpan TimeOf(TaskUsage task) => task.ProcessorTime?.ToTimeSpan() ?? TimeSpan.Zero;
+    private static TimeSpan TimeOf(TaskUsage task) => task.CpuTime?.ToTimeSpan() ?? TimeSpan.Zero;
 
     private async Task MeasureAsync(SwarmClient client, TimeProvider time, CancellationToken cancel)
     {
         UsageReport report = await client.Tasks.ReadUsageAsync(cancellationToken: cancel).FirstAsync(cancel);
 
-        // Nobody can measure tasks inside host programs. If only such tasks run, the load is unknown.
+        // Nobody can measure tasks inside applications. If only such tasks run, the load is unknown.
         if (
             report.Tasks.Count > 0
             || !(await client.Tasks.ListAsync(new() { DesiredStates = { TaskState.Running } }, cancel)).Any(static t =>

@@ -10,7 +10,7 @@ using Swarm.Dashboard.Rows;
 
 namespace Swarm.Dashboard.Http;
 
-/// <summary>Decides who may change the cluster. The host program decides who can open the page. Thread-safe.</summary>
+/// <summary>Decides who may change the cluster. The application decides who can open the page. Thread-safe.</summary>
 internal sealed class DashboardAccess(SwarmDashboardOptions options)
 {
     /// <summary>Gets the name of the user for logs.</summary>

@@ -92,7 +92,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
     /// <summary>Joins a cluster.</summary>
     /// <param name="request">The managers and the token.</param>
     /// <param name="waiting">Cancels the wait for earlier requests.</param>
-    /// <exception cref="EngineApiException">The request was rejected, or the node still joins after the time limit.</exception>
+    /// <exception cref="EngineApiException">The request was rejected, or the node still joins after the timeout.</exception>
     public async Task JoinAsync(DockerJoinRequest request, CancellationToken waiting)
     {
         using IDisposable turn = await EnterAsync(waiting);

@@ -13,7 +13,7 @@ namespace Swarm.EngineApi.Forwarding;
 /// <summary>A Docker Engine that receives the requests for containers, images and so on. Thread-safe.</summary>
 /// <param name="connector">Opens the connections to the engine.</param>
 /// <param name="forwarder">Forwards ordinary requests.</param>
-/// <param name="time">The clock for time limits.</param>
+/// <param name="time">The clock for timeouts.</param>
 internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForwarder forwarder, TimeProvider time) : INodeEngine, IDisposable
 {
     private static readonly ForwarderRequestConfig Config = new()

@@ -33,7 +33,7 @@ internal sealed class EngineLink : IDisposable
 
     /// <summary>Creates the object. Does not connect yet.</summary>
     /// <param name="connector">Opens the connections.</param>
-    /// <param name="time">The clock for time limits.</param>
+    /// <param name="time">The clock for timeouts.</param>
     public EngineLink(DockerEngineConnector connector, TimeProvider time)
     {
         _connector = connector;
@@ -158,7 +158,7 @@ internal sealed class EngineLink : IDisposable
                 + "Check the engine, for example with 'systemctl status docker'."
         );
 
-    /// <param name="Ping">The response. It can still arrive after the time limit.</param>
-    /// <param name="Result">The response within the time limit.</param>
+    /// <param name="Ping">The response. It can still arrive after the timeout.</param>
+    /// <param name="Result">The response within the timeout.</param>
     private sealed record Check(Task<ApiVersion> Ping, Task<ApiVersion> Result);
 }

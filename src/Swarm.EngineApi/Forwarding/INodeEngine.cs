@@ -38,7 +38,7 @@ internal interface INodeEngine
     /// <returns>The response. Null if there is no engine, if it does not respond, or if it returns an error.</returns>
     Task<JsonDocument?> GetAsync(string path, ApiVersion version, CancellationToken cancellationToken) => GetAsync(path, cancellationToken);
 
-    /// <summary>Gets an object or list without a time limit. Engines with many files need minutes to measure volumes and containers.</summary>
+    /// <summary>Gets an object or list without a timeout. Engines with many files need minutes to measure volumes and containers.</summary>
     Task<JsonDocument?> ReadAsync(string path, ApiVersion version, CancellationToken cancellationToken) =>
         Task.FromResult<JsonDocument?>(null);
 

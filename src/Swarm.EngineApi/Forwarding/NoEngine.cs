@@ -9,7 +9,7 @@ namespace Swarm.EngineApi.Forwarding;
 /// <param name="problem">The error text for clients.</param>
 internal sealed class NoEngine(string problem) : INodeEngine
 {
-    /// <summary>The error text if the host program has configured no engine.</summary>
+    /// <summary>The error text if the application has configured no engine.</summary>
     public const string NotConfigured =
         "This node has no Docker Engine, so only commands for the swarm work. "
         + "Start an engine, and set its address with DockerEngineApiOptions.Engine.";

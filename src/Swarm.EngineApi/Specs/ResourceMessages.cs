@@ -65,7 +65,7 @@ internal sealed record DockerDiscreteResource
     public long Value { get; set; }
 }
 
-/// <summary>A processor architecture and an operating system.</summary>
+/// <summary>A CPU architecture and an operating system.</summary>
 [OmitEmpty]
 internal sealed record DockerPlatform
 {

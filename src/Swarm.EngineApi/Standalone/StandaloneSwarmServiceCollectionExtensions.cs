@@ -7,14 +7,14 @@ using Swarm.EngineApi.Standalone.Objects;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds several Docker Engines to a host program, so that they look like one.</summary>
+/// <summary>Adds several Docker Engines to an application, so that they look like one.</summary>
 public static class StandaloneSwarmServiceCollectionExtensions
 {
     /// <summary>
     /// Adds the services for several Docker Engines without Swarm mode, as the first Docker Swarm did. Also call
-    /// <c>app.MapStandaloneSwarm()</c>. The engines need no other software, and the host program needs no node.
+    /// <c>app.MapStandaloneSwarm()</c>. The engines need no other software, and the application needs no node.
     /// </summary>
-    /// <param name="services">The services of the host program.</param>
+    /// <param name="services">The services of the application.</param>
     /// <param name="configure">Sets the options. At least one engine is required.</param>
     /// <returns>The services.</returns>
     public static IServiceCollection AddStandaloneSwarm(this IServiceCollection services, Action<StandaloneSwarmOptions> configure)

@@ -80,7 +80,12 @@ internal static class TaskMapping
     }
 
     private static DockerVolumeAttachment ToDockerVolume(VolumeAttachment volume) =>
-        new() { Id = volume.Id, Source = volume.Source, Target = volume.Target };
+        new()
+        {
+            Id = volume.Id,
+            Source = volume.Source,
+            Target = volume.Target,
+        };
 }
 
 /// <summary>Converts the networks that tasks are connected to.</summary>

@@ -59,7 +59,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     /// <summary>Gets the routes of all published services.</summary>
     public RouteTable<GatewayRoute> Routes => _routes;
 
-    /// <summary>Completes when the published services are known, or after the time limit for the first state of the cluster.</summary>
+    /// <summary>Completes when the published services are known, or after the timeout for the first state of the cluster.</summary>
     public Task Loaded => _loaded.Task;
 
     /// <summary>Gets or sets what the first request to the cluster waits for. Set it before YARP reads the configuration.</summary>

@@ -127,7 +127,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         }
     }
 
-    private static bool IsSafeToRepeat(HttpContext context) =>
+    private static bool IsIdempotent(HttpContext context) =>
         (HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method))
         && context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody != true;
 
@@ -197,7 +197,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
 
             // The proxy of a Docker Engine accepts a connection also if the container does not listen yet, and then closes it.
             bool mayBeTooEarly = isStarting && error.Error == ForwarderError.Request;
-            bool canRepeat = ConnectionFailurePolicy.IsConnectionFailure(error) || (mayBeTooEarly && IsSafeToRepeat(context));
+            bool canRepeat = ConnectionFailurePolicy.IsConnectionFailure(error) || (mayBeTooEarly && IsIdempotent(context));
             if (!canRepeat)
             {
                 return true;

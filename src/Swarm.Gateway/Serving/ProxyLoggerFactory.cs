@@ -18,7 +18,7 @@ internal sealed class ProxyLoggerFactory(ILoggerFactory inner) : ILoggerFactory
 
     public void Dispose()
     {
-        // The inner factory belongs to the host program.
+        // The inner factory belongs to the application.
     }
 
     private sealed class ForwarderLogger(ILogger inner) : ILogger

@@ -48,7 +48,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
 
     /// <summary>Waits until this node has joined the cluster of its peers, or must create it.</summary>
     /// <returns>The saved identity. Null if this node must create the cluster.</returns>
-    /// <exception cref="SwarmException">The node cannot listen or use its directory, or the time limit has passed.</exception>
+    /// <exception cref="SwarmException">The node cannot listen or use its directory, or the timeout has passed.</exception>
     public async Task<NodeCredentials?> JoinAsync(CancellationToken cancellationToken)
     {
         WarnAboutRisks();

@@ -119,7 +119,7 @@ internal sealed class CertificateRenewer(
         }
         catch (Exception e)
         {
-            // The host program can replace the identity store, so any error is possible.
+            // The application can replace the identity store, so any error is possible.
             HostingLog.RootNotTaken(logger, e.Message);
         }
     }
@@ -230,7 +230,7 @@ internal sealed class CertificateRenewer(
         }
         catch (Exception e)
         {
-            // The host program can replace the identity store, so any error is possible. Without a new attempt, the certificate would
+            // The application can replace the identity store, so any error is possible. Without a new attempt, the certificate would
             // expire.
             _failures++;
             telemetry?.Renewal(e.Message);

@@ -6,7 +6,7 @@ using Swarm.Core;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Sends each call of the host program to the manager that the node can use at that time: its own manager part, or another manager. If there
+/// Sends each call of the application to the manager that the node can use at that time: its own manager part, or another manager. If there
 /// is none, the calls fail. Calls are thread-safe. The other members are used in the node's mailbox.
 /// </summary>
 #pragma warning disable CA1001 // CloseAsync disposes the connection.

@@ -8,7 +8,7 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Connects the host program with the manager in the same process. The caller receives a copy of each response object.
+/// Connects the application with the manager in the same process. The caller receives a copy of each response object.
 /// Requests are serialized, except <see cref="DirectRequests"/>. Permissions, limits, deadlines and errors work as on every
 /// in-memory network.
 /// </summary>

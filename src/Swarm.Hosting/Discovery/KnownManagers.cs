@@ -154,7 +154,7 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         }
         catch (Exception e) when (!isNeeded && !cancellationToken.IsCancellationRequested)
         {
-            // The host program can replace the discovery, so any error is possible. It must not end a running program. A leader discovers
+            // The application can replace the discovery, so any error is possible. It must not end a running program. A leader discovers
             // managers every few seconds while another manager is off, perhaps for days. So log each problem only once.
             if (e.Message != _discoveryProblem)
             {
@@ -166,7 +166,7 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         }
     }
 
-    // If the list cannot be saved, only the next start is affected. The running node continues. The host program can replace the identity
+    // If the list cannot be saved, only the next start is affected. The running node continues. The application can replace the identity
     // store, so any error is possible.
     private void Save(IReadOnlyList<string> addresses)
     {

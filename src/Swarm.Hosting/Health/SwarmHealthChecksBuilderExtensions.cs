@@ -6,7 +6,7 @@ using Swarm.Hosting;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds a health check for the cluster node of the host program.</summary>
+/// <summary>Adds a health check for the cluster node of the application.</summary>
 public static class SwarmHealthChecksBuilderExtensions
 {
     /// <summary>

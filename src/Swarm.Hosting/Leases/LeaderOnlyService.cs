@@ -8,7 +8,7 @@ using Swarm.Core;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Runs the leader-only work of the host program while this node holds the leases. It starts after the node and stops before the node.
+/// Runs the leader-only work of the application while this node holds the leases. It starts after the node and stops before the node.
 /// </summary>
 #pragma warning disable CA1001 // StopAsync disposes the runner.
 internal sealed class LeaderOnlyService(
@@ -51,7 +51,7 @@ internal sealed class LeaderOnlyService(
     }
 }
 
-/// <summary>Work that the host program added with <c>AddLeaderOnly</c>.</summary>
+/// <summary>Work that the application added with <c>AddLeaderOnly</c>.</summary>
 /// <param name="Name">The name of the work, which is also the name of its lease.</param>
 /// <param name="RunAsync">Creates the work with the services of a scope, and runs it until it ends or until the token is cancelled.</param>
 internal sealed record LeaderOnlyWork(string Name, Func<IServiceProvider, CancellationToken, Task> RunAsync);

@@ -160,7 +160,7 @@ internal abstract record LeaseInput
     /// <param name="Move">The lease that must move to another node. Empty if there is none.</param>
     internal sealed record Responded(IReadOnlyList<HeldLease> Leases, TimeSpan FreeAfter = default, string Move = "") : LeaseInput;
 
-    /// <summary>The last request failed, or its time limit has passed.</summary>
+    /// <summary>The last request failed, or its timeout has passed.</summary>
     internal sealed record CallFailed : LeaseInput;
 
     /// <summary>Work has ended.</summary>
@@ -212,7 +212,7 @@ internal sealed record LeaseTimes(TimeSpan Duration)
     public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Gets the time limit for one request. If the leader is silent, two requests can reach this limit before <see cref="StopAfter"/>: one
+    /// Gets the timeout for one request. If the leader is silent, two requests can reach this limit before <see cref="StopAfter"/>: one
     /// through a follower, and one to the leader itself.
     /// </summary>
     public TimeSpan CallTimeout => Duration / 6;

@@ -17,7 +17,7 @@ namespace Swarm.Hosting;
 /// <param name="managers">The other managers.</param>
 internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, ManagerAddress address, KnownManagers managers)
 {
-    /// <summary>The time limit for a call that joins the other managers.</summary>
+    /// <summary>The timeout for a call that joins the other managers.</summary>
     public static readonly TimeSpan JoinCallTimeout = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan JoinDelay = TimeSpan.FromSeconds(1);

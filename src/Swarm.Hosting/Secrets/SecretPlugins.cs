@@ -151,9 +151,9 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
 }
 
 /// <summary>
-/// Selects the driver of a secret by its name: a driver of the host program, or a plugin in the folders of Docker. Thread-safe.
+/// Selects the driver of a secret by its name: a driver of the application, or a plugin in the folders of Docker. Thread-safe.
 /// </summary>
-/// <param name="own">The drivers of the host program by name.</param>
+/// <param name="own">The drivers of the application by name.</param>
 /// <param name="plugins">Searches for all other drivers.</param>
 internal sealed class SecretDrivers(IReadOnlyDictionary<string, ISecretDriver> own, SecretPlugins plugins) : ISecretDriver
 {

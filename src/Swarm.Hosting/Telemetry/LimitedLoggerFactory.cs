@@ -9,7 +9,7 @@ namespace Swarm.Hosting;
 /// Limits repeats of the same line in the log of a node. Some problems last for days, for example a machine that connects again and again,
 /// but belongs to another cluster. Also removes control characters from each line. Thread-safe.
 /// </summary>
-/// <param name="inner">Creates the loggers of the host program.</param>
+/// <param name="inner">Creates the loggers of the application.</param>
 /// <param name="time">The clock.</param>
 internal sealed class LimitedLoggerFactory(ILoggerFactory inner, TimeProvider time) : ILoggerFactory
 {
@@ -21,7 +21,7 @@ internal sealed class LimitedLoggerFactory(ILoggerFactory inner, TimeProvider ti
 
     public void Dispose()
     {
-        // The inner factory belongs to the host program.
+        // The inner factory belongs to the application.
     }
 
     private sealed class LimitedLogger(ILogger inner, LineLimit lines) : ILogger

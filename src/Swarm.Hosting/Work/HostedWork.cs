@@ -99,7 +99,7 @@ internal sealed class ScopeValue<T>
     public T? Value { get; set; }
 
     /// <summary>Registers the type, so that constructors can request it.</summary>
-    /// <param name="services">The services of the host program.</param>
+    /// <param name="services">The services of the application.</param>
     /// <param name="method">The method that adds work with such an object, for the error message.</param>
     public static void AddTo(IServiceCollection services, string method)
     {

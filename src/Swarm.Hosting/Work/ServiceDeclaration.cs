@@ -10,7 +10,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting;
 
-/// <summary>A service that the host program declares, with the version of the declaration. Immutable.</summary>
+/// <summary>A service that the application declares, with the version of the declaration. Immutable.</summary>
 internal sealed class ServiceDeclaration
 {
     /// <summary>
@@ -26,13 +26,13 @@ internal sealed class ServiceDeclaration
     public const string StartLabel = "swarm.ext.v1.declaration-start";
 
     private readonly ServiceSpec _declared;
-    private readonly ProgramVersion _version;
+    private readonly ApplicationVersion _version;
     private readonly string _digest;
 
     /// <summary>Creates a declaration.</summary>
     /// <param name="spec">The spec of the service. It is copied.</param>
     /// <param name="version">The version of the declaration.</param>
-    public ServiceDeclaration(ServiceSpec spec, ProgramVersion version)
+    public ServiceDeclaration(ServiceSpec spec, ApplicationVersion version)
     {
         _declared = spec.Clone();
         _version = version;
@@ -42,7 +42,7 @@ internal sealed class ServiceDeclaration
         {
             // The code of the task is part of the program. So the task needs a node whose program has the same version.
             Spec.Task.Placement ??= new Placement();
-            Spec.Task.Placement.Constraints.Add($"{ProgramLabels.ConstraintPrefix}{Name} == {version}");
+            Spec.Task.Placement.Constraints.Add($"{ApplicationLabels.ConstraintPrefix}{Name} == {version}");
         }
 
         _digest = GetDigest(Spec);
@@ -57,7 +57,7 @@ internal sealed class ServiceDeclaration
     public string Version => _version.ToString();
 
     /// <summary>Gets the label of a node whose program declares this service. Its value is the version.</summary>
-    public string EngineLabel => ProgramLabels.ServicePrefix + Name;
+    public string EngineLabel => ApplicationLabels.ServicePrefix + Name;
 
     /// <summary>Creates a declaration with the same version and a changed spec.</summary>
     /// <param name="change">Creates the new spec from a copy of the spec that the program has declared.</param>
@@ -68,7 +68,7 @@ internal sealed class ServiceDeclaration
     public DeclarationStatus GetStatus(ServiceSpec stored)
     {
         string[] label = stored.Annotations.Labels.TryGetValue(Label, out string? text) ? text.Split(' ') : [];
-        if (label.Length != 2 || !ProgramVersion.TryParse(label[0], out ProgramVersion? version))
+        if (label.Length != 2 || !ApplicationVersion.TryParse(label[0], out ApplicationVersion? version))
         {
             return DeclarationStatus.Foreign;
         }
@@ -96,7 +96,7 @@ internal sealed class ServiceDeclaration
     /// Gets whether the declaration replaces the service in the cluster. A higher version always does. During development, and with the
     /// default version, nobody increases the version. There, the program that was started last wins.
     /// </summary>
-    public bool Replaces(ServiceSpec stored, ProgramStart start) =>
+    public bool Replaces(ServiceSpec stored, ApplicationStart start) =>
         GetStatus(stored) switch
         {
             DeclarationStatus.Newer => true,
@@ -106,7 +106,7 @@ internal sealed class ServiceDeclaration
         };
 
     /// <summary>Creates the spec that this program writes to the cluster.</summary>
-    public ServiceSpec CreateSpec(ProgramStart start)
+    public ServiceSpec CreateSpec(ApplicationStart start)
     {
         ServiceSpec spec = Spec.Clone();
         if (IsUnversioned(start))
@@ -118,7 +118,7 @@ internal sealed class ServiceDeclaration
     }
 
     /// <summary>Replaces all settings of a service by the declared settings, if the declaration wins.</summary>
-    public void ApplyTo(ServiceSpec stored, ProgramStart start = default)
+    public void ApplyTo(ServiceSpec stored, ApplicationStart start = default)
     {
         if (!Replaces(stored, start))
         {
@@ -151,10 +151,10 @@ internal sealed class ServiceDeclaration
         }
     }
 
-    private bool IsUnversioned(ProgramStart start) => start.IsDevelopment || _version.IsDefault;
+    private bool IsUnversioned(ApplicationStart start) => start.IsDevelopment || _version.IsDefault;
 
     // A program that starts now needs no clock. But a worker with old code can become a manager after weeks, and must not win then.
-    private static bool IsLater(ProgramStart start, ServiceSpec stored) =>
+    private static bool IsLater(ApplicationStart start, ServiceSpec stored) =>
         start.IsNow
         || !long.TryParse(stored.Annotations.Labels.GetValueOrDefault(StartLabel), CultureInfo.InvariantCulture, out long other)
         || start.Time.ToUnixTimeMilliseconds() > other;
@@ -175,7 +175,7 @@ internal sealed class ServiceDeclaration
 /// <param name="Time">The time of the start.</param>
 /// <param name="IsNow">True during the start. False if the node becomes a manager later.</param>
 /// <param name="IsDevelopment">True if the program runs in the environment Development.</param>
-internal readonly record struct ProgramStart(DateTimeOffset Time, bool IsNow, bool IsDevelopment);
+internal readonly record struct ApplicationStart(DateTimeOffset Time, bool IsNow, bool IsDevelopment);
 
 /// <summary>The relation between a declared service and the service with the same name in the cluster.</summary>
 internal enum DeclarationStatus

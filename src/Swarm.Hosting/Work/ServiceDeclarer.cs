@@ -23,7 +23,7 @@ internal sealed class ServiceDeclarer(
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
 
-    private ProgramStart _start = new(time.GetUtcNow(), IsNow: true, environment?.IsDevelopment() == true);
+    private ApplicationStart _start = new(time.GetUtcNow(), IsNow: true, environment?.IsDevelopment() == true);
 
     /// <summary>Reports that the start of the program is over. From now on, it wins only against programs that started earlier.</summary>
     public void EndStart() => _start = _start with { IsNow = false };

@@ -13,7 +13,7 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Runs background services of the host program as jobs: at planned times, or on request.</summary>
+/// <summary>Runs background services of the application as jobs: at planned times, or on request.</summary>
 public static class SwarmBuilderJobExtensions
 {
     private const int KeptRuns = 20;
@@ -21,7 +21,7 @@ public static class SwarmBuilderJobExtensions
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromHours(1);
 
     // Timers support at most 49 days.
-    private static readonly TimeSpan MaxTimeLimit = TimeSpan.FromDays(30);
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(30);
 
     /// <summary>
     /// Adds a job: work that runs on one node, and then ends. A run starts at the planned times, and when a program calls
@@ -40,7 +40,7 @@ public static class SwarmBuilderJobExtensions
     /// The number of further attempts after an exception, from 0 to 100. The delay starts at 5 seconds, and doubles up to one hour. With 0,
     /// the run is not repeated even if its node is lost. Default: 3.
     /// </param>
-    /// <param name="timeLimit">
+    /// <param name="timeout">
     /// The time for each attempt, at most 30 days. After this time, the token of the work is cancelled, and the attempt fails. Default: no limit.
     /// </param>
     /// <param name="version">The version of the declaration, as for <c>DeclareService</c>. Default: the version of the program.</param>
@@ -48,7 +48,7 @@ public static class SwarmBuilderJobExtensions
     /// <returns>The builder.</returns>
     /// <remarks>
     /// Add the same job on all hosts. Neither the start of the program nor a new version starts a run. If a node is lost or paused, its attempt
-    /// can continue while another node repeats the run. <see cref="JobContext.Number"/> protects your data in this case.
+    /// can continue while another node repeats the run. <see cref="JobContext.FencingToken"/> protects your data in this case.
     /// </remarks>
     /// <exception cref="ArgumentException">
     /// The name is empty, a number is out of range, the version is not valid, or there is a time zone without planned times.
@@ -60,7 +60,7 @@ public static class SwarmBuilderJobExtensions
         string? cron = null,
         string? timeZone = null,
         int retries = 3,
-        TimeSpan? timeLimit = null,
+        TimeSpan? timeout = null,
         string? version = null,
         Action<ServiceBuilder>? configure = null
     )
@@ -70,17 +70,13 @@ public static class SwarmBuilderJobExtensions
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentOutOfRangeException.ThrowIfNegative(retries);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(retries, MaxRetries);
-        if (timeLimit <= TimeSpan.Zero || timeLimit > MaxTimeLimit)
+        if (timeout <= TimeSpan.Zero || timeout > MaxTimeout)
         {
-            throw new ArgumentOutOfRangeException(
-                nameof(timeLimit),
-                timeLimit,
-                "Use a time above 0 and up to 30 days, or null for no limit."
-            );
+            throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "Use a time above 0 and up to 30 days, or null for no limit.");
         }
 
         ServiceBuilder job = ServiceBuilder.ReplicatedJob(name).Work(name).Label(JobRuns.OnRequestLabel, "true").KeepRuns(KeptRuns);
-        job = retries == 0 ? job.NeverRestart() : job.RestartOnFailure(maxAttempts: retries).GrowingRestartDelay(MaxRetryDelay);
+        job = retries == 0 ? job.NeverRestart() : job.RestartOnFailure(maxAttempts: retries).RestartWithBackoff(MaxRetryDelay);
         if (cron is not null)
         {
             job.Schedule(cron, timeZone);
@@ -96,18 +92,18 @@ public static class SwarmBuilderJobExtensions
         ScopeValue<JobContext>.AddTo(builder.Services, nameof(AddJob));
         builder.Services.TryAddSingleton(static services => services.GetRequiredService<SwarmClient>().Jobs);
         return builder
-            .UseInProcessExecutor(executor => executor.Register(name, (task, stop) => RunAsync<T>(task, timeLimit, stop)))
+            .UseInProcessExecutor(executor => executor.Register(name, (task, stop) => RunAsync<T>(task, timeout, stop)))
             .DeclareService(spec, version);
     }
 
     private static async Task RunAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         InProcessTaskContext task,
-        TimeSpan? timeLimit,
+        TimeSpan? timeout,
         CancellationToken stop
     )
         where T : BackgroundService
     {
-        using var limit = new CancellationTokenSource(timeLimit ?? Timeout.InfiniteTimeSpan, task.Time);
+        using var limit = new CancellationTokenSource(timeout ?? Timeout.InfiniteTimeSpan, task.Time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
         try
         {
@@ -117,17 +113,14 @@ public static class SwarmBuilderJobExtensions
             // Code cannot be killed. But work that ignores its token must not prevent all later runs.
             await HostedWork
                 .RunAsync<T>(task.Services, end.Token)
-                .WaitAsync(timeLimit + SwarmDefaults.StopGracePeriod ?? Timeout.InfiniteTimeSpan, task.Time, CancellationToken.None);
+                .WaitAsync(timeout + SwarmDefaults.StopGracePeriod ?? Timeout.InfiniteTimeSpan, task.Time, CancellationToken.None);
 
             // Work that returns because of its token has not completed.
             end.Token.ThrowIfCancellationRequested();
         }
         catch (Exception e) when (limit.IsCancellationRequested)
         {
-            var error = new TimeoutException(
-                $"the job has exceeded its time limit of {GoDuration.Format(timeLimit.GetValueOrDefault())}",
-                e
-            );
+            var error = new TimeoutException($"the job has exceeded its time limit of {GoDuration.Format(timeout.GetValueOrDefault())}", e);
             DeclarationLog.WorkFailed(task.Services.GetRequiredService<ILogger<T>>(), task.TaskName, error);
             throw error;
         }

@@ -10,7 +10,7 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Declares services for the cluster, and runs background services of the host program as their tasks.</summary>
+/// <summary>Declares services for the cluster, and runs background services of the application as their tasks.</summary>
 public static class SwarmBuilderWorkExtensions
 {
     private const int DefaultMaxReplicas = 10;
@@ -90,8 +90,8 @@ public static class SwarmBuilderWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(spec);
-        ProgramVersion? parsed = ProgramVersion.Current;
-        if (version is not null && !ProgramVersion.TryParse(version, out parsed))
+        ApplicationVersion? parsed = ApplicationVersion.Current;
+        if (version is not null && !ApplicationVersion.TryParse(version, out parsed))
         {
             throw new ArgumentException($"'{version}' is not a version. Use a form such as 1.4.0 or 2.0.0-beta.1.", nameof(version));
         }
@@ -163,7 +163,7 @@ public static class SwarmBuilderWorkExtensions
             return Build(service, spec.Annotations.Name, nameof(ScaleOn));
         });
         builder.Services[builder.Services.IndexOf(last)] = ServiceDescriptor.Singleton(changed);
-        builder.Services.AddSingleton(services => new ProgramMetric(metric, async cancellationToken =>
+        builder.Services.AddSingleton(services => new ApplicationMetric(metric, async cancellationToken =>
         {
             await using AsyncServiceScope scope = services.CreateAsyncScope();
             return await total(scope.ServiceProvider, cancellationToken);

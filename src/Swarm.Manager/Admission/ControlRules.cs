@@ -28,7 +28,7 @@ internal static class ControlRules
         "name conflicts with an existing object: {0} {1} already exists"
     );
 
-    public static readonly SpecRule AnswerSize = new(
+    public static readonly SpecRule ResponseSize = new(
         "answer-size",
         ResourceExhausted,
         "the response has {0} bytes, but the maximum is {1}: request fewer objects, for example with id prefixes"

@@ -196,7 +196,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         }
         catch (Exception e)
         {
-            // The host program can replace the connection to the authority, so any error is possible. No caller waits for this result.
+            // The application can replace the connection to the authority, so any error is possible. No caller waits for this result.
             RootsLog.NotSigned(_logger, request.NodeId, e.Message);
             _runner.Step(now => _machine.OnSignatureDelayed(request, now));
         }

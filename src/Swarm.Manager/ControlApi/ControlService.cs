@@ -503,6 +503,6 @@ internal sealed class ControlService : Control.ControlBase
             yield return item;
         }
 
-        ControlRules.AnswerSize.Require(size <= _options.MaxResponseBytes, size, _options.MaxResponseBytes);
+        ControlRules.ResponseSize.Require(size <= _options.MaxResponseBytes, size, _options.MaxResponseBytes);
     }
 }

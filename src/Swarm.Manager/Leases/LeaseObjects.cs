@@ -51,7 +51,7 @@ internal static class LeaseObjects
         var lease = new Lease
         {
             NodeId = holder.NodeId,
-            HolderId = holder.ProgramId,
+            HolderId = holder.HostId,
             DurationMs = durationMs,
             Term = Math.Max(last + 1, tx.Now.ToDateTimeOffset().ToUnixTimeMilliseconds()),
         };

@@ -182,8 +182,12 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         });
 
     /// <summary>Passes the requests of a stream to the state machine, and closes the stream at their end. Call this method only in the mailbox.</summary>
-    public void StartReading<T>(long stream, IAsyncStreamReader<T> requests, Action<T, DateTimeOffset> input, CancellationToken cancellationToken) =>
-        Mailbox.Observe(ReadAsync(stream, requests, input, cancellationToken));
+    public void StartReading<T>(
+        long stream,
+        IAsyncStreamReader<T> requests,
+        Action<T, DateTimeOffset> input,
+        CancellationToken cancellationToken
+    ) => Mailbox.Observe(ReadAsync(stream, requests, input, cancellationToken));
 
     private async Task ReadAsync<T>(
         long stream,
@@ -210,7 +214,10 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         {
             // A message of another node must not be able to stop this manager. So only its stream ends.
             ManagerLog.StreamFailed(_logger, typeof(T).Name, e);
-            Close(stream, new SwarmException(SwarmErrorCode.Internal, "the manager could not process a message. Its log has the reason", e));
+            Close(
+                stream,
+                new SwarmException(SwarmErrorCode.Internal, "the manager could not process a message. Its log has the reason", e)
+            );
         }
     }
 

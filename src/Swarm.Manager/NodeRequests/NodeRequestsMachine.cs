@@ -133,9 +133,9 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         // Only managers read a URL, and it can contain a token.
         foreach (ScaledService service in _scaledForWorkers?.Services ?? [])
         {
-            if (service.MetricsPage.Length > 0 && !ScalingSettings.IsPageInTasks(service.MetricsPage))
+            if (service.MetricsEndpoint.Length > 0 && !ScalingSettings.IsEndpointInTasks(service.MetricsEndpoint))
             {
-                service.MetricsPage = "";
+                service.MetricsEndpoint = "";
                 service.Metrics.Clear();
             }
         }

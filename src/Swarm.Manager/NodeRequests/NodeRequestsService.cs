@@ -172,7 +172,7 @@ internal sealed class ImagesService(NodeRequestsService requests) : Images.Image
     ) => requests.RemoveImageAsync(request, responseStream, context);
 }
 
-/// <summary>The gRPC service that returns how much processor time and memory tasks use. Thread-safe.</summary>
+/// <summary>The gRPC service that returns how much CPU time and memory tasks use. Thread-safe.</summary>
 /// <param name="requests">Receives the measurements from the nodes.</param>
 internal sealed class UsageService(NodeRequestsService requests) : Usage.UsageBase
 {

@@ -11,7 +11,7 @@ namespace Swarm.Manager;
 /// <summary>Rejects tasks whose node is no longer suitable. The orchestrators then replace them.</summary>
 /// <remarks>
 /// A node can change after it got a task: an operator changes its labels, or it restarts with less memory. The constraints of the current
-/// service spec apply. There is one exception: a task can wait for an update, or for a new version of its host program. It stays if its
+/// service spec apply. There is one exception: a task can wait for an update, or for a new version of its application. It stays if its
 /// node meets the constraints of the task's own spec. If the reservations exceed the resources of the node, the newest tasks are rejected.
 /// Such a rejection is not a restart attempt. A task stays while its node has not reported what the constraint or the reservation compares.
 /// If a node cannot start a task, for example because its disk is full, the task moves once to another node. Not thread-safe.
@@ -134,7 +134,7 @@ internal sealed class ConstraintEnforcer : IController
             );
     }
 
-    // Each node has processors and memory. Zero means that the node could not read them.
+    // Each node has CPUs and memory. Zero means that the node could not read them.
     private static Node WithEnoughUnknownResources(Node node)
     {
         if (node.Description?.Resources is not { } resources || (resources.NanoCpus > 0 && resources.MemoryBytes > 0))
@@ -158,7 +158,7 @@ internal sealed class ConstraintEnforcer : IController
         && (
             UpdateRules.IsActive(service) || UpdateRules.IsPaused(service)
                 ? NodeFit.Allows(task.Spec, node)
-                : NodeFit.WaitsForProgram(task, service.Spec?.Task, node)
+                : NodeFit.WaitsForApplication(task, service.Spec?.Task, node)
         );
 
     private static bool UsesNode(ClusterTask task) =>

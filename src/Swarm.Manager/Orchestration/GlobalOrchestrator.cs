@@ -9,7 +9,7 @@ namespace Swarm.Manager;
 /// <summary>Keeps one task of each global service on each node that is READY and ACTIVE and meets the constraints of the service.</summary>
 /// <remarks>
 /// If a node is drained, goes down or no longer meets the constraints, its task is stopped. A paused node keeps its task, but gets no new
-/// task. The tasks have their node from the start. If the code of the tasks is part of the host programs, an old task stays on its node
+/// task. The tasks have their node from the start. If the code of the tasks is part of the applications, an old task stays on its node
 /// until the program of this node is updated.
 /// </remarks>
 /// <param name="options">The options. Null means the defaults.</param>
@@ -46,7 +46,7 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         }
 
         bool isAllowed = NodeFit.Allows(service.Spec?.Task, node);
-        if (!isAllowed && !slot.Runnable.Any(task => NodeFit.WaitsForProgram(task, service.Spec?.Task, node)))
+        if (!isAllowed && !slot.Runnable.Any(task => NodeFit.WaitsForApplication(task, service.Spec?.Task, node)))
         {
             return End(slot.Runnable, TaskState.Shutdown);
         }

@@ -102,7 +102,7 @@ internal static class RestartSupervisor
 
     private static TimeSpan StartDelay(ClusterTask? before, TimeSpan delay, bool updated, IStoreReader head)
     {
-        // No delay if the task left a drained or stopping node, if its machine was off or its host program has ended, or if it was replaced
+        // No delay if the task left a drained or stopping node, if its machine was off or its application has ended, or if it was replaced
         // because of a new spec. These are not failures.
         bool leaves =
             before is { NodeId.Length: > 0 }

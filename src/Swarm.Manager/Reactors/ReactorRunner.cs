@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Runs an <see cref="IReactor"/> of the host program while this manager is the leader. Runs in its mailbox.</summary>
+/// <summary>Runs an <see cref="IReactor"/> of the application while this manager is the leader. Runs in its mailbox.</summary>
 /// <param name="create">Creates the reactor for a leadership term.</param>
 /// <param name="writer">The writer of the store.</param>
 /// <param name="mailbox">Runs the reactor.</param>

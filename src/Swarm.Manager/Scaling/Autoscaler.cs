@@ -53,7 +53,7 @@ internal sealed class Autoscaler
     {
         (int need, string reason) = GetNeed(current, loads);
 
-        // An idle task also uses some processor time and memory. So only clients and metrics decide about the last task.
+        // An idle task also uses some CPU time and memory. So only clients and metrics decide about the last task.
         bool isIdle = !isInUse && loads.All(load => load.Target.Metric is null || current == 0 || load is { IsKnown: true, Sum: 0 });
         if (current > 0 && settings.Min == 0)
         {

@@ -186,7 +186,7 @@ internal sealed class LoadTable
             );
         }
 
-        if (target.Metric is not null && !settings.HasPageInTasks)
+        if (target.Metric is not null && !settings.HasEndpointInTasks)
         {
             // All nodes read the same queue, so one value is sufficient.
             LoadValue[] all = [.. _values.Values.Select(static v => v.Value).Where(v => v.Source == target.Source && v.TaskId.Length == 0)];
@@ -250,8 +250,8 @@ internal sealed class LoadTable
         || ScalingSettings.HasGateway(spec)
         || node.Attachments.Any(a => spec.Task.Networks.Any(n => n.Target == a.Network?.Id));
 
-    // Only managers read a URL. Without a page, the value comes from a host program. A worker can claim to run any program. So its claim counts
-    // only if the stored spec shows that the service is declared work of a host program.
+    // Only managers read a URL. Without a page, the value comes from an application. A worker can claim to run any program. So its claim counts
+    // only if the stored spec shows that the service is declared work of an application.
     private static bool CanKnowTotals(Node node, string serviceId, ServiceSpec spec, ScalingSettings settings, IStoreReader state)
     {
         if (node.Role == NodeRole.Manager)
@@ -259,14 +259,14 @@ internal sealed class LoadTable
             return true;
         }
 
-        if (settings.MetricsPage.Length > 0 || spec.Task?.Generic?.Kind != RuntimeNames.InProcess)
+        if (settings.MetricsEndpoint.Length > 0 || spec.Task?.Generic?.Kind != RuntimeNames.InProcess)
         {
             return false;
         }
 
         bool declaresService =
             spec.Annotations.Labels.ContainsKey(DeployedReplicas.DeclarationLabel)
-            && node.Description?.Engine?.Labels.ContainsKey(ProgramLabels.ServicePrefix + spec.Annotations.Name) == true;
+            && node.Description?.Engine?.Labels.ContainsKey(ApplicationLabels.ServicePrefix + spec.Annotations.Name) == true;
         return declaresService || state.TasksByServiceAndNode(serviceId, node.Id).Any(static t => t.DesiredState <= TaskState.Running);
     }
 

@@ -372,7 +372,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
                 TargetsVersion = TargetsVersion,
                 MeasuresUsage = Settings.Targets.Any(static t => t.Source is ScalingTarget.Cpu or ScalingTarget.Memory),
                 Metrics = { Settings.Targets.Select(static t => t.Metric).OfType<string>() },
-                MetricsPage = Settings.MetricsPage,
+                MetricsEndpoint = Settings.MetricsEndpoint,
             };
     }
 }

@@ -11,7 +11,7 @@ namespace Swarm.Manager;
 /// <summary>
 /// Decides which calls to storage plugins the volumes of the cluster need. The stored objects contain all that it must know, so the next
 /// leader repeats a call whose result was not written. Plugins accept repeated calls. Each volume has at most one call in flight, and failed
-/// calls are repeated with growing delays. Deterministic state machine without clock or I/O. Not thread-safe.
+/// calls are repeated with exponential backoff. Deterministic state machine without clock or I/O. Not thread-safe.
 /// </summary>
 internal sealed class ClusterVolumesMachine : ILeaderMachine
 {

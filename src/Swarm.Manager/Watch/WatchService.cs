@@ -173,7 +173,13 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
                 return;
             }
 
-            IEnumerable<WatchMessage> itemMessages = WatchEvents.CreateMessages(item, filter, request.IncludeOldObject, known, _options.MaxMessageBytes);
+            IEnumerable<WatchMessage> itemMessages = WatchEvents.CreateMessages(
+                item,
+                filter,
+                request.IncludeOldObject,
+                known,
+                _options.MaxMessageBytes
+            );
             foreach (WatchMessage message in itemMessages)
             {
                 cancellation.ThrowIfCancellationRequested();

@@ -243,7 +243,9 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
         client.Apply(changes, failures);
 
         // If an association or policy no longer exists, its removal is not an error.
-        IEnumerable<NetlinkFailure> realFailures = failures.Where(f => !changes.IsRemoval(f.Index) || f.Errno is not (NoSuchAssociation or NoSuchPolicy));
+        IEnumerable<NetlinkFailure> realFailures = failures.Where(f =>
+            !changes.IsRemoval(f.Index) || f.Errno is not (NoSuchAssociation or NoSuchPolicy)
+        );
         foreach (NetlinkFailure failure in realFailures)
         {
             throw changes.ErrorOf(failure);

@@ -152,7 +152,8 @@ internal static class HostNetworksCheck
             yield return $"{at} {address} of {whose} is not in {string.Join(", ", network.Subnets)}.";
         }
 
-        IEnumerable<IGrouping<IPAddress, (string Whose, IPAddress)>> sharedAddresses = all.GroupBy(static a => a.Address).Where(static g => g.Count() > 1);
+        IEnumerable<IGrouping<IPAddress, (string Whose, IPAddress)>> sharedAddresses = all.GroupBy(static a => a.Address)
+            .Where(static g => g.Count() > 1);
         foreach (IGrouping<IPAddress, (string Whose, IPAddress)> shared in sharedAddresses)
         {
             yield return $"{at} {shared.Key} belongs to {string.Join(" and ", shared.Select(static s => s.Whose))}.";
@@ -191,7 +192,9 @@ internal static class HostNetworksCheck
             yield return $"{at} two services have the name {name}. Use different names.";
         }
 
-        IEnumerable<OverlayBackend> withInvalidWeight = network.Services.SelectMany(static s => s.Backends).Where(static b => b.Weight is < 0 or > 65535);
+        IEnumerable<OverlayBackend> withInvalidWeight = network
+            .Services.SelectMany(static s => s.Backends)
+            .Where(static b => b.Weight is < 0 or > 65535);
         foreach (OverlayBackend backend in withInvalidWeight)
         {
             yield return $"{at} the weight of {backend.Name} is {backend.Weight}. Use a value from 0 to 65535.";

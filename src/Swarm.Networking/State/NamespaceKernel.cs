@@ -101,7 +101,9 @@ internal sealed class NamespaceKernel : IDisposable
         );
         bool IsLate(KernelChange change) => beginsToWait && change.Before is not null && KernelSteps.IsDisabling(change);
         steps.ApplyIpvs([.. changes.Where(c => !IsLate(c))]);
-        IEnumerable<KernelChange> rulesAndSettings = changes.Where(static c => c.Entry is RulesEntry or FrameRulesEntry or SettingEntry or IpvsTimeoutEntry);
+        IEnumerable<KernelChange> rulesAndSettings = changes.Where(static c =>
+            c.Entry is RulesEntry or FrameRulesEntry or SettingEntry or IpvsTimeoutEntry
+        );
         foreach (KernelChange change in rulesAndSettings)
         {
             Try(failures, () => Set(change));

@@ -9,7 +9,7 @@ namespace Swarm.Raft.Internal;
 /// </summary>
 /// <remarks>
 /// A new member is a learner until it <see cref="CanVote"/>. A majority of the <see cref="VotersAfter"/> a change must first store a new entry
-/// (<see cref="RaftNode.IsStoredByMajorityAsync"/>). A leader transfers its leadership before it is removed (<see cref="FindSuccessor"/>).
+/// (<see cref="RaftNode.IsStoredByQuorumAsync"/>). A leader transfers its leadership before it is removed (<see cref="FindSuccessor"/>).
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class MembershipRules
@@ -21,7 +21,7 @@ public static class MembershipRules
     public static bool IsActive(RaftStatus status, ulong id) => Find(status, id).RecentActive;
 
     /// <summary>Gets whether a quorum of these voters is active.</summary>
-    public static bool IsMajorityActive(RaftStatus status, ulong[] voters) =>
+    public static bool IsQuorumActive(RaftStatus status, ulong[] voters) =>
         2 * voters.Count(id => id == status.Id || IsActive(status, id)) > voters.Length;
 
     /// <summary>Returns whether a learner runs and has received the log. Otherwise the group could wait for it as a voter.</summary>

@@ -5,7 +5,7 @@ namespace Swarm.Raft;
 
 /// <summary>
 /// Reads that wait for the index at which they are linearizable. All reads that arrive in one turn of the member share one request to the
-/// leader. The request is sent again if it gets no response, for example because a message was lost or the leader changed. One time limit
+/// leader. The request is sent again if it gets no response, for example because a message was lost or the leader changed. One timeout
 /// applies until the index is applied. Only the decide queue uses this class.
 /// </summary>
 /// <param name="retryTicks">Ticks without a response after which a request is sent again.</param>
@@ -76,7 +76,7 @@ internal sealed class PendingReads(int retryTicks, int giveUpTicks, ulong firstI
     }
 
     /// <summary>
-    /// Ends the wait if the time limit has passed: the apply queue can be blocked for a long time. The apply queue still holds these reads,
+    /// Ends the wait if the timeout has passed: the apply queue can be blocked for a long time. The apply queue still holds these reads,
     /// and they still count as waiting.
     /// </summary>
     private bool IsExpired(Batch batch)

@@ -360,7 +360,7 @@ public sealed class RaftNode : IAsyncDisposable
     /// <param name="index">The index of the entry.</param>
     /// <returns>False if they do not store the entry within one election timeout, or if this member is not the leader.</returns>
     /// <exception cref="RaftException">The member has stopped.</exception>
-    public async Task<bool> IsStoredByMajorityAsync(IReadOnlyCollection<ulong> voters, ulong index)
+    public async Task<bool> IsStoredByQuorumAsync(IReadOnlyCollection<ulong> voters, ulong index)
     {
         ArgumentNullException.ThrowIfNull(voters);
         var members = new ConfState(voters);

@@ -9,7 +9,7 @@ internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly Queue<Action> _work = new();
 
-    // A SemaphoreSlim would spin before it sleeps, and so take the processor from the threads that produce the next work.
+    // A SemaphoreSlim would spin before it sleeps, and so take the CPU from the threads that produce the next work.
     private readonly AutoResetEvent? _wake;
     private readonly TaskCompletionSource _idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _running;

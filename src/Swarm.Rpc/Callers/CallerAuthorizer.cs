@@ -91,7 +91,10 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
             throw new RpcException(Explain(caller.Role, allowed, method, problem));
         }
 
-        return caller with { Role = role };
+        return caller with
+        {
+            Role = role,
+        };
     }
 
     /// <summary>Checks whether a client may still receive messages of an open call.</summary>

@@ -115,12 +115,12 @@ internal sealed class InMemoryLink
         lock (_gate)
         {
             _reservedCalls--;
-            rejection = _broken
-                ?? (
-                    _clientCalls.Count >= _network.Options.MaxCallsPerConnection
-                        ? new SwarmException(SwarmErrorCode.ResourceExhausted, "the connection has reached its limit of open calls")
-                        : null
-                );
+            rejection = _broken;
+            if (rejection is null && _clientCalls.Count >= _network.Options.MaxCallsPerConnection)
+            {
+                rejection = new SwarmException(SwarmErrorCode.ResourceExhausted, "the connection has reached its limit of open calls");
+            }
+
             if (rejection is null)
             {
                 _clientCalls.Add(call);

@@ -123,12 +123,13 @@ public sealed class InMemoryNetwork
         {
             return _listeners.GetValueOrDefault(InMemoryListener.KeyOf(address, null))
                 ?? _listeners.GetValueOrDefault(InMemoryListener.KeyOf(address, fromHost))
-                ?? (
-                    address.Split(':') is [var name, var port] && Options.FindHost(fromHost, name) is { } host
-                        ? _listeners.GetValueOrDefault(InMemoryListener.KeyOf($"{AllAddresses}:{port}", host))
-                        : null
-                );
+                ?? FindOnAllAddresses();
         }
+
+        InMemoryListener? FindOnAllAddresses() =>
+            address.Split(':') is [var name, var port] && Options.FindHost(fromHost, name) is { } host
+                ? _listeners.GetValueOrDefault(InMemoryListener.KeyOf($"{AllAddresses}:{port}", host))
+                : null;
     }
 
     internal LinkedListNode<InMemoryLink> Register(InMemoryLink link)

@@ -20,7 +20,7 @@ namespace Swarm.Rpc.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvider? time = null) : IExternalAuthority
 {
-    /// <summary>The time limit for one request: 5 s, as in SwarmKit.</summary>
+    /// <summary>The timeout for one request: 5 s, as in SwarmKit.</summary>
     internal static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     // As in SwarmKit. The largest useful certificate has about 14 KiB.

@@ -90,7 +90,7 @@ internal sealed class UnreachablePeerDetector(TimeSpan timeout)
 {
     private TimeSpan? _unansweredSince;
 
-    /// <summary>Processes the state of the connection. Call this method several times within the time limit.</summary>
+    /// <summary>Processes the state of the connection. Call this method several times within the timeout.</summary>
     /// <returns>True if the machine is unreachable.</returns>
     public bool Step(TcpState state, TimeSpan now)
     {

@@ -124,7 +124,7 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
                 {
                     ConnectCallback = (_, cancellationToken) => dialer.DialAsync(cancellationToken),
 
-                    // The dialer has its own time limit, with a better error message.
+                    // The dialer has its own timeout, with a better error message.
                     ConnectTimeout = Timeout.InfiniteTimeSpan,
                     UseProxy = false,
                     UseCookies = false,

@@ -194,12 +194,12 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
             CertificatePurpose.Server,
             options.Time.GetUtcNow()
         );
-        return problem
-            ?? (
-                CertificatePathValidator.HasName((X509Certificate2)certificate!, serverName)
-                    ? null
-                    : $"its certificate is not valid for {serverName}. It is another node, or not a manager of this cluster."
-            );
+        if (problem is null && !CertificatePathValidator.HasName((X509Certificate2)certificate!, serverName))
+        {
+            return $"its certificate is not valid for {serverName}. It is another node, or not a manager of this cluster.";
+        }
+
+        return problem;
     }
 }
 

@@ -271,5 +271,10 @@ internal static partial class ContainerPlanner
     }
 
     private static IEnumerable<Ulimit> GetUlimits(ContainerSpec spec) =>
-        spec.Ulimits.Select(static limit => new Ulimit { Name = limit.Name, Soft = limit.Soft, Hard = limit.Hard });
+        spec.Ulimits.Select(static limit => new Ulimit
+        {
+            Name = limit.Name,
+            Soft = limit.Soft,
+            Hard = limit.Hard,
+        });
 }

@@ -101,7 +101,7 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
         return info.DriverStatus?.Any(static s => s.Any(static v => v.StartsWith("io.containerd.", StringComparison.Ordinal))) == true;
     }
 
-    // A large archive takes as long as its sender needs, so this call has no time limit.
+    // A large archive takes as long as its sender needs, so this call has no timeout.
     private async Task LoadAsync(Stream archive, LoadMessages messages, CancellationToken cancellationToken)
     {
         EngineSession session = await access.ConnectAsync(cancellationToken);

@@ -34,7 +34,7 @@ internal static class ExecLauncher
         plan = plan with { Environment = [.. variables, .. plan.Environment] };
         using SafeFileHandle? work =
             plan.WorkingDirectory is null && !ProcessPlanner.CanAccess(directory.Root, plan.User)
-                ? LibC.Open(directory.Work, Linux.O_RDONLY | ProcessorConstants.Current.O_DIRECTORY)
+                ? LibC.Open(directory.Work, Linux.O_RDONLY | ArchitectureConstants.Current.O_DIRECTORY)
                 : null;
         (SafeFileHandle read, SafeFileHandle write) = ProcessWatcher.Pipe();
         using SafeFileHandle goRead = read,

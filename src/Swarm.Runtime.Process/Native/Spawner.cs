@@ -90,11 +90,11 @@ internal static unsafe class Spawner
         uint[] groups = [.. user.Groups];
         fixed (uint* list = groups)
         {
-            Check(LibC.syscall(ProcessorConstants.Current.SYS_setgroups, groups.Length, (nint)list, 0), "set the groups");
+            Check(LibC.syscall(ArchitectureConstants.Current.SYS_setgroups, groups.Length, (nint)list, 0), "set the groups");
         }
 
-        Check(LibC.syscall(ProcessorConstants.Current.SYS_setresgid, (nint)user.Gid, Unchanged, Unchanged), "set the group");
-        Check(LibC.syscall(ProcessorConstants.Current.SYS_setresuid, (nint)user.Uid, Unchanged, Unchanged), "set the user");
+        Check(LibC.syscall(ArchitectureConstants.Current.SYS_setresgid, (nint)user.Gid, Unchanged, Unchanged), "set the group");
+        Check(LibC.syscall(ArchitectureConstants.Current.SYS_setresuid, (nint)user.Uid, Unchanged, Unchanged), "set the user");
 
         void Check(nint result, string what)
         {
@@ -113,7 +113,7 @@ internal static unsafe class Spawner
         bool asOther
     )
     {
-        // Prevents the child from inheriting other open files of the host program. Before Linux 5.11 this call fails, but .NET opens its
+        // Prevents the child from inheriting other open files of the application. Before Linux 5.11 this call fails, but .NET opens its
         // own files with this flag anyway.
         const nint first = 3,
             closeOnExec = 4;

@@ -37,7 +37,7 @@ internal sealed partial class ProcessRun
         var tree = new ProcessTree(_directory.Work, null, _services.Scanner);
         List<ProcessEntry> processes = tree.Find(await _services.Measurements.GetAsync(), record.SupervisorPid);
         return new TaskMeasurement(
-            TimeSpan.FromTicks(processes.Sum(static entry => entry.ProcessorTime.Ticks)),
+            TimeSpan.FromTicks(processes.Sum(static entry => entry.CpuTime.Ticks)),
             processes.Sum(static entry => entry.MemoryBytes)
         );
     }

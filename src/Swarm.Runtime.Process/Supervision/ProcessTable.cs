@@ -15,8 +15,8 @@ namespace Swarm.Runtime.Process;
 /// permanently.</param>
 internal readonly record struct ProcessEntry(int Pid, int Parent, int Session, bool IsDead, ulong StartTime)
 {
-    /// <summary>The processor time of the process, and of its child processes that have ended.</summary>
-    public TimeSpan ProcessorTime { get; init; }
+    /// <summary>The CPU time of the process, and of its child processes that have ended.</summary>
+    public TimeSpan CpuTime { get; init; }
 
     /// <summary>The memory that the process uses. Several processes can share a part of it.</summary>
     public long MemoryBytes { get; init; }
@@ -59,7 +59,7 @@ internal static class ProcessTable
             ulong.Parse(fields[StartTimeField], CultureInfo.InvariantCulture)
         )
         {
-            ProcessorTime = TimeSpan.FromSeconds(
+            CpuTime = TimeSpan.FromSeconds(
                 fields.Skip(FirstTimeField).Take(TimeFields).Sum(static f => long.Parse(f, CultureInfo.InvariantCulture))
                     / (double)TicksPerSecond
             ),

@@ -42,7 +42,7 @@ internal static class SupervisorLauncher
         // The state directory can be in a directory that only root can enter. Then the task gets its own directory as a descriptor.
         using SafeFileHandle? work =
             plan.WorkingDirectory is null && !ProcessPlanner.CanAccess(directory.Root, plan.User)
-                ? LibC.Open(directory.Work, Linux.O_RDONLY | ProcessorConstants.Current.O_DIRECTORY)
+                ? LibC.Open(directory.Work, Linux.O_RDONLY | ArchitectureConstants.Current.O_DIRECTORY)
                 : null;
         (int, int)[] ownDirectory = work is null ? [] : [(Number(work), SupervisorScript.WorkDescriptor)];
         (SafeFileHandle read, SafeFileHandle write) = ProcessWatcher.Pipe();

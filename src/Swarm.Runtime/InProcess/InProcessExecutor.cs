@@ -11,7 +11,7 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime;
 
 /// <summary>
-/// Runs tasks as delegates inside the host program. Accepts generic tasks of kind <c>inproc</c> whose payload is an
+/// Runs tasks as delegates inside the application. Accepts generic tasks of kind <c>inproc</c> whose payload is an
 /// <see cref="InProcessSpec"/>. Each task runs in its own mailbox, so tasks also run in a simulation. Thread-safe.
 /// </summary>
 /// <remarks>
@@ -137,7 +137,7 @@ public sealed class InProcessExecutor : ExecutorBase
         }
     }
 
-    /// <summary>Runs the work in a new scope of the host program's services.</summary>
+    /// <summary>Runs the work in a new scope of the application's services.</summary>
     internal async Task RunAsync(InProcessWork work, InProcessTaskContext context, CancellationToken stop)
     {
         // The value is set in this async method. So it applies only to code that the work awaits or starts.

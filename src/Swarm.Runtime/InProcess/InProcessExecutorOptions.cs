@@ -23,7 +23,7 @@ public sealed class InProcessExecutorOptions
     public long MemoryBytes { get; set; }
 
     /// <summary>
-    /// The services of the host program. Each task gets its own scope while it runs. Default: null, which provides no services.
+    /// The services of the application. Each task gets its own scope while it runs. Default: null, which provides no services.
     /// </summary>
     public IServiceProvider? Services { get; set; }
 

@@ -10,7 +10,7 @@ using Swarm.Core;
 namespace Swarm.Runtime;
 
 /// <summary>
-/// Gives work inside the host program access to its task: arguments, configuration, secrets, log, ports and health. Thread-safe.
+/// Gives work inside the application access to its task: arguments, configuration, secrets, log, ports and health. Thread-safe.
 /// </summary>
 public class InProcessTaskContext
 {
@@ -52,7 +52,7 @@ public class InProcessTaskContext
     public virtual IReadOnlyDictionary<string, string> Settings { get; }
 
     /// <summary>
-    /// The services of the host program, in a scope that ends with the work. Examples are its configuration, its loggers and the cluster
+    /// The services of the application, in a scope that ends with the work. Examples are its configuration, its loggers and the cluster
     /// client. If the executor has no services, each request returns null.
     /// </summary>
     public virtual IServiceProvider Services { get; internal set; } = NoServices.Instance;
@@ -60,7 +60,7 @@ public class InProcessTaskContext
     /// <summary>
     /// The configuration of the work. It contains the host's section with the name of the work, below
     /// <see cref="InProcessExecutorOptions.ConfigurationSection"/>. <see cref="Settings"/> override its values. Changes of the host's
-    /// configuration apply while the work runs. Without a host program, the configuration contains only the settings.
+    /// configuration apply while the work runs. Without an application, the configuration contains only the settings.
     /// </summary>
     public virtual IConfiguration Configuration => _configuration?.Value ?? InProcessConfiguration.Empty;
 
@@ -189,7 +189,7 @@ internal static class InProcessConfiguration
     /// <summary>An empty configuration.</summary>
     public static IConfiguration Empty { get; } = new ConfigurationRoot([]);
 
-    /// <summary>Creates a configuration from the host program's section for the work. The task's settings override its values.</summary>
+    /// <summary>Creates a configuration from the application's section for the work. The task's settings override its values.</summary>
     public static ConfigurationRoot Create(InProcessExecutorOptions options, string work, IReadOnlyDictionary<string, string> settings)
     {
         var builder = new ConfigurationBuilder();

@@ -6,7 +6,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Runtime;
 
-/// <summary>Controls the work of one task inside the host program.</summary>
+/// <summary>Controls the work of one task inside the application.</summary>
 internal sealed class InProcessTaskController(
     InProcessExecutor executor,
     ClusterTask task,

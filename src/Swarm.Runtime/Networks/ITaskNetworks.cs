@@ -38,7 +38,7 @@ public interface ITaskNetworks
     /// </summary>
     /// <param name="task">The task. Do not change it.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    /// <returns>Completes immediately if the task has no networks. Completes after a time limit if a node does not respond.</returns>
+    /// <returns>Completes immediately if the task has no networks. Completes after a timeout if a node does not respond.</returns>
     Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default);
 
     /// <summary>Removes the connections of a task after its work has ended. Does nothing if the task has none.</summary>

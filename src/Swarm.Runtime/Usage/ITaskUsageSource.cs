@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Runtime;
 
-/// <summary>A controller that can measure how much processor time and memory its task uses.</summary>
+/// <summary>A controller that can measure how much CPU time and memory its task uses.</summary>
 public interface ITaskUsageSource
 {
     /// <summary>Measures the use of the task. The agent calls this method every few seconds while somebody reads the values.</summary>

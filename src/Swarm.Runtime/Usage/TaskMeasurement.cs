@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Runtime;
 
-/// <summary>The use of processor time and memory by one task.</summary>
-/// <param name="ProcessorTime">The time that the task has used on all processors since its start.</param>
+/// <summary>The use of CPU time and memory by one task.</summary>
+/// <param name="CpuTime">The time that the task has used on all CPUs since its start.</param>
 /// <param name="MemoryBytes">The used memory, without files that the kernel can remove from memory.</param>
-public readonly record struct TaskMeasurement(TimeSpan ProcessorTime, long MemoryBytes);
+public readonly record struct TaskMeasurement(TimeSpan CpuTime, long MemoryBytes);

@@ -56,7 +56,7 @@ internal readonly struct NodeAttribute
         /// <summary>The operating system.</summary>
         Os,
 
-        /// <summary>The processor architecture.</summary>
+        /// <summary>The CPU architecture.</summary>
         Architecture,
 
         /// <summary>A label that an operator set.</summary>

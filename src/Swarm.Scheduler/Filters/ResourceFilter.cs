@@ -58,7 +58,7 @@ internal sealed class ResourceShortage(string name, Int128 needed, Func<NodeInfo
 {
     private static readonly string[] SizeUnits = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
 
-    private Int128 _mostFree;
+    private Int128 _maxFree;
 
     /// <summary>The number of nodes with too little of the resource.</summary>
     public int Nodes { get; private set; }
@@ -100,7 +100,7 @@ internal sealed class ResourceShortage(string name, Int128 needed, Func<NodeInfo
         }
 
         Nodes++;
-        _mostFree = amount > _mostFree ? amount : _mostFree;
+        _maxFree = amount > _maxFree ? amount : _maxFree;
         return false;
     }
 
@@ -108,9 +108,9 @@ internal sealed class ResourceShortage(string name, Int128 needed, Func<NodeInfo
     /// <param name="all">The number of nodes that the whole text is about. Another number of nodes is named.</param>
     public string Explain(int all) =>
         $"{(Nodes == all ? name : Rejections.Describe(name, Nodes))} "
-        + $"({format(needed)} needed, {(_mostFree > 0 ? "at most " + format(_mostFree) : "none")} free)";
+        + $"({format(needed)} needed, {(_maxFree > 0 ? "at most " + format(_maxFree) : "none")} free)";
 
-    /// <summary>Formats an amount of CPU. The unit is a billionth of a processor. Example: "1.5".</summary>
+    /// <summary>Formats an amount of CPU. The unit is a billionth of a CPU. Example: "1.5".</summary>
     private static string Processors(Int128 nanoCpus) => Round((double)nanoCpus / 1e9);
 
     /// <summary>Formats a number of bytes. Example: "3.5 GiB".</summary>

@@ -84,7 +84,8 @@ internal sealed class ConstrainedOrders(NodeSet nodes)
             }
         }
 
-        return _slots[at].Order = order;
+        _slots[at].Order = order;
+        return order;
     }
 
     private int Oldest()

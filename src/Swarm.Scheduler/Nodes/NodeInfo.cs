@@ -41,7 +41,7 @@ public sealed class NodeInfo
     /// <remarks>On a manager, a running task does not count while its replacement starts.</remarks>
     public int ActiveTasks { get; private set; }
 
-    /// <summary>Gets the free CPU, in billionths of a processor. Negative if tasks reserve more than the node has.</summary>
+    /// <summary>Gets the free CPU, in billionths of a CPU. Negative if tasks reserve more than the node has.</summary>
     public long FreeNanoCpus { get; private set; }
 
     /// <summary>Gets the free memory, in bytes. Negative if tasks reserve more than the node has.</summary>

@@ -8,7 +8,7 @@ namespace Swarm.Scheduler;
 /// <summary>Reads the requirements of a task from its messages.</summary>
 internal static class TaskDemands
 {
-    /// <summary>Gets the reserved CPU, in billionths of a processor. Negative values count as 0.</summary>
+    /// <summary>Gets the reserved CPU, in billionths of a CPU. Negative values count as 0.</summary>
     public static long NanoCpus(ClusterTask task) => Math.Max(0, task.Spec?.Resources?.Reservations?.NanoCpus ?? 0);
 
     /// <summary>Gets the reserved memory, in bytes. Negative values count as 0.</summary>

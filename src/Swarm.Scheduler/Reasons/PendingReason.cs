@@ -70,7 +70,7 @@ public static class PendingReason
 
     /// <summary>Gets the value of the label for a reason, without the number of nodes. Example: <c>insufficient-resources</c>.</summary>
     /// <param name="reason">The reason.</param>
-    /// <returns>The value. Null for a plugin of the host program: then the label contains the name of the plugin.</returns>
+    /// <returns>The value. Null for a plugin of the application: then the label contains the name of the plugin.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string? ToLabelValue(PlacementReason reason) =>

@@ -4,7 +4,7 @@ namespace Swarm.Scheduler;
 /// <summary>The reasons why a node cannot run a task, for programs.</summary>
 public enum PlacementReason
 {
-    /// <summary>A plugin of the host program rejected the node.</summary>
+    /// <summary>A plugin of the application rejected the node.</summary>
     Other,
 
     /// <summary>The node is not ready or does not accept new tasks.</summary>
@@ -19,7 +19,7 @@ public enum PlacementReason
     /// <summary>The node does not meet a placement constraint.</summary>
     ConstraintNotMet,
 
-    /// <summary>The task cannot run on the operating system or processor of the node.</summary>
+    /// <summary>The task cannot run on the operating system or CPU of the node.</summary>
     UnsupportedPlatform,
 
     /// <summary>Another task on the node uses a host port that the task needs.</summary>

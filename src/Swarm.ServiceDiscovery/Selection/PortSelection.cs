@@ -67,12 +67,10 @@ internal static class PortSelection
     {
         if (query.Port is { } name)
         {
+            uint? number = GetNumber(query);
             return ports.FirstOrDefault(p => HasName(p, name))
-                ?? (
-                    GetNumber(query) is not { } number
-                        ? null
-                        : ports.FirstOrDefault(p => p.TargetPort == number) ?? ports.FirstOrDefault(p => p.PublishedPort == number)
-                );
+                ?? ports.FirstOrDefault(p => p.TargetPort == number)
+                ?? ports.FirstOrDefault(p => p.PublishedPort == number);
         }
 
         foreach (string scheme in query.Schemes)

@@ -78,7 +78,15 @@ public sealed class NetworkCheckExecutorTests
     [Fact]
     public async Task DescribeAsync_ListsTheRuntime_SoThatTheNodeGetsChecks()
     {
-        NodeDescription node = await new NetworkCheckExecutor(new ThreadPoolMailboxFactory(), static check => new(check, "", "") checks) =>
+        NodeDescription node = await new NetworkCheckExecutor(new ThreadPoolMailboxFactory(), static check =>
+            new(check, "", "a port is in use.")
+        ).DescribeAsync(Cancel);
+
+        PluginDescription plugin = Assert.Single(node.Engine.Plugins);
+        Assert.Equal((RuntimePlugins.PluginType, RuntimeNames.NetworkCheck), (plugin.Type, plugin.Name));
+    }
+
+    private static ClusterTask Create(params string[] checks) =>
         new()
         {
             Id = "task",

@@ -7,7 +7,7 @@ using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;
 
-/// <summary>Tests the output of <c>service inspect</c> for a job of a host program.</summary>
+/// <summary>Tests the output of <c>service inspect</c> for a job of an application.</summary>
 public sealed class JobFieldsTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("job-").FullName;

@@ -74,7 +74,7 @@ public sealed class ServiceBuilderTests
         Assert.Equal(("30 3 * * *", JobOverlap.Wait, 7), (schedule.Expression, schedule.Overlap, JobRuns.GetHistory(job.Annotations)));
         Assert.Equal(["database", "cache"], StartOrder.GetServices(job.Annotations));
 
-        ServiceSpec web = ServiceBuilder.Replicated("web").Image("nginx").GrowingRestartDelay(TimeSpan.FromMinutes(5));
+        ServiceSpec web = ServiceBuilder.Replicated("web").Image("nginx").RestartWithBackoff(TimeSpan.FromMinutes(5));
         Assert.Equal(TimeSpan.FromMinutes(5), RestartBackoff.GetMaxDelay(web.Annotations));
 
         Assert.Throws<InvalidOperationException>(static () => ServiceBuilder.Replicated("web").Schedule("@daily"));

@@ -88,7 +88,7 @@ public sealed class LoadHistoryTests
             NodeId = "n1",
             NanoCpus = 500_000_000,
             MemoryBytes = 500,
-            ProcessorTime = new Duration { Seconds = seconds },
+            CpuTime = new Duration { Seconds = seconds },
         };
         _history.Add(At(minute), new UsageReport { Tasks = { task }, MissingNodeIds = { missing } }, Nodes);
     }

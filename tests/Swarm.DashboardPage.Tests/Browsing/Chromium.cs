@@ -15,7 +15,7 @@ internal sealed class Chromium : IAsyncDisposable
 
     private IBrowser? _browser;
 
-    /// <summary>Describes how the program of a browser has ended. A time limit of a script ends all its processes with signal 15.</summary>
+    /// <summary>Describes how the program of a browser has ended. A timeout of a script ends all its processes with signal 15.</summary>
     /// <param name="browser">A browser that is no longer connected.</param>
     public static async Task<string> DescribeEndAsync(IBrowser browser)
     {

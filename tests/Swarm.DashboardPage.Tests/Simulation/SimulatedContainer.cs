@@ -5,7 +5,7 @@ using Swarm.Runtime;
 
 namespace Swarm.DashboardPage.Tests.Simulation;
 
-/// <summary>A container that exists only in memory: its output, its end, and its use of processors and memory. Thread-safe.</summary>
+/// <summary>A container that exists only in memory: its output, its end, and its use of CPUs and memory. Thread-safe.</summary>
 /// <param name="serviceId">The id of its service.</param>
 /// <param name="number">A number that decides how much it uses.</param>
 internal sealed class SimulatedContainer(string serviceId, int number)

@@ -150,7 +150,7 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
             {
                 NodeId = nodes[0].Id,
                 NanoCpus = (long)(cpus * 1e9),
-                ProcessorTime = Duration.FromTimeSpan(TimeSpan.FromSeconds(seconds += cpus * 60)),
+                CpuTime = Duration.FromTimeSpan(TimeSpan.FromSeconds(seconds += cpus * 60)),
                 MemoryBytes = (long)((6 + (cpus / 4)) * (1 << 30)),
             };
             day.Add(now.AddMinutes(minute + 1 - (24 * 60)), new UsageReport { Tasks = { all } }, nodes);

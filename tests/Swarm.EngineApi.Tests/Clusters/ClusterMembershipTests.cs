@@ -203,7 +203,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
     private static bool IsReachable(ManagerMember member) => member.Reachability == RaftMemberStatus.Types.Reachability.Reachable;
 
     /// <summary>
-    /// Holds a join when the node belongs to the cluster, but before the join has ended. The join reads the time limit at this moment.
+    /// Holds a join when the node belongs to the cluster, but before the join has ended. The join reads the timeout at this moment.
     /// </summary>
     private sealed class HoldingOptions : IOptions<DockerEngineApiOptions>
     {
@@ -228,7 +228,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
             }
         }
 
-        /// <summary>Starts the join. It also reads the time limit at its start, which must not wait.</summary>
+        /// <summary>Starts the join. It also reads the timeout at its start, which must not wait.</summary>
         public Task Start(Func<Task> join)
         {
             _startingThread = Environment.CurrentManagedThreadId;

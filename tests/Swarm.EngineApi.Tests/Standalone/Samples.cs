@@ -11,7 +11,7 @@ internal static class Samples
 {
     public static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch.AddYears(50);
 
-    /// <summary>Creates the response to <c>GET /info</c> of an engine with 4 processors and 4 GiB of memory.</summary>
+    /// <summary>Creates the response to <c>GET /info</c> of an engine with 4 CPUs and 4 GiB of memory.</summary>
     public static JsonObject Info(string name, params string[] labels) =>
         new()
         {

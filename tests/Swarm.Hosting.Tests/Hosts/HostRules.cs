@@ -16,7 +16,7 @@ namespace Swarm.Hosting.Tests.Hosts;
 /// <param name="managers">The number of managers that the cluster must have.</param>
 internal sealed class HostRules(SimulatedHosts hosts, int managers)
 {
-    // An election, the check of the new leader, and a heartbeat of a worker with its time limit.
+    // An election, the check of the new leader, and a heartbeat of a worker with its timeout.
     private static readonly TimeSpan DetectionTime = TimeSpan.FromSeconds(40);
 
     // Let's Encrypt issues five certificates for the same name in a week.

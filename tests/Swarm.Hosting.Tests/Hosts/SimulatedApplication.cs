@@ -73,14 +73,14 @@ internal sealed class SimulatedApplication
     {
         public Task StartAsync(CancellationToken cancellationToken)
         {
-            place.Application.Leaders.Add((place.Machine, term.Number));
-            place.Application.Terms.Add(term.Number);
+            place.Application.Leaders.Add((place.Machine, term.FencingToken));
+            place.Application.Terms.Add(term.FencingToken);
             return Task.CompletedTask;
         }
 
         public Task StopAsync(CancellationToken cancellationToken)
         {
-            place.Application.Leaders.Remove((place.Machine, term.Number));
+            place.Application.Leaders.Remove((place.Machine, term.FencingToken));
             return Task.CompletedTask;
         }
     }

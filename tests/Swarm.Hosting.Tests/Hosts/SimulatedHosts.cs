@@ -21,7 +21,7 @@ using Swarm.Testing;
 namespace Swarm.Hosting.Tests.Hosts;
 
 /// <summary>
-/// Complete host programs with <see cref="SwarmNodeOptions.Peers"/>, in one thread with simulated time. The seed selects their number, their
+/// Complete applications with <see cref="SwarmNodeOptions.Peers"/>, in one thread with simulated time. The seed selects their number, their
 /// options and their limits. No operator helps them. The same seed gives the same run.
 /// </summary>
 internal sealed class SimulatedHosts : IDisposable
@@ -341,7 +341,7 @@ internal sealed class SimulatedHosts : IDisposable
             Manager = CreateManagerOptions(),
             Loggers = _keepsLogs ? new SimulatedLoggers(text => Note($"    {machine.Name}: {text}")) : NullLoggerFactory.Instance,
         };
-        machine.Program = new TestNodeProgram(new SwarmNodeOptions { Hostname = machine.Name }, dependencies, node =>
+        machine.Program = new TestNodeHost(new SwarmNodeOptions { Hostname = machine.Name }, dependencies, node =>
             Configure(node, machine)
         );
         machine.Started = host.Create("start").RunAsync(machine.Program.StartServicesAsync);

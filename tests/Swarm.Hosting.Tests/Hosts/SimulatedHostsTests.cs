@@ -3,7 +3,7 @@ using Swarm.Hosting.Tests.Life;
 
 namespace Swarm.Hosting.Tests.Hosts;
 
-/// <summary>Runs complete host programs through faults. <c>eng/simulate.sh hosts</c> runs any number of seeds, and can repeat one.</summary>
+/// <summary>Runs complete applications through faults. <c>eng/simulate.sh hosts</c> runs any number of seeds, and can repeat one.</summary>
 public sealed class SimulatedHostsTests
 {
     private const ulong ThreeHosts = 5;

@@ -28,7 +28,7 @@ internal sealed class SimulatedMachine(int number)
 
     public SimulatedHost Host { get; set; } = null!;
 
-    public TestNodeProgram Program { get; set; } = null!;
+    public TestNodeHost Program { get; set; } = null!;
 
     public SimulatedNetworks Networks { get; set; } = null!;
 

@@ -6,7 +6,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests nodes with an identity store of the host program that fails with its own exceptions.</summary>
+/// <summary>Tests nodes with an identity store of the application that fails with its own exceptions.</summary>
 public sealed class IdentityStoreErrorTests
 {
     [Fact]

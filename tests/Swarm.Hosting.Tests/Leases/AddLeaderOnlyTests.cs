@@ -9,7 +9,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Leases;
 
-/// <summary>Tests leader-only work in a host program. <see cref="LeaseSimulationTests"/> has several nodes.</summary>
+/// <summary>Tests leader-only work in an application. <see cref="LeaseSimulationTests"/> has several nodes.</summary>
 public sealed class AddLeaderOnlyTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
@@ -84,7 +84,7 @@ public sealed class AddLeaderOnlyTests : IDisposable
     {
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
-            reports.Add($"{term.Number}", CancellationToken.None);
+            reports.Add($"{term.FencingToken}", CancellationToken.None);
             await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, stoppingToken);
         }
     }

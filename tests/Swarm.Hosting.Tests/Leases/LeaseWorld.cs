@@ -131,13 +131,13 @@ internal sealed class LeaseWorld
             Violations.Add($"{term.Name} started on {host.Name}, but it still runs on {_running[term.Name].Name}");
         }
 
-        if (term.Number <= _terms.GetValueOrDefault(term.Name))
+        if (term.FencingToken <= _terms.GetValueOrDefault(term.Name))
         {
-            Violations.Add($"{term.Name} started with term {term.Number} after term {_terms[term.Name]}");
+            Violations.Add($"{term.Name} started with term {term.FencingToken} after term {_terms[term.Name]}");
         }
 
         _running[term.Name] = host;
-        _terms[term.Name] = term.Number;
+        _terms[term.Name] = term.FencingToken;
         var stopRequested = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using (stop.Register(stopRequested.SetResult))
         {

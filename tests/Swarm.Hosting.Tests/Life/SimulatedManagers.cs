@@ -59,7 +59,7 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
     public TestWorkload? Workload { get; init; }
 
     /// <summary>Gets the metrics that all nodes supply.</summary>
-    public IReadOnlyList<Swarm.Agent.Internal.ProgramMetric> Metrics { get; init; } = [];
+    public IReadOnlyList<Swarm.Agent.Internal.ApplicationMetric> Metrics { get; init; } = [];
 
     /// <summary>Gets the function that creates the Raft options. Null: the seed selects them.</summary>
     public Func<RaftNodeOptions>? RaftOptions { get; init; }

@@ -250,7 +250,7 @@ internal sealed partial class SimulatedYear
     // The program declares a service, whose tasks need a node with the same version.
     private bool Upgrade()
     {
-        Require(ProgramVersion.TryParse($"{++_version}.0.0", out ProgramVersion? version), "the version is not valid");
+        Require(ApplicationVersion.TryParse($"{++_version}.0.0", out ApplicationVersion? version), "the version is not valid");
         var declaration = new ServiceDeclaration(CreateSpec(Declared, 5), version!);
         SimulatedNode[] nodes = [.. Running];
         foreach (SimulatedNode node in _cluster.Nodes)

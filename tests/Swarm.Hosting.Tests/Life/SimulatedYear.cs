@@ -66,7 +66,7 @@ internal sealed partial class SimulatedYear : IDisposable
         {
             Workload = _workload,
             EndsOldConnections = true,
-            Metrics = [new ProgramMetric("queue", _ => Task.FromResult<double>(_queue))],
+            Metrics = [new ApplicationMetric("queue", _ => Task.FromResult<double>(_queue))],
 
             // With the defaults, a year would have only a few snapshots.
             RaftOptions = static () => new RaftNodeOptions { SnapshotBytes = 1024 * 1024, KeepBytes = 256 * 1024 },

@@ -151,7 +151,7 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             await _kit.WaitUntilAsync("a has a session with itself", () => a.Status.SessionManager == placeA.Address);
             string id = a.NodeId;
 
-            // The host program can decide this when it stops.
+            // The application can decide this when it stops.
             options!.StopTasksOnShutdown = false;
             await a.StopAsync();
 

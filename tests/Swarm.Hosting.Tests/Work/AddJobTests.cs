@@ -12,7 +12,7 @@ using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Work;
 
-/// <summary>Tests jobs of a host program in clusters with a fake clock. The test decides how each attempt ends.</summary>
+/// <summary>Tests jobs of an application in clusters with a fake clock. The test decides how each attempt ends.</summary>
 public sealed class AddJobTests : IAsyncDisposable
 {
     private const string Name = "invoices";
@@ -112,9 +112,7 @@ public sealed class AddJobTests : IAsyncDisposable
     [Fact]
     public async Task TimeLimit_AttemptsThatEndOrIgnoreTheirToken_FailUntilNoRetryRemains()
     {
-        await StartAsync(managers: 1, workers: 0, static node =>
-            node.AddJob<Attempt>(Name, retries: 1, timeLimit: TimeSpan.FromSeconds(30))
-        );
+        await StartAsync(managers: 1, workers: 0, static node => node.AddJob<Attempt>(Name, retries: 1, timeout: TimeSpan.FromSeconds(30)));
         Task run = Cluster.Client.Jobs.RunAsync(Name);
         Attempt first = await NextAsync();
         await Cluster.WaitUntilAsync("the token is cancelled", _ => first.Token.IsCancellationRequested);
@@ -125,7 +123,7 @@ public sealed class AddJobTests : IAsyncDisposable
         await second.EndAsync();
 
         Assert.EndsWith("TimeoutException: the job has exceeded its time limit of 30s", e.Message, StringComparison.Ordinal);
-        Assert.True(second.Job.Number > first.Job.Number);
+        Assert.True(second.Job.FencingToken > first.Job.FencingToken);
         Assert.Empty(_started);
         Assert.Matches(
             "^run 0 started at .* UTC, and failed after .*, with 1 retry: .* time limit of 30s$",
@@ -184,7 +182,7 @@ public sealed class AddJobTests : IAsyncDisposable
         ISwarmBuilder node = new ServiceCollection().AddSwarmNode();
 
         Assert.Throws<ArgumentOutOfRangeException>("retries", () => node.AddJob<Attempt>(Name, retries: -1));
-        Assert.Throws<ArgumentOutOfRangeException>("timeLimit", () => node.AddJob<Attempt>(Name, timeLimit: TimeSpan.Zero));
+        Assert.Throws<ArgumentOutOfRangeException>("timeout", () => node.AddJob<Attempt>(Name, timeout: TimeSpan.Zero));
         Assert.Throws<ArgumentException>("timeZone", () => node.AddJob<Attempt>(Name, timeZone: "UTC"));
         Assert.Contains(
             "is not a cron expression",

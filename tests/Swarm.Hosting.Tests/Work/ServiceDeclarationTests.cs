@@ -66,19 +66,19 @@ public sealed class ServiceDeclarationTests
         bool expected
     )
     {
-        ServiceSpec stored = Declare(before, 3).CreateSpec(new ProgramStart(DateTimeOffset.UnixEpoch.AddHours(1), true, isDevelopment));
+        ServiceSpec stored = Declare(before, 3).CreateSpec(new ApplicationStart(DateTimeOffset.UnixEpoch.AddHours(1), true, isDevelopment));
 
         // The clock of this host is one hour late.
         Assert.Equal(
             expected,
-            Declare(version, replicas).Replaces(stored, new ProgramStart(DateTimeOffset.UnixEpoch, true, isDevelopment))
+            Declare(version, replicas).Replaces(stored, new ApplicationStart(DateTimeOffset.UnixEpoch, true, isDevelopment))
         );
     }
 
     [Fact]
     public void ApplyTo_HostsWithDifferentCodeArePromotedByTurns_TheLastStartStays()
     {
-        static ProgramStart Promoted(int startHour) =>
+        static ApplicationStart Promoted(int startHour) =>
             new(DateTimeOffset.UnixEpoch.AddHours(startHour), IsNow: false, IsDevelopment: false);
         ServiceSpec stored = Declare("1.0.0", 3).CreateSpec(Promoted(1));
 
@@ -99,7 +99,7 @@ public sealed class ServiceDeclarationTests
                 Annotations = new Annotations { Name = "web" },
                 Task = new TaskSpec { Container = new ContainerSpec { Image = "nginx" } },
             },
-            ProgramVersion.Current
+            ApplicationVersion.Current
         );
 
         Assert.Equal([$"engine.labels.{declaration.EngineLabel} == 1.4.0"], declaration.Spec.Task.Placement.Constraints);
@@ -108,7 +108,7 @@ public sealed class ServiceDeclarationTests
 
     private static ServiceDeclaration Declare(string version, ulong replicas)
     {
-        Assert.True(ProgramVersion.TryParse(version, out ProgramVersion? parsed));
+        Assert.True(ApplicationVersion.TryParse(version, out ApplicationVersion? parsed));
         return new ServiceDeclaration(
             new ServiceSpec
             {

@@ -8,7 +8,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Work;
 
-/// <summary>A host program with one node. It keeps its state directory between two starts.</summary>
+/// <summary>An application with one node. It keeps its state directory between two starts.</summary>
 internal sealed class WorkHost : ILoggerProvider, ILogger
 {
     private readonly string _directory;

@@ -92,7 +92,7 @@ public sealed class ObjectRuleTests
         Config first = await harness.CreateConfigAsync("a", new string('x', 60_000));
         await harness.CreateConfigAsync("b", new string('x', 60_000));
 
-        await ControlRules.AnswerSize.RejectsAsync(() => harness.Control.ListConfigs(new ListConfigsRequest(), harness.Context));
+        await ControlRules.ResponseSize.RejectsAsync(() => harness.Control.ListConfigs(new ListConfigsRequest(), harness.Context));
 
         var part = new ListConfigsRequest { Filters = new() { IdPrefixes = { first.Id } } };
         Assert.Same(first, Assert.Single((await harness.Control.ListConfigs(part, harness.Context)).Configs));
@@ -120,7 +120,7 @@ public sealed class ObjectRuleTests
         using ControlHarness harness = await ControlHarness.StartAsync();
         var control = new ControlService(harness.Writer, harness.Issuer, read: _ => Task.FromResult(state));
 
-        await ControlRules.AnswerSize.RejectsAsync(() => control.ListConfigs(new ListConfigsRequest(), harness.Context));
+        await ControlRules.ResponseSize.RejectsAsync(() => control.ListConfigs(new ListConfigsRequest(), harness.Context));
     }
 
     private static IEnumerable<Func<string, Task>> Calls(ControlHarness h) =>

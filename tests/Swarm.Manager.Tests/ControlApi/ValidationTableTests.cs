@@ -58,7 +58,9 @@ public sealed partial class ValidationTableTests
     [Fact]
     public void Rules_OfFeatures_HaveATest()
     {
-        IEnumerable<MethodInfo> tests = typeof(ValidationTableTests).Assembly.GetTypes().SelectMany(static type => type.GetMethods())
+        IEnumerable<MethodInfo> tests = typeof(ValidationTableTests)
+            .Assembly.GetTypes()
+            .SelectMany(static type => type.GetMethods())
             .Where(static method => method.IsDefined(typeof(FactAttribute)));
         SpecRule[] ofFeatures = [.. _rules.Except(_sharedRules)];
 
@@ -67,7 +69,12 @@ public sealed partial class ValidationTableTests
     }
 
     private static SpecRule[] GetRules(Type[] classes) =>
-        [.. classes.SelectMany(static c => c.GetFields(BindingFlags.Public | BindingFlags.Static)).Select(static f => f.GetValue(null)).OfType<SpecRule>()];
+        [
+            .. classes
+                .SelectMany(static c => c.GetFields(BindingFlags.Public | BindingFlags.Static))
+                .Select(static f => f.GetValue(null))
+                .OfType<SpecRule>(),
+        ];
 
     private static MethodInfo TestOf(string name)
     {

@@ -178,7 +178,9 @@ public sealed class LeaderReportsTests
         string session = _h.Register("n1");
         Respond();
         _h.Machine.OnLinkResponse(new ServedNodeChangesResponse { MovedNodeIds = { "n1" } }, 0, _h.Now);
-        _h.State.Put(_h.State.Get<Node>("n1")!.WithStatus(new NodeStatus { State = State.Disconnected, Message = StatusMarkers.NodeStopping }));
+        _h.State.Put(
+            _h.State.Get<Node>("n1")!.WithStatus(new NodeStatus { State = State.Disconnected, Message = StatusMarkers.NodeStopping })
+        );
         _h.Commit();
 
         _h.OpenSession("n1", session);

@@ -112,7 +112,10 @@ public sealed class NodeLivenessTests
         Assert.Equal(state, Stored);
         Wait(60, Second);
 
-        Assert.Equal((State.Down, StatusMarkers.NodeStopping, 0L), (Stored, _h.State.Get<Node>("n1")!.Status.Message, _h.Machine.LostNodes));
+        Assert.Equal(
+            (State.Down, StatusMarkers.NodeStopping, 0L),
+            (Stored, _h.State.Get<Node>("n1")!.Status.Message, _h.Machine.LostNodes)
+        );
     }
 
     [Fact]

@@ -35,7 +35,7 @@ public sealed class LeaseTableTests
     {
         LeaseTable table = Granted();
 
-        Assert.Null(table.Renew("a", First with { ProgramId = "program3" }, Begin));
+        Assert.Null(table.Renew("a", First with { HostId = "program3" }, Begin));
         Assert.False(table.Release("a", Second, 5, Begin));
     }
 

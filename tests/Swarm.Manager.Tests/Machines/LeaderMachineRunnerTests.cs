@@ -160,7 +160,11 @@ public sealed class LeaderMachineRunnerTests : IDisposable
     {
         void Process(string request, DateTimeOffset now) => throw (Exception)Activator.CreateInstance(bug)!;
 
-        Task call = _runner.ServeAsync(new MessageSink(), (stream, _) => _runner.StartReading(stream, new EndlessRequests(), Process, default), default);
+        Task call = _runner.ServeAsync(
+            new MessageSink(),
+            (stream, _) => _runner.StartReading(stream, new EndlessRequests(), Process, default),
+            default
+        );
         _slow.Pump();
 
         SwarmException error = Assert.IsType<SwarmException>(call.Exception?.InnerException);

@@ -200,8 +200,8 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
         Assert.Equal(writes, _world.Writes);
     }
 
-    private static string Needs(string version) => $"engine.labels.{ProgramLabels.ServicePrefix}agent == {version}";
+    private static string Needs(string version) => $"engine.labels.{ApplicationLabels.ServicePrefix}agent == {version}";
 
     private static NodeDescription Program(string version) =>
-        new() { Engine = new EngineDescription { Labels = { [ProgramLabels.ServicePrefix + "agent"] = version } } };
+        new() { Engine = new EngineDescription { Labels = { [ApplicationLabels.ServicePrefix + "agent"] = version } } };
 }

@@ -102,7 +102,7 @@ public sealed class JobRequestsTests : IAsyncDisposable
         Create();
         _world.CreateService(TestSpecs.ReplicatedJob("plain", 1, 1));
         _world.AddNode("worker", static n =>
-            n.Description.Engine = new() { Labels = { [ProgramLabels.ServicePrefix + "undeclared"] = "1.0.0" } }
+            n.Description.Engine = new() { Labels = { [ApplicationLabels.ServicePrefix + "undeclared"] = "1.0.0" } }
         );
         var request = new StartJobRequest
         {

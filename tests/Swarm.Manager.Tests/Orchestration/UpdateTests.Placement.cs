@@ -61,7 +61,7 @@ public sealed partial class UpdateTests
     [Fact]
     public void Update_NoNodeHasTheNewProgramYet_WaitsForIt_WithoutARollback()
     {
-        const string Label = ProgramLabels.ServicePrefix + "web";
+        const string Label = ApplicationLabels.ServicePrefix + "web";
         string id = Start(3, static c => c.FailureAction = FailureAction.Rollback);
         _world.UpdateService(id, static s =>
         {

@@ -9,7 +9,7 @@ using Swarm.Store.Testing;
 
 namespace Swarm.Manager.Tests.Reactors;
 
-/// <summary>Tests when reactors of the host program are created, called and disposed.</summary>
+/// <summary>Tests when reactors of the application are created, called and disposed.</summary>
 public sealed class ReactorRunnerTests
 {
     [Fact]

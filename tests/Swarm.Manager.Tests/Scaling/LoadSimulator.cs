@@ -4,7 +4,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.Scaling;
 
-/// <summary>Chooses replicas from the processor use of each task in percent. NaN: the task starts. Null: it runs, but has no value.</summary>
+/// <summary>Chooses replicas from the CPU use of each task in percent. NaN: the task starts. Null: it runs, but has no value.</summary>
 internal delegate int ScalingRule(int second, IReadOnlyList<double?> tasks);
 
 /// <summary>Plays a load curve for 40 minutes on a service with 2..20 replicas and the target cpu=70%. A task needs 10 s to start.</summary>
@@ -33,7 +33,13 @@ internal static class LoadSimulator
                         "wave" => 9 - (7 * Math.Cos(t * Math.Tau / 1200)),
                         "peak" => t is >= 305 and < 365 ? 15.5 : 2.5,
                         "noise" => 8 * (0.75 + (0.5 * random.NextDouble())),
-                        "failed metric" => t switch { < 605 => 9.5, < 1205 => -9.5, < 1265 => 2.5, _ => 9.5 },
+                        "failed metric" => t switch
+                        {
+                            < 605 => 9.5,
+                            < 1205 => -9.5,
+                            < 1265 => 2.5,
+                            _ => 9.5,
+                        },
                         _ => 25 * Math.Pow(random.NextDouble(), 8) * (1.05 + Math.Sin(t / 200.0)),
                     }
                 ),

@@ -38,7 +38,7 @@ public sealed class LoadTableTests : IAsyncDisposable
         _world.AddNode("n1", n =>
         {
             n.Role = isManager ? NodeRole.Manager : NodeRole.Worker;
-            n.Description.Engine = new() { Labels = { [ProgramLabels.ServicePrefix + "web"] = "1.0.0" } };
+            n.Description.Engine = new() { Labels = { [ApplicationLabels.ServicePrefix + "web"] = "1.0.0" } };
         });
         if (runtime != RuntimeNames.Docker)
         {

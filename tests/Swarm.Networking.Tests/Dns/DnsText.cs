@@ -32,7 +32,14 @@ internal static class DnsText
         var data = new List<string>();
         foreach (DnsRecord record in message.Answers)
         {
-            if (record.TryGetAddress(out IPAddress? address)) { data.Add(address.ToString()); } else { data.Add(record.TryGetName(out DnsName name) ? name.ToString() : "?"); }
+            if (record.TryGetAddress(out IPAddress? address))
+            {
+                data.Add(address.ToString());
+            }
+            else
+            {
+                data.Add(record.TryGetName(out DnsName name) ? name.ToString() : "?");
+            }
         }
 
         return data;

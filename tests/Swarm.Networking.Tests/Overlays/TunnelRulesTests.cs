@@ -45,7 +45,10 @@ public sealed class TunnelRulesTests
         foreach ((uint id, IPAddress[] peers, bool isEncrypted, bool isAccepted) in cases)
         {
             // The rule of another network does not match the packets.
-            rules.Apply(Desired(hosts.Host(1), (id, peers, isEncrypted), (TunnelHosts.Network + 2, [hosts.Host(0)], false)), readKernel: false);
+            rules.Apply(
+                Desired(hosts.Host(1), (id, peers, isEncrypted), (TunnelHosts.Network + 2, [hosts.Host(0)], false)),
+                readKernel: false
+            );
             sender.Send([++number]);
             if (isAccepted)
             {

@@ -54,7 +54,14 @@ public sealed class UnhandledExceptionTests : IRaftTransport, IRaftObserver
     private RaftNode Start()
     {
         RaftInitialState initial = RaftInitialState.Bootstrap([new ConfChange(ConfChangeType.AddNode, 1)]);
-        var node = new RaftNode(new RaftNodeOptions { Core = { Id = 1 } }, initial, MemoryStorage.Of(initial), new ListMachine(), this, this);
+        var node = new RaftNode(
+            new RaftNodeOptions { Core = { Id = 1 } },
+            initial,
+            MemoryStorage.Of(initial),
+            new ListMachine(),
+            this,
+            this
+        );
         node.Start();
         return node;
     }

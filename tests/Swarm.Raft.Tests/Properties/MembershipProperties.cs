@@ -26,7 +26,12 @@ public sealed class MembershipProperties
 
             return new ConfChangeV2(
                 singles.Select(static s => new ConfChangeSingle((ConfChangeType)s.Item1, s.Item2)),
-                kind switch { <= 6 => ConfChangeTransition.Auto, <= 8 => ConfChangeTransition.JointImplicit, _ => ConfChangeTransition.JointExplicit }
+                kind switch
+                {
+                    <= 6 => ConfChangeTransition.Auto,
+                    <= 8 => ConfChangeTransition.JointImplicit,
+                    _ => ConfChangeTransition.JointExplicit,
+                }
             );
         }
     );

@@ -28,8 +28,8 @@ public sealed class QuorumProperties
                     for (ulong index = 1; index <= 12; index++)
                     {
                         expected =
-                            HasMajority(incoming, id => reached[id] >= index)
-                            && (outgoing.Length == 0 || HasMajority(outgoing, id => reached[id] >= index))
+                            HasQuorum(incoming, id => reached[id] >= index)
+                            && (outgoing.Length == 0 || HasQuorum(outgoing, id => reached[id] >= index))
                                 ? index
                                 : expected;
                     }
@@ -99,10 +99,10 @@ public sealed class QuorumProperties
             );
 
     private static VoteResult Count(ConfState configuration, Func<ulong, bool> yes) =>
-        HasMajority([.. configuration.Voters], yes)
-        && (configuration.VotersOutgoing.Count == 0 || HasMajority([.. configuration.VotersOutgoing], yes))
+        HasQuorum([.. configuration.Voters], yes)
+        && (configuration.VotersOutgoing.Count == 0 || HasQuorum([.. configuration.VotersOutgoing], yes))
             ? VoteResult.Won
             : VoteResult.Lost;
 
-    private static bool HasMajority(ulong[] voters, Func<ulong, bool> has) => 2 * voters.Count(has) > voters.Length;
+    private static bool HasQuorum(ulong[] voters, Func<ulong, bool> has) => 2 * voters.Count(has) > voters.Length;
 }

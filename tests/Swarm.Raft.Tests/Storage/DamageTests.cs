@@ -42,7 +42,7 @@ public sealed class DamageTests : DiskTestBase
         }
         else
         {
-            Disk.KillProgram();
+            Disk.KillProcess();
         }
 
         return [.. states];
@@ -240,7 +240,7 @@ public sealed class DamageTests : DiskTestBase
         disk.Write(Entries(1, 4, 1, 2000), null);
         disk.Write(Entries(1, 5, 1, 2000), null);
         disk.Sync();
-        Disk.KillProgram();
+        Disk.KillProcess();
         using (IBlockFile file = Disk.Open(First, true))
         {
             file.WriteAt((end / 512 * 512) + 512, new byte[512]);
@@ -263,7 +263,7 @@ public sealed class DamageTests : DiskTestBase
             // Write the same record at the same position again. The old record after it must not become valid again.
             again.Write(Entries(1, 4, 1, 2000), null);
             again.Sync();
-            Disk.KillProgram();
+            Disk.KillProcess();
         }
 
         Assert.Equal(4, Recover().State.Entries.Length);

@@ -87,7 +87,7 @@ public sealed class DiskFaultTests : DiskTestBase
             else
             {
                 life.Disk?.Dispose();
-                Disk.KillProgram();
+                Disk.KillProcess();
             }
 
             RaftRecovery found = Recover();
@@ -147,7 +147,7 @@ public sealed class DiskFaultTests : DiskTestBase
             Assert.Throws<LogIOException>(disk.Sync);
 
             // The cache of the system contains all data, and marks it as written.
-            Disk.KillProgram();
+            Disk.KillProcess();
             RaftRecovery found = Recover();
             Assert.Equal(2, found.State.Entries.Length);
             Disk.CutPower();
@@ -175,7 +175,7 @@ public sealed class DiskFaultTests : DiskTestBase
                 };
                 Disk.FailAt(Disk.Calls + 1, InputOutput);
                 Assert.Throws<LogIOException>(() => disk.Append(newer));
-                Disk.KillProgram();
+                Disk.KillProcess();
 
                 // The mark is only in the cache of the system. The next start uses it, but the power fails before it is durable.
                 Disk.FailAt(Disk.Calls + call, InputOutput);
@@ -231,7 +231,7 @@ public sealed class DiskFaultTests : DiskTestBase
 
         Assert.True(e.IsDiskFull);
         Assert.Equal("/raft/next.2.tmp", e.File);
-        Disk.KillProgram();
+        Disk.KillProcess();
         Assert.InRange(
             Assert
                 .Throws<LogIOException>(() =>

@@ -279,7 +279,7 @@ internal sealed class DiskHistory
         _disk = null;
         if (_random.Next(3) == 0)
         {
-            _files.KillProgram();
+            _files.KillProcess();
         }
         else
         {

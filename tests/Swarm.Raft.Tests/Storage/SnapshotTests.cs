@@ -268,7 +268,7 @@ public sealed class SnapshotTests : DiskTestBase
             Assert.Single(Files(".tmp"));
         }
 
-        Disk.KillProgram();
+        Disk.KillProcess();
         RaftRecovery found = Recover();
 
         Assert.Equal(0u, found.State.Snapshot.Index);

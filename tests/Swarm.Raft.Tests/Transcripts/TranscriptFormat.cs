@@ -98,8 +98,9 @@ internal static class TranscriptFormat
             MessageType.MsgVote or MessageType.MsgPreVote =>
                 $" last {m.LogTerm}/{m.Index}{(m.Context.IsEmpty ? "" : $" ({Encoding.UTF8.GetString(m.Context.Span)})")}",
             MessageType.MsgVoteResp or MessageType.MsgPreVoteResp when !m.Reject => " granted",
-            MessageType.MsgVoteResp or MessageType.MsgPreVoteResp => m.Commit == 0 ? " rejected"
-            : $" rejected, committed {m.LogTerm}/{m.Commit}",
+            MessageType.MsgVoteResp or MessageType.MsgPreVoteResp => m.Commit == 0
+                ? " rejected"
+                : $" rejected, committed {m.LogTerm}/{m.Commit}",
             MessageType.MsgSnap => $" of {m.Snapshot}",
             MessageType.MsgHeartbeat => $" commit {m.Commit}{Round(m)}",
             MessageType.MsgHeartbeatResp => Round(m),

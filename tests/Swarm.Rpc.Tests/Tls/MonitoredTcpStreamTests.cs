@@ -20,7 +20,7 @@ public sealed class MonitoredTcpStreamTests
         await socket.ConnectAsync(listener.LocalEndpoint, cancellationToken);
         using Socket peer = await listener.AcceptSocketAsync(cancellationToken);
 
-        // Linux responds to at most two probes per second, so the time limit must be longer.
+        // Linux responds to at most two probes per second, so the timeout must be longer.
         var timeout = TimeSpan.FromSeconds(1.5);
         await using var stream = new MonitoredTcpStream(socket, timeout);
         Task write = stream.WriteAsync(new byte[Size], cancellationToken).AsTask();

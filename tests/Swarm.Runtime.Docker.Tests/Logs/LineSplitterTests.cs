@@ -66,7 +66,7 @@ public class LineSplitterTests
                 .Aggregate(new List<string> { "", "", "" }, (sum, t) =>
                 {
                     int part = sum[0].Length < Chunk ? 0 : 1;
- sum[t == "next" ? 2 : part] += t;
+                    sum[t == "next" ? 2 : part] += t;
                     return sum;
                 })
         );

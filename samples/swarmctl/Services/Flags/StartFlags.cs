@@ -48,7 +48,7 @@ internal sealed class StartFlags
         {
             bool valid = max >= TimeSpan.FromSeconds(1) && max <= RestartBackoff.LongestMaxDelay;
             Cli.Require(valid, "--restart-max-delay must be 0s, or from 1s to 24h");
-            new ServiceBuilder(spec).GrowingRestartDelay(max);
+            new ServiceBuilder(spec).RestartWithBackoff(max);
         }
     }
 }

@@ -9,12 +9,12 @@ using Swarm.Runtime;
 namespace Swarm.Agent.Requests;
 
 /// <summary>Measures the values on which services scale: the use of tasks, and metrics. Runs only in the agent's mailbox.</summary>
-/// <param name="metrics">The metrics of the host program by name, each with the mailbox that calls it. So a metric can block.</param>
-/// <param name="usage">Measures the processor time and the memory of tasks.</param>
+/// <param name="metrics">The metrics of the application by name, each with the mailbox that calls it. So a metric can block.</param>
+/// <param name="usage">Measures the CPU time and the memory of tasks.</param>
 /// <param name="getRunning">Gets the running tasks of the node.</param>
 /// <param name="time">The clock.</param>
 internal sealed class LoadMeter(
-    IReadOnlyDictionary<string, (ProgramMetric Metric, Mailbox Mailbox)> metrics,
+    IReadOnlyDictionary<string, (ApplicationMetric Metric, Mailbox Mailbox)> metrics,
     UsageReporter usage,
     Func<IEnumerable<TaskRunner>> getRunning,
     TimeProvider time
@@ -52,14 +52,16 @@ internal sealed class LoadMeter(
                 load.Values.AddRange(tasks[service.ServiceId].SelectMany(task => GetUsage(task, usages.GetValueOrDefault(task.Id))));
             }
 
-            if (service.MetricsPage.Length == 0)
+            if (service.MetricsEndpoint.Length == 0)
             {
-                reads.AddRange(service.Metrics.Where(metrics.ContainsKey).Select(name => (Func<Task>)(() => ReadProgramAsync(name, load))));
+                reads.AddRange(
+                    service.Metrics.Where(metrics.ContainsKey).Select(name => (Func<Task>)(() => ReadApplicationMetricAsync(name, load)))
+                );
             }
             else if (service.Metrics.Count > 0)
             {
                 TaskRunner?[] owners;
-                if (ScalingSettings.IsPageInTasks(service.MetricsPage))
+                if (ScalingSettings.IsEndpointInTasks(service.MetricsEndpoint))
                 {
                     owners = [.. tasks[service.ServiceId]];
                 }
@@ -116,7 +118,7 @@ internal sealed class LoadMeter(
         ];
     }
 
-    private async Task ReadProgramAsync(string name, ServiceLoad load)
+    private async Task ReadApplicationMetricAsync(string name, ServiceLoad load)
     {
         var value = new LoadValue { Source = ScalingTarget.MetricPrefix + name };
         load.Values.Add(value);
@@ -153,11 +155,11 @@ internal sealed class LoadMeter(
         // The query can contain a token, and errors reach the log.
         string page = "",
             error = "",
-            address = service.MetricsPage.Split('?')[0];
+            address = service.MetricsEndpoint.Split('?')[0];
         try
         {
             using var limit = new CancellationTokenSource(ReadTimeout, time);
-            page = await MetricsPage.ReadAsync(service.MetricsPage, task?.Machine.Status, limit.Token);
+            page = await MetricsEndpoint.ReadAsync(service.MetricsEndpoint, task?.Machine.Status, limit.Token);
         }
         catch (Exception e)
         {
@@ -172,7 +174,7 @@ internal sealed class LoadMeter(
                 TaskId = task?.Id ?? "",
                 Error = error,
             };
-            (double? found, bool isCounter) = MetricsPage.Find(page, name);
+            (double? found, bool isCounter) = MetricsEndpoint.Find(page, name);
             value.Value = found ?? 0;
             if (found is null)
             {

@@ -149,7 +149,7 @@ internal sealed partial class UsageReporter(
 }
 
 /// <summary>
-/// Calculates how many processors each task used between two measurements. Deterministic, without clock or I/O. Not thread-safe.
+/// Calculates how many CPUs each task used between two measurements. Deterministic, without clock or I/O. Not thread-safe.
 /// </summary>
 internal sealed class UsageRates
 {
@@ -166,14 +166,14 @@ internal sealed class UsageRates
         {
             if (_last.TryGetValue(taskId, out (TaskMeasurement Value, DateTimeOffset At) last) && at > last.At)
             {
-                // A process that ended can take its processor time with it.
-                double used = Math.Max(0, (value.ProcessorTime - last.Value.ProcessorTime) / (at - last.At));
+                // A process that ended can take its CPU time with it.
+                double used = Math.Max(0, (value.CpuTime - last.Value.CpuTime) / (at - last.At));
                 usages.Add(
                     new TaskUsage
                     {
                         TaskId = taskId,
                         NanoCpus = (long)(used * NanoCpus),
-                        ProcessorTime = Duration.FromTimeSpan(value.ProcessorTime),
+                        CpuTime = Duration.FromTimeSpan(value.CpuTime),
                         MemoryBytes = value.MemoryBytes,
                     }
                 );

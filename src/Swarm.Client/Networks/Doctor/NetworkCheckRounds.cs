@@ -96,8 +96,7 @@ internal sealed record NodeCheckResults(Node Node, string Error, IReadOnlyList<N
     /// Gets whether the node reports that it cannot encrypt traffic, for example without ESP in its kernel. Its tasks then do not reach
     /// other nodes in encrypted networks.
     /// </summary>
-    public bool CannotEncrypt =>
-        Of(NetworkCheckKind.Node).Any(static r => r.Value == NetworkCheckResult.CannotEncrypt);
+    public bool CannotEncrypt => Of(NetworkCheckKind.Node).Any(static r => r.Value == NetworkCheckResult.CannotEncrypt);
 
     public IEnumerable<NetworkCheckResult> Of(NetworkCheckKind kind) => Results.Where(r => r.Check.Kind == kind);
 }

@@ -148,7 +148,7 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
     }
 
     // Waits until the task of each node has ended, or cannot start because a network has no free address.
-    // After the time limit, returns the tasks as they are.
+    // After the timeout, returns the tasks as they are.
     private async Task<Dictionary<string, ClusterTask>> WaitForTasksAsync(
         string service,
         Node[] nodes,

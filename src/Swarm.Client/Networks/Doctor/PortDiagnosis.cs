@@ -20,7 +20,9 @@ internal static class PortDiagnosis
         IReadOnlyList<Node> all
     )
     {
-        IEnumerable<IGrouping<(string, PortConfig), PublishedPortResult>> resultsByPort = ports.GroupBy(static p => (p.Target.Service.Id, p.Target.Port));
+        IEnumerable<IGrouping<(string, PortConfig), PublishedPortResult>> resultsByPort = ports.GroupBy(static p =>
+            (p.Target.Service.Id, p.Target.Port)
+        );
         foreach (IGrouping<(string, PortConfig), PublishedPortResult> port in resultsByPort)
         {
             PublishedPortResult[] closed = [.. port.Where(static p => p.Error.Length > 0)];

@@ -52,7 +52,7 @@ public sealed partial class ServiceBuilder
     /// <param name="maxDelay">The maximum delay, from 1 second to 1 day. It must not be shorter than the restart delay.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The delay is out of range.</exception>
-    public ServiceBuilder GrowingRestartDelay(TimeSpan maxDelay) => Label(RestartBackoff.MaxDelayLabel, RestartBackoff.Format(maxDelay));
+    public ServiceBuilder RestartWithBackoff(TimeSpan maxDelay) => Label(RestartBackoff.MaxDelayLabel, RestartBackoff.Format(maxDelay));
 
     /// <summary>
     /// Starts the tasks only after other services are ready: one of their tasks is running and healthy. A job is ready when it has

@@ -191,13 +191,13 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
-    /// <summary>Runs C# code inside the host programs of the nodes.</summary>
-    /// <param name="name">The name under which the host programs have registered the work.</param>
+    /// <summary>Runs C# code inside the applications of the nodes.</summary>
+    /// <param name="name">The name under which the applications have registered the work.</param>
     /// <param name="arguments">The arguments of the work.</param>
     /// <returns>This builder. The other overload sets more options.</returns>
     public ServiceBuilder Work(string name, params string[] arguments) => Work(work => work.Name(name).Arguments(arguments));
 
-    /// <summary>Runs C# code inside the host programs of the nodes, and sets its options. The work keeps its other options.</summary>
+    /// <summary>Runs C# code inside the applications of the nodes, and sets its options. The work keeps its other options.</summary>
     /// <param name="configure">Sets the options.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder Work(Action<WorkBuilder> configure)

@@ -6,7 +6,7 @@ using Swarm.Api.Ext;
 namespace Swarm.Core;
 
 /// <summary>
-/// Sets the options of work inside host programs. <see cref="ServiceBuilder.Work(Action{WorkBuilder})"/> creates it. Not thread-safe.
+/// Sets the options of work inside applications. <see cref="ServiceBuilder.Work(Action{WorkBuilder})"/> creates it. Not thread-safe.
 /// </summary>
 public sealed class WorkBuilder
 {
@@ -20,7 +20,7 @@ public sealed class WorkBuilder
     }
 
     /// <summary>Sets the name of the work.</summary>
-    /// <param name="name">The name under which the host programs have registered the work.</param>
+    /// <param name="name">The name under which the applications have registered the work.</param>
     /// <returns>This builder.</returns>
     public WorkBuilder Name(string name)
     {
@@ -38,7 +38,7 @@ public sealed class WorkBuilder
         return this;
     }
 
-    /// <summary>Sets a value in the configuration of the work. It overrides the configuration of the host program.</summary>
+    /// <summary>Sets a value in the configuration of the work. It overrides the configuration of the application.</summary>
     /// <param name="name">The name of the value, for example <c>Queue:Name</c>.</param>
     /// <param name="value">The value.</param>
     /// <returns>This builder.</returns>

@@ -33,7 +33,10 @@ public static class NodeResourceText
                 .SelectMany(static text => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
                 .Select(ParseOne),
         ];
-        var resourcesByKind = resources.GroupBy(static r => r.NamedResourceSpec?.Kind ?? r.DiscreteResourceSpec.Kind, StringComparer.Ordinal);
+        var resourcesByKind = resources.GroupBy(
+            static r => r.NamedResourceSpec?.Kind ?? r.DiscreteResourceSpec.Kind,
+            StringComparer.Ordinal
+        );
         foreach (var kind in resourcesByKind)
         {
             int names = kind.Select(static r => r.NamedResourceSpec?.Value).OfType<string>().Distinct(StringComparer.Ordinal).Count();

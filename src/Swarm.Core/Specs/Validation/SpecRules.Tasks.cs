@@ -16,7 +16,7 @@ public static partial class SpecRules
         "RuntimeSpec: unimplemented runtime in service spec"
     );
 
-    /// <summary>A CPU limit or reservation is at least 0.001 processors. Arguments: the number of processors.</summary>
+    /// <summary>A CPU limit or reservation is at least 0.001 CPUs. Arguments: the number of CPUs.</summary>
     public static readonly SpecRule CpuFloor = new("cpu-floor", InvalidArgument, "invalid cpu value {0}: Must be at least 0.001");
 
     /// <summary>A memory limit or reservation is at least 4 MiB. Arguments: the number of bytes.</summary>

@@ -18,7 +18,7 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
 
     /// <summary>Sends a request, and reads the complete response.</summary>
     /// <param name="call">The request.</param>
-    /// <param name="limit">The time limit. <see cref="Timeout.InfiniteTimeSpan"/> for work that can take any time.</param>
+    /// <param name="limit">The timeout. <see cref="Timeout.InfiniteTimeSpan"/> for work that can take any time.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
     /// <exception cref="EngineApiException">The engine does not respond.</exception>
     public Task<EngineReply> SendAsync(EngineCall call, TimeSpan limit, CancellationToken cancellationToken) =>
@@ -35,7 +35,7 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
 
     /// <summary>Starts a request whose response has no end, or can be large.</summary>
     /// <param name="call">The request.</param>
-    /// <param name="limit">The time limit for the headers of the response.</param>
+    /// <param name="limit">The timeout for the headers of the response.</param>
     /// <param name="cancellationToken">Cancels the start of the request, but not the response.</param>
     /// <returns>The response. The caller disposes it.</returns>
     /// <exception cref="EngineApiException">The engine does not respond.</exception>
@@ -44,7 +44,7 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
 
     /// <summary>Starts a request whose successful response has no end.</summary>
     /// <param name="call">The request.</param>
-    /// <param name="limit">The time limit for the headers of the response, and for a complete error response.</param>
+    /// <param name="limit">The timeout for the headers of the response, and for a complete error response.</param>
     /// <param name="cancellationToken">Cancels the start of the request, but not the response.</param>
     /// <returns>The body. The caller disposes it.</returns>
     /// <exception cref="EngineApiException">The engine does not respond, or it returned an error.</exception>

@@ -130,7 +130,7 @@ internal sealed class EngineMember : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends a request for a client, with its version and without a time limit.</summary>
+    /// <summary>Sends a request for a client, with its version and without a timeout.</summary>
     /// <exception cref="EngineApiException">The engine does not respond.</exception>
     public Task<EngineReply> SendAsync(EngineRequest request, HttpMethod method, string path, JsonNode? body = null) =>
         Client.SendAsync(

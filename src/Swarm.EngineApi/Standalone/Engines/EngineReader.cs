@@ -14,7 +14,7 @@ namespace Swarm.EngineApi.Standalone.Engines;
 /// <summary>Reads the description, the containers and the events of one engine. Thread-safe.</summary>
 /// <param name="endpoint">The address of the engine.</param>
 /// <param name="client">Sends the requests.</param>
-/// <param name="limit">The time limit for each response.</param>
+/// <param name="limit">The timeout for each response.</param>
 internal sealed class EngineReader(Uri endpoint, EngineClient client, TimeSpan limit)
 {
     // Each of these events changes the name, the resources or the state of a container. Others, such as those of health checks, are

@@ -129,7 +129,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
     /// <param name="request">The request of the client.</param>
     /// <param name="members">The engines. At least one.</param>
     /// <param name="call">The request to the engines.</param>
-    /// <param name="limit">The time limit.</param>
+    /// <param name="limit">The timeout.</param>
     /// <returns>The successful responses with a JSON body.</returns>
     /// <exception cref="EngineApiException">All engines returned an error. The client gets the first one.</exception>
     public static async Task<IReadOnlyList<EngineResult>> SendAllAsync(

@@ -32,7 +32,7 @@ public sealed class AnonymousCallerLimits
     /// </summary>
     public double MinRequestRate { get; set; } = 240;
 
-    /// <summary>Gets or sets the time limit for a call. The nodes repeat calls that take longer. Default: 30 s.</summary>
+    /// <summary>Gets or sets the timeout for a call. The nodes repeat calls that take longer. Default: 30 s.</summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(30);
 
     internal void Validate()

@@ -96,7 +96,7 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
         }
     }
 
-    /// <summary>Reads a time limit as gRPC sends it: up to 8 digits and a unit.</summary>
+    /// <summary>Reads a timeout as gRPC sends it: up to 8 digits and a unit.</summary>
     /// <returns>Null if the value has another format.</returns>
     public static TimeSpan? ReadTimeout(string? value)
     {

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Connections;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Lets few TLS handshakes run at the same time. Handshakes need much memory, and the processors limit their rate anyway. A connection waits
+/// Lets few TLS handshakes run at the same time. Handshakes need much memory, and the CPUs limit their rate anyway. A connection waits
 /// until its client has sent the first bytes, and then until a slot is free. Thread-safe.
 /// </summary>
 /// <param name="slots">The number of handshakes at the same time.</param>

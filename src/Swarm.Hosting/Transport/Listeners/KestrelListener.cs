@@ -129,7 +129,7 @@ internal static class KestrelListener
         limits.Http2.KeepAlivePingTimeout = TimeSpan.FromSeconds(60);
     }
 
-    // The host program handles signals, not this server.
+    // The application handles signals, not this server.
     private sealed class NoLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -140,7 +140,7 @@ internal static class KestrelListener
 
 /// <summary>
 /// Creates the loggers of Kestrel, ASP.NET Core and gRPC. They write Information messages with the level Debug. Otherwise the log of the
-/// host program would contain several lines for each call between the nodes. Errors of the start also get this level, because the exception
+/// application would contain several lines for each call between the nodes. Errors of the start also get this level, because the exception
 /// of <see cref="RpcServer.StartAsync(CancellationToken)"/> explains them better.
 /// </summary>
 internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
@@ -163,7 +163,7 @@ internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
 
     public void Dispose()
     {
-        // The inner factory belongs to the host program.
+        // The inner factory belongs to the application.
     }
 
     /// <summary>Writes messages with the level Debug if their level is between Information and a highest level.</summary>

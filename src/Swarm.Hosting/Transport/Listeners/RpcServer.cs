@@ -130,7 +130,7 @@ public sealed class RpcServer : IAsyncDisposable
             }
             catch (OperationCanceledException)
             {
-                // The time limit has passed, and the remaining calls were ended.
+                // The timeout has passed, and the remaining calls were ended.
             }
 
             await listener.DisposeAsync();

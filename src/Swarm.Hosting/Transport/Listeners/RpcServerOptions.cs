@@ -55,7 +55,7 @@ public sealed class RpcServerOptions : CallerRules
     /// <summary>Gets or sets the limits for callers without a certificate on the remote API.</summary>
     public AnonymousCallerLimits AnonymousCallers { get; set; } = new();
 
-    /// <summary>Gets or sets the time limit for a TLS handshake. Default: 10 s.</summary>
+    /// <summary>Gets or sets the timeout for a TLS handshake. Default: 10 s.</summary>
     public TimeSpan HandshakeTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Gets or sets how long the server waits for open calls when it stops. Then it ends them. Default: 2 s.</summary>

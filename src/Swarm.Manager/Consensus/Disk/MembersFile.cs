@@ -15,7 +15,7 @@ namespace Swarm.Manager;
 internal sealed class MembersFile(string path, IBlockFileSystem files)
 {
     public const string Name = "raft-members";
-    private const string ByMajority = "by-majority";
+    private const string ByQuorum = "by-majority";
     private const int MaxSize = 1024 * 1024;
 
     // Existing files contain this name for RaftPeerKind.Native.
@@ -37,7 +37,7 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
 
         foreach (ulong id in members.RemovedIds)
         {
-            string suffix = members.IsRemovedByMajority(id) ? $" {ByMajority}" : "";
+            string suffix = members.IsRemovedByQuorum(id) ? $" {ByQuorum}" : "";
             text.Append(CultureInfo.InvariantCulture, $"removed {id:x}{suffix}\n");
         }
 
@@ -54,7 +54,7 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
 
         var known = new List<RaftMember>();
         var removed = new List<ulong>();
-        var removedByMajority = new List<ulong>();
+        var removedByQuorum = new List<ulong>();
         var kinds = new List<(ulong Id, RaftPeerKind Kind)>();
         foreach (string line in Lines())
         {
@@ -63,9 +63,9 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
             {
                 removed.Add(id);
             }
-            else if (words is ["removed", var expelled, ByMajority] && TryId(expelled, out id))
+            else if (words is ["removed", var expelled, ByQuorum] && TryId(expelled, out id))
             {
-                removedByMajority.Add(id);
+                removedByQuorum.Add(id);
             }
             else if (
                 words is ["member", var hex, var node, var address, var kind]
@@ -94,7 +94,7 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
         }
 
         members.Reset(known, removed);
-        removedByMajority.ForEach(id => members.Remove(id, byMajority: true));
+        removedByQuorum.ForEach(id => members.Remove(id, byQuorum: true));
         foreach ((ulong id, RaftPeerKind kind) in kinds)
         {
             members.SetKind(id, kind);

@@ -129,7 +129,7 @@ internal sealed class ForwardedCall
     private CallOptions Options(CancellationToken attempt) =>
         new(ForwardedHeaders.ForRequest(_context), _context.Deadline == DateTime.MaxValue ? null : _context.Deadline, attempt);
 
-    private ErrorAction ClassifyError(Exception error, LeaderRoute route, bool isRepeatable)
+    private ErrorAction ClassifyError(Exception error, LeaderRoute route, bool isIdempotent)
     {
         if (_context.CancellationToken.IsCancellationRequested)
         {
@@ -161,7 +161,7 @@ internal sealed class ForwardedCall
             );
         bool isLost =
             RpcErrors.IsTransportError(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsEnd.IsCancellationRequested);
-        if (isRejected || (isLost && isRepeatable))
+        if (isRejected || (isLost && isIdempotent))
         {
             return ErrorAction.Retry;
         }
@@ -210,7 +210,7 @@ internal sealed class ForwardedCall
             }
             catch (Exception e) when (e is RpcException or SwarmException or ObjectDisposedException)
             {
-                switch (ClassifyError(e, route, IsRepeatable(method)))
+                switch (ClassifyError(e, route, IsIdempotent(method)))
                 {
                     case ErrorAction.Unknown:
                         throw new SwarmException(
@@ -254,7 +254,7 @@ internal sealed class ForwardedCall
         method.Name.StartsWith("Get", StringComparison.Ordinal) || method.Name.StartsWith("List", StringComparison.Ordinal);
 
     /// <summary>Checks whether a method can safely run twice. This is true for reads, and for reports of the current status.</summary>
-    private static bool IsRepeatable(IMethod method) =>
+    private static bool IsIdempotent(IMethod method) =>
         IsRead(method)
         || (method.ServiceName == NodeCA.Descriptor.FullName && method.Name == nameof(NodeCA.NodeCABase.NodeCertificateStatus))
         || (
@@ -395,7 +395,7 @@ internal sealed class ForwardedCall
                 // A service of this manager may have processed requests of the stream. Then they must not be sent again.
                 bool canRestart = !_hasResponded && (requests is null || (!route.IsLocal && requests.CanRestart));
                 failure =
-                    canRestart && ClassifyError(e, route, isRepeatable: false) == ErrorAction.Retry ? e : throw ConvertError(e, route);
+                    canRestart && ClassifyError(e, route, isIdempotent: false) == ErrorAction.Retry ? e : throw ConvertError(e, route);
             }
             finally
             {

@@ -64,6 +64,6 @@ internal sealed class ManagerLocatorService(RaftMemberTable members, ulong raftI
             RaftId = raftId,
             Addr = address,
             Removed = members.IsRemoved(callerId),
-            RemovedByMajority = members.IsRemovedByMajority(callerId),
+            RemovedByQuorum = members.IsRemovedByQuorum(callerId),
         };
 }

@@ -183,8 +183,8 @@ internal sealed class ManagerMembership : IManagerMembership
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, LastManager);
         }
 
-        bool keepsMajority = !isVoter || await KeepsMajorityAsync(status, ConfChangeType.RemoveNode, member);
-        if (!keepsMajority && !force)
+        bool keepsQuorum = !isVoter || await KeepsQuorumAsync(status, ConfChangeType.RemoveNode, member);
+        if (!keepsQuorum && !force)
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, NoQuorum);
         }
@@ -198,7 +198,7 @@ internal sealed class ManagerMembership : IManagerMembership
             );
         }
 
-        if (isVoter && keepsMajority && AreOthersNative())
+        if (isVoter && keepsQuorum && AreOthersNative())
         {
             // The leader can crash before the others know that this change is committed. Then the next leader needs the vote of this member.
             // A learner can still give it. A removed member deletes its log, and a group of two would never have a leader again.
@@ -223,7 +223,7 @@ internal sealed class ManagerMembership : IManagerMembership
 
             if (
                 !MembershipRules.CanVote(status, member.RaftId, MaxMissingEntries)
-                || !await KeepsMajorityAsync(status, ConfChangeType.AddNode, member)
+                || !await KeepsQuorumAsync(status, ConfChangeType.AddNode, member)
             )
             {
                 return false;
@@ -237,17 +237,17 @@ internal sealed class ManagerMembership : IManagerMembership
     private bool AreOthersNative() => _members.All.All(m => m.RaftId == _node.Id || _members.Find(m.RaftId)?.Kind == RaftPeerKind.Native);
 
     // A manager that responded in the last election timeout can have lost its disk since then. So it must also store a new entry.
-    private async Task<bool> KeepsMajorityAsync(RaftStatus status, ConfChangeType change, RaftMember changed)
+    private async Task<bool> KeepsQuorumAsync(RaftStatus status, ConfChangeType change, RaftMember changed)
     {
         ulong[] voters = MembershipRules.VotersAfter(status, change, changed.RaftId);
-        if (!MembershipRules.IsMajorityActive(status, voters))
+        if (!MembershipRules.IsQuorumActive(status, voters))
         {
             return false;
         }
 
         // This entry changes nothing. If this manager no longer leads afterwards, the change itself fails with the right error.
         ulong entry = await AppendAsync("raft.update", new ConfChange(ConfChangeType.UpdateNode, changed.RaftId, changed.ToByteArray()));
-        return await _node.IsStoredByMajorityAsync(voters, entry) || !_writer.IsLeading;
+        return await _node.IsStoredByQuorumAsync(voters, entry) || !_writer.IsLeading;
     }
 
     private async Task<bool> TransferLeadershipAsync(RaftStatus status)

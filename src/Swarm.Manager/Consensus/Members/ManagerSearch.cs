@@ -140,7 +140,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
         }
         catch (Exception e)
         {
-            // The host program can replace FindManagers, so any error is possible. The next round tries again.
+            // The application can replace FindManagers, so any error is possible. The next round tries again.
             ConsensusLog.ManagersNotFound(logger, e.Message);
         }
     }
@@ -183,9 +183,9 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
         RaftMemberTable members = consensus.Members;
 
         // All managers that this manager knows can have been replaced. So this report also counts from an unknown manager.
-        if (response.RemovedByMajority)
+        if (response.RemovedByQuorum)
         {
-            members.ReportRemovedByMajority();
+            members.ReportRemovedByQuorum();
             return;
         }
 

@@ -43,7 +43,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         {
             lock (_gate)
             {
-                return IsMajority(_removalReports.Where(static said => said.Value));
+                return IsQuorum(_removalReports.Where(static said => said.Value));
             }
         }
     }
@@ -194,7 +194,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         lock (_gate)
         {
             _removalReports[by] = withNode;
-            if (!IsMajority(_removalReports))
+            if (!IsQuorum(_removalReports))
             {
                 return;
             }
@@ -262,7 +262,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
     /// Returns whether a majority agreed to the removal of a member. Also false if this manager does not know it, because it got the removal
     /// from a SwarmKit manager, or with the snapshot of an earlier version.
     /// </summary>
-    internal bool IsRemovedByMajority(ulong id)
+    internal bool IsRemovedByQuorum(ulong id)
     {
         lock (_gate)
         {
@@ -280,7 +280,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
     }
 
     /// <summary>Processes the report of another member that a majority removed this member. One such report is enough.</summary>
-    internal void ReportRemovedByMajority() => Removed?.Invoke(this, EventArgs.Empty);
+    internal void ReportRemovedByQuorum() => Removed?.Invoke(this, EventArgs.Empty);
 
     /// <summary>Applies a committed membership change.</summary>
     /// <exception cref="InvalidProtocolBufferException">The data of the member is invalid. The table is unchanged.</exception>
@@ -314,12 +314,12 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         Changed?.Invoke(this, EventArgs.Empty);
     }
 
-    internal void Remove(ulong id, bool byMajority = false)
+    internal void Remove(ulong id, bool byQuorum = false)
     {
         lock (_gate)
         {
             _members.Remove(id);
-            _removed[id] = byMajority || _removed.GetValueOrDefault(id);
+            _removed[id] = byQuorum || _removed.GetValueOrDefault(id);
             _kinds.Remove(id);
             _reportedAddresses.Remove(id);
             _reportedManagers.Remove(id);
@@ -333,8 +333,8 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         lock (_gate)
         {
             // SwarmKit's format has no field for the kind of a removal. SwarmKit and earlier versions ignore a repeated id.
-            IEnumerable<ulong> byMajority = _removed.Where(static r => r.Value).Select(static r => r.Key);
-            return new ClusterSnapshot { Members = { _members.Values }, Removed = { _removed.Keys, byMajority } };
+            IEnumerable<ulong> byQuorum = _removed.Where(static r => r.Value).Select(static r => r.Key);
+            return new ClusterSnapshot { Members = { _members.Values }, Removed = { _removed.Keys, byQuorum } };
         }
     }
 
@@ -351,7 +351,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
     }
 
     // True for a majority of the members except this member.
-    private bool IsMajority(IEnumerable<KeyValuePair<ulong, bool>> reports) =>
+    private bool IsQuorum(IEnumerable<KeyValuePair<ulong, bool>> reports) =>
         2 * reports.Count(s => _members.ContainsKey(s.Key)) > _members.Count - 1;
 
     // Removes the status, because it is not part of the replicated state.

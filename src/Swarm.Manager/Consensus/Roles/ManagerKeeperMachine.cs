@@ -142,7 +142,7 @@ internal sealed class ManagerKeeperMachine(int wanted, string ownNodeId) : ILead
     private static bool IsHealthy(ManagerMember? member) =>
         member is { IsLearner: false, Reachability: RaftMemberStatus.Types.Reachability.Reachable };
 
-    private static bool HasMajority(IReadOnlyList<ManagerMember> members) =>
+    private static bool HasQuorum(IReadOnlyList<ManagerMember> members) =>
         2 * members.Count(IsHealthy) > members.Count(static m => !m.IsLearner);
 
     private void OnNodeChanged(Node old, Node? node, DateTimeOffset now)
@@ -229,7 +229,7 @@ internal sealed class ManagerKeeperMachine(int wanted, string ownNodeId) : ILead
     }
 
     // Only the status list of a leader says who is reachable.
-    private bool CanChange() => _inFlight is null && _members.Any(m => m.IsLeader && m.NodeId == ownNodeId) && HasMajority(_members);
+    private bool CanChange() => _inFlight is null && _members.Any(m => m.IsLeader && m.NodeId == ownNodeId) && HasQuorum(_members);
 
     private ManagerChange? Decide(ManagerCandidates candidates, Node[] managers, DateTimeOffset now)
     {
@@ -325,7 +325,7 @@ internal sealed class ManagerKeeperMachine(int wanted, string ownNodeId) : ILead
     // Another manager was lost during the demotion, and the majority now needs the leaving member.
     private ManagerChange? CancelBlockedDemotion(ManagerCandidates candidates, ManagerMember[] leaving)
     {
-        ManagerMember? needed = Array.Find(leaving, member => IsHealthy(member) && !HasMajority([.. _members.Except([member])]));
+        ManagerMember? needed = Array.Find(leaving, member => IsHealthy(member) && !HasQuorum([.. _members.Except([member])]));
         return needed is not null && candidates.View.Get<Node>(needed.NodeId) is { } node
             ? new(ManagerChangeKind.CancelDemotion, node, "its demotion cannot complete, because another manager is lost")
             : null;

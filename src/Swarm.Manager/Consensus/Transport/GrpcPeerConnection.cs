@@ -16,7 +16,7 @@ internal sealed record GrpcPeerConnection(RaftTransport Transport, RaftPeer Peer
     /// <summary>Makes the calls.</summary>
     public CallInvoker Invoker => Connection.Invoker;
 
-    /// <summary>Creates the options of a call with a time limit.</summary>
+    /// <summary>Creates the options of a call with a timeout.</summary>
     public CallOptions CreateCallOptions(TimeSpan timeout) =>
         new(deadline: Transport.Mailbox.Time.GetUtcNow().UtcDateTime + timeout, cancellationToken: Stop);
 

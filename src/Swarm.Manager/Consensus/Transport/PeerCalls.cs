@@ -20,7 +20,7 @@ internal sealed class PeerCalls(GrpcPeerConnection peer, Func<PeerQueue, Excepti
     {
         while (!isOrdered && _parallel >= RaftTransportLimits.MaxParallelCalls)
         {
-            // Each call has a time limit, so this wait always ends.
+            // Each call has a timeout, so this wait always ends.
             await (_ended ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
 

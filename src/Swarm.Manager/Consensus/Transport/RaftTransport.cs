@@ -100,7 +100,7 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     public Task<bool> IsHealthyAsync(ulong id) =>
         Link(id) is { } link ? Mailbox.RunAsync(async () => await link.IsHealthyAsync() == true) : Task.FromResult(false);
 
-    /// <summary>Checks whether the process of a member seems to have ended: a call fails before its time limit.</summary>
+    /// <summary>Checks whether the process of a member seems to have ended: a call fails before its timeout.</summary>
     /// <returns>False if the member is healthy, paused, silent or unknown.</returns>
     public Task<bool> HasEndedAsync(ulong id) =>
         Link(id) is { } link ? Mailbox.RunAsync(async () => await link.IsHealthyAsync() == false) : Task.FromResult(false);

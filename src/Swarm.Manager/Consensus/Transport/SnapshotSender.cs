@@ -66,7 +66,7 @@ internal static class SnapshotSender
                 break;
             }
 
-            // Only each chunk has a time limit. A large snapshot can take long, as long as it makes progress.
+            // Only each chunk has a timeout. A large snapshot can take long, as long as it makes progress.
             late.Change(RaftTransportLimits.SnapshotChunkTimeout, Timeout.InfiniteTimeSpan);
             await call.RequestStream.WriteAsync(
                 new RaftEnvelope(new RaftMessageWire(message, chunk.AsMemory(0, length))),

@@ -17,7 +17,7 @@ namespace Swarm.Manager;
 /// <param name="secrets">The data of secrets that have a driver. Null if there are none.</param>
 internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOutputs outputs, DriverSecrets? secrets = null)
 {
-    // This many changes need as much processor time as a message and the report that follows it.
+    // This many changes need as much CPU time as a message and the report that follows it.
     private const double ChangesPerMessage = 50;
 
     private static readonly TimeSpan Burst = TimeSpan.FromSeconds(2);

@@ -55,7 +55,8 @@ internal sealed class NodeLiveness
     }
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
-    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_absentNodes.NextTimer, _closed.NextTimer, _statuses.NextTimer, _silentLinks.Next);
+    public DateTimeOffset? NextTimer =>
+        TimerQueue.Earliest(_absentNodes.NextTimer, _closed.NextTimer, _statuses.NextTimer, _silentLinks.Next);
 
     /// <summary>How often a node missed its heartbeats without an announced shutdown.</summary>
     public long LostNodes { get; private set; }

@@ -139,7 +139,10 @@ internal sealed class AllocatedNetwork(string id)
     {
         HasConflict = hasConflict;
         _warning = hasConflict
-            ? StatusMarkers.NetworkProblem(Name, "has the same addresses or VXLAN number as another network. Create a new network, and move the services to it")
+            ? StatusMarkers.NetworkProblem(
+                Name,
+                "has the same addresses or VXLAN number as another network. Create a new network, and move the services to it"
+            )
             : null;
     }
 

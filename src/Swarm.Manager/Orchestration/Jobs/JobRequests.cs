@@ -177,7 +177,7 @@ internal static class JobRequests
 
         // The program of a worker can start before a manager has created the job.
         throw job is null
-        && state.All<Node>().Any(n => n.Description?.Engine?.Labels.ContainsKey(ProgramLabels.ServicePrefix + name) == true)
+        && state.All<Node>().Any(n => n.Description?.Engine?.Labels.ContainsKey(ApplicationLabels.ServicePrefix + name) == true)
             ? new SwarmException(
                 SwarmErrorCode.Unavailable,
                 $"no manager has created the job '{name}' yet. Deploy its program on a manager"

@@ -10,7 +10,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Requests the moves that spread the services whose code is part of the host programs. Not thread-safe.</summary>
+/// <summary>Requests the moves that spread the services whose code is part of the applications. Not thread-safe.</summary>
 /// <remarks>
 /// The constraint for the version of the program identifies these services. So their specs need no setting, and an upgrade does not
 /// change them. Only the delays are kept in memory. A new leader starts with the first delay.
@@ -114,7 +114,7 @@ internal sealed class AutomaticMoves(PlacementOptions placement)
     private static bool Spreads(Service? service) =>
         service?.Spec is { Replicated: not null, Task.Placement: { } rules } spec
         && spec.Task.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
-        && rules.Constraints.Any(static c => c.StartsWith(ProgramLabels.ConstraintPrefix, StringComparison.Ordinal));
+        && rules.Constraints.Any(static c => c.StartsWith(ApplicationLabels.ConstraintPrefix, StringComparison.Ordinal));
 
     private void Track(string id, Service? service)
     {

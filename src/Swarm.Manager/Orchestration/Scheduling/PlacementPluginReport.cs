@@ -13,7 +13,7 @@ public static class PlacementPluginReport
     internal const string Label = "swarm.ext.v1.placement-plugins";
 
     /// <summary>Adds the names of plugins to the engine labels of a node. Does nothing if there are no plugins.</summary>
-    /// <param name="plugins">The plugins of the host program, without the plugins of <see cref="PlacementPlugins.Default"/>.</param>
+    /// <param name="plugins">The plugins of the application, without the plugins of <see cref="PlacementPlugins.Default"/>.</param>
     /// <param name="engineLabels">The engine labels that the node reports.</param>
     public static void AddTo(IDictionary<string, string> engineLabels, IReadOnlyCollection<IPlacementPlugin> plugins)
     {

@@ -9,7 +9,7 @@ namespace Swarm.Manager;
 /// <summary>Checks whether a spec allows a node, without regard to the load of the node.</summary>
 internal static class NodeFit
 {
-    private const string ProgramKey = "engine.labels." + ProgramLabels.ServicePrefix;
+    private const string ApplicationKey = "engine.labels." + ApplicationLabels.ServicePrefix;
 
     /// <summary>Whether the node meets all placement constraints. No node meets an invalid constraint.</summary>
     public static bool Matches(TaskSpec? spec, Node node) => MeetsAll(spec, node, static (constraint, node) => constraint.Matches(node));
@@ -20,11 +20,11 @@ internal static class NodeFit
     public static bool Allows(TaskSpec? spec, Node node) => MeetsAll(spec, node, static (constraint, node) => constraint.Allows(node));
 
     /// <summary>
-    /// Whether a task of an earlier spec stays on its node until the host program of the node is updated. The code of the task is part of
+    /// Whether a task of an earlier spec stays on its node until the application of the node is updated. The code of the task is part of
     /// this program. So the node cannot run the current spec yet, and without this rule it would run nothing.
     /// </summary>
-    public static bool WaitsForProgram(ClusterTask task, TaskSpec? current, Node node) =>
-        LacksOnlyProgram(current, node) && Allows(task.Spec, node);
+    public static bool WaitsForApplication(ClusterTask task, TaskSpec? current, Node node) =>
+        LacksOnlyApplication(current, node) && Allows(task.Spec, node);
 
     private static bool MeetsAll(TaskSpec? spec, Node node, Func<ConstraintExpression, Node, bool> isMet)
     {
@@ -44,14 +44,14 @@ internal static class NodeFit
         return true;
     }
 
-    private static bool LacksOnlyProgram(TaskSpec? spec, Node node)
+    private static bool LacksOnlyApplication(TaskSpec? spec, Node node)
     {
         if (spec?.Placement is not { } placement)
         {
             return false;
         }
 
-        bool lacksProgram = false;
+        bool lacksApplication = false;
         foreach (string text in placement.Constraints)
         {
             if (!ConstraintExpression.TryParse(text, out ConstraintExpression? constraint, out _))
@@ -61,15 +61,15 @@ internal static class NodeFit
 
             if (!constraint.Matches(node))
             {
-                if (!constraint.Key.StartsWith(ProgramKey, StringComparison.OrdinalIgnoreCase))
+                if (!constraint.Key.StartsWith(ApplicationKey, StringComparison.OrdinalIgnoreCase))
                 {
                     return false;
                 }
 
-                lacksProgram = true;
+                lacksApplication = true;
             }
         }
 
-        return lacksProgram;
+        return lacksApplication;
     }
 }

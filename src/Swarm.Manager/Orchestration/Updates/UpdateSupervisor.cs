@@ -26,8 +26,8 @@ internal sealed class UpdateSupervisor(
     // How often an update that tolerates failures checks again whether a node is suitable for a slot.
     private static readonly TimeSpan NoNodeRetryInterval = TimeSpan.FromMinutes(1);
 
-    // The same for a service whose code is part of the host programs. A new program starts on one node after the other.
-    private static readonly TimeSpan NoProgramRetryInterval = TimeSpan.FromSeconds(5);
+    // The same for a service whose code is part of the applications. A new program starts on one node after the other.
+    private static readonly TimeSpan NoApplicationRetryInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Records the state of a slot after it was checked.</summary>
     /// <param name="entry">The service.</param>
@@ -129,8 +129,8 @@ internal sealed class UpdateSupervisor(
                 return new Step(Replace(service, progress, key, slot, rules, head));
             }
 
-            bool waitsForProgram = WaitsForProgram(service, failure);
-            if (!waitsForProgram)
+            bool waitsForApplication = WaitsForApplication(service, failure);
+            if (!waitsForApplication)
             {
                 progress.Failed.TryAdd(key, failure.Text);
                 if (GetFailure(progress, rules) is { } reason)
@@ -139,7 +139,7 @@ internal sealed class UpdateSupervisor(
                 }
             }
 
-            progress.WithoutNode[key] = now.After(waitsForProgram ? NoProgramRetryInterval : NoNodeRetryInterval);
+            progress.WithoutNode[key] = now.After(waitsForApplication ? NoApplicationRetryInterval : NoNodeRetryInterval);
             due ??= progress.WithoutNode[key];
         }
 
@@ -148,9 +148,9 @@ internal sealed class UpdateSupervisor(
     }
 
     // The manager that updates the service can start before any node has reported the new version of the program, even its own node.
-    private static bool WaitsForProgram(Service service, PlacementFailure failure) =>
+    private static bool WaitsForApplication(Service service, PlacementFailure failure) =>
         service.Spec?.Task?.Placement is { } placement
-        && placement.Constraints.Any(static c => c.StartsWith(ProgramLabels.ConstraintPrefix, StringComparison.Ordinal))
+        && placement.Constraints.Any(static c => c.StartsWith(ApplicationLabels.ConstraintPrefix, StringComparison.Ordinal))
         && failure.Counts.Any(static c =>
             c.Reason is PlacementReason.ConstraintNotMet or PlacementReason.NodeNotReady or PlacementReason.NodeNotDescribed
         );

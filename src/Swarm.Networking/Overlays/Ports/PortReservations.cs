@@ -67,10 +67,7 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
 
         return desired with
         {
-            Networks =
-            [
-                .. desired.Networks.Select(n => n with { Ports = [.. n.Ports.Where(p => !taken.Contains((p.Protocol, p.Port)))] }),
-            ],
+            Networks = [.. desired.Networks.Select(n => n with { Ports = [.. n.Ports.Where(p => !taken.Contains((p.Protocol, p.Port)))] })],
         };
     }
 
@@ -155,7 +152,10 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
     )
     {
         failures.Add(
-            new UnpublishedPortException($"Port {port}/{protocol.ToString().ToLowerInvariant()} of this host is not published: {reason}.", cause)
+            new UnpublishedPortException(
+                $"Port {port}/{protocol.ToString().ToLowerInvariant()} of this host is not published: {reason}.",
+                cause
+            )
         );
         return new UnpublishedPort(protocol, port, reason);
     }

@@ -23,7 +23,9 @@ internal static class PublishedPortForwarding
     /// <param name="uplink">The address of the link to the host, in the namespace of the network.</param>
     public static IEnumerable<PacketRule> RedirectToNetwork(OverlayNetwork network, IPAddress uplink)
     {
-        IEnumerable<PublishedPort> portsOfFamily = network.Ports.Where(p => p.HostAddress is null || p.HostAddress.AddressFamily == uplink.AddressFamily);
+        IEnumerable<PublishedPort> portsOfFamily = network.Ports.Where(p =>
+            p.HostAddress is null || p.HostAddress.AddressFamily == uplink.AddressFamily
+        );
         foreach (PublishedPort port in portsOfFamily)
         {
             var rule = new PacketRule(PacketHook.TranslateArriving, new PacketAction.Redirect([new PacketTarget(uplink, 0, 1)]))

@@ -6,8 +6,8 @@ using System.Runtime.InteropServices;
 namespace Swarm.Raft.Internal;
 
 /// <summary>
-/// Calculates CRC-32C (Castagnoli) with the instruction of the processor, if there is one. The result is not inverted, so that it can be
-/// continued. The instruction takes three cycles, but the processor can start one in each cycle. So three blocks are processed in parallel.
+/// Calculates CRC-32C (Castagnoli) with the instruction of the CPU, if there is one. The result is not inverted, so that it can be
+/// continued. The instruction takes three cycles, but the CPU can start one in each cycle. So three blocks are processed in parallel.
 /// A table then combines the three results (Gopal and others, "Fast CRC computation for iSCSI polynomial using CRC32 instruction", 2011).
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -82,7 +82,11 @@ public sealed class SimulatedDisk : IBlockFileSystem
                 1 => 100,
                 _ => 1 + _random.Next(99),
             };
-            SimulatedContents[] allFiles = _visible.Values.Concat(_durable.Values).Concat(_pending.Select(p => p.File)).Distinct().ToArray();
+            SimulatedContents[] allFiles = _visible
+                .Values.Concat(_durable.Values)
+                .Concat(_pending.Select(p => p.File))
+                .Distinct()
+                .ToArray();
             foreach (SimulatedContents file in allFiles)
             {
                 file.LosePower(_random, luck);
@@ -111,7 +115,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     /// Simulates the end of the program, while the machine continues. All written data is kept, durable or not. Open files and locks become
     /// invalid.
     /// </summary>
-    public void KillProgram()
+    public void KillProcess()
     {
         lock (_lock)
         {

@@ -62,7 +62,7 @@ public static class SafeFile
             return;
         }
 
-        using SafeFileHandle directory = LibC.TryOpen(path, Linux.O_RDONLY | ProcessorConstants.Current.O_DIRECTORY);
+        using SafeFileHandle directory = LibC.TryOpen(path, Linux.O_RDONLY | ArchitectureConstants.Current.O_DIRECTORY);
         if (directory.IsInvalid)
         {
             throw LibC.Failure($"cannot open directory {path}");

@@ -226,7 +226,7 @@ internal abstract record JoinStep
     /// </summary>
     /// <param name="RootPem">The root certificate to trust.</param>
     /// <param name="Request">The request to send. It contains the join token, so do not log it.</param>
-    /// <param name="Timeout">The time limit.</param>
+    /// <param name="Timeout">The timeout.</param>
     public sealed record RequestCertificate(ByteString RootPem, IssueNodeCertificateRequest Request, TimeSpan Timeout) : JoinStep
     {
         public override string ToString() => nameof(RequestCertificate);
@@ -238,7 +238,7 @@ internal abstract record JoinStep
     /// </summary>
     /// <param name="RootPem">The root certificate to trust.</param>
     /// <param name="Request">The request to send.</param>
-    /// <param name="Timeout">The time limit. The manager responds only when the status has changed.</param>
+    /// <param name="Timeout">The timeout. The manager responds only when the status has changed.</param>
     public sealed record PollStatus(ByteString RootPem, NodeCertificateStatusRequest Request, TimeSpan Timeout) : JoinStep;
 
     /// <summary>Wait, then report <see cref="JoinOutcome.PauseOver"/>.</summary>

@@ -23,7 +23,7 @@ public sealed class JoinOptions
     /// <summary>Gets or sets the delay between two tries. Default: 2 s.</summary>
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>Gets or sets the time limit for one call. Default: 5 s. Must be greater than 0.</summary>
+    /// <summary>Gets or sets the timeout for one call. Default: 5 s. Must be greater than 0.</summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Swarm.Testing;
 
-    /// <summary>Cases that call the methods of a task controller in every allowed order, in every phase of a task.</summary>
+/// <summary>Cases that call the methods of a task controller in every allowed order, in every phase of a task.</summary>
 internal static class OrderCases
 {
     public static void AddTo(CaseList cases)

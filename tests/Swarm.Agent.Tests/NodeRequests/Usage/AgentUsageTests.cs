@@ -43,7 +43,7 @@ public sealed class AgentUsageTests
                 _manager.UsageReports[1].Tasks[1].NanoCpus
             )
         );
-        Assert.Equal(TimeSpan.FromSeconds(7), _manager.UsageReports[1].Tasks[1].ProcessorTime.ToTimeSpan());
+        Assert.Equal(TimeSpan.FromSeconds(7), _manager.UsageReports[1].Tasks[1].CpuTime.ToTimeSpan());
     }
 
     [Fact]

@@ -37,7 +37,7 @@ public sealed class UsageRatesTests
 
         TaskUsage usage = Assert.Single(Update(seconds, ("t1", after)));
 
-        Assert.Equal((nanoCpus, after), (usage.NanoCpus, (int)usage.ProcessorTime.Seconds));
+        Assert.Equal((nanoCpus, after), (usage.NanoCpus, (int)usage.CpuTime.Seconds));
     }
 
     private List<TaskUsage> Update(int second, params (string Task, int ProcessorSeconds)[] tasks) =>

@@ -26,7 +26,7 @@ internal sealed partial class CaptureReplay(ApiCluster cluster, string files, Ac
     private TimeSpan _repeatLimit = Limit;
 
     /// <summary>
-    /// Gets the time limit of a run. While many runs still differ, set SWARM_REPLAY_LIMIT to a small number of seconds. Then a run that
+    /// Gets the timeout of a run. While many runs still differ, set SWARM_REPLAY_LIMIT to a small number of seconds. Then a run that
     /// never ends delays the others only for a short time.
     /// </summary>
     private static TimeSpan Limit { get; } =

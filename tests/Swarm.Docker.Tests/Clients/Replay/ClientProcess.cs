@@ -66,7 +66,7 @@ internal sealed partial class ClientProcess : IDisposable
     }
 
     /// <summary>Waits until the client ends, or until a condition is true.</summary>
-    /// <returns>False if neither happened within the time limit.</returns>
+    /// <returns>False if neither happened within the timeout.</returns>
     public async Task<bool> WaitAsync(TimeSpan limit, Func<bool> condition)
     {
         var watch = Stopwatch.StartNew();

@@ -8,7 +8,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests.Transport;
 
-/// <summary>Tests what a server writes to the log of its host program.</summary>
+/// <summary>Tests what a server writes to the log of its application.</summary>
 public sealed class ServerLogTests
 {
     private readonly TestCluster _cluster = new();

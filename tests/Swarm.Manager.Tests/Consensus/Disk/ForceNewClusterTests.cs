@@ -46,7 +46,7 @@ public sealed class ForceNewClusterTests
                 self
             );
             Assert.Equal([2UL, 3UL, 4UL], running.Consensus.Members.RemovedIds);
-            Assert.False(running.Consensus.Members.IsRemovedByMajority(2));
+            Assert.False(running.Consensus.Members.IsRemovedByQuorum(2));
 
             Mailbox work = running.Host.Create("test");
             loop.Run(work, () => running.Writer.SubmitAsync("create", tx => tx.Create(

@@ -29,7 +29,7 @@ public sealed class MembersFileTests
         new MembersFile(Path, _disk).LoadInto(loaded);
         Assert.Equal(saved.All, loaded.All);
         Assert.Equal([7UL, 8UL, 9UL], loaded.RemovedIds);
-        Assert.Equal((false, true), (loaded.IsRemovedByMajority(8), loaded.IsRemovedByMajority(9)));
+        Assert.Equal((false, true), (loaded.IsRemovedByQuorum(8), loaded.IsRemovedByQuorum(9)));
         Assert.Equal(RaftPeerKind.Native, loaded.Find(1)!.Kind);
         Assert.Equal(RaftPeerKind.SwarmKit, loaded.Find(2)!.Kind);
         Assert.Equal(RaftPeerKind.Unknown, loaded.Find(ulong.MaxValue)!.Kind);

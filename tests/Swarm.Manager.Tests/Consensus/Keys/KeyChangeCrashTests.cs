@@ -78,7 +78,7 @@ public sealed class KeyChangeCrashTests
                 }
                 else
                 {
-                    disk.KillProgram();
+                    disk.KillProcess();
                 }
 
                 outcomes |= 1 << (int)outcome.Reached;

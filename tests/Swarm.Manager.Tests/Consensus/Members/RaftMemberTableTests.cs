@@ -18,12 +18,12 @@ public sealed class RaftMemberTableTests
         var sender = new RaftMemberTable();
         var receiver = new RaftMemberTable();
         sender.Remove(8);
-        sender.Remove(9, byMajority: true);
+        sender.Remove(9, byQuorum: true);
 
         receiver.Reset([], sender.ToSnapshot().Removed);
 
         Assert.Equal([8UL, 9UL], receiver.RemovedIds);
-        Assert.Equal((false, true), (receiver.IsRemovedByMajority(8), receiver.IsRemovedByMajority(9)));
+        Assert.Equal((false, true), (receiver.IsRemovedByQuorum(8), receiver.IsRemovedByQuorum(9)));
     }
 
     [Fact]
@@ -66,7 +66,7 @@ public sealed class RaftMemberTableTests
             call
         );
 
-        Assert.Equal((true, !isForced), (response.Removed, response.RemovedByMajority));
+        Assert.Equal((true, !isForced), (response.Removed, response.RemovedByQuorum));
     }
 
     [Fact]

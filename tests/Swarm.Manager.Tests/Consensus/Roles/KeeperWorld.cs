@@ -47,7 +47,7 @@ internal sealed class KeeperWorld(int wanted)
 
     public IEnumerable<Node> Nodes => State.View.All<Node>();
 
-    private bool HasMajority => 2 * _group.Count(m => m.Value && IsOn(m.Key)) > _group.Count(static m => m.Value);
+    private bool HasQuorum => 2 * _group.Count(m => m.Value && IsOn(m.Key)) > _group.Count(static m => m.Value);
 
     /// <summary>Creates a cluster with a machine for each letter. The first node is the leader.</summary>
     public static KeeperWorld Create(int wanted, string managers, string workers = "")
@@ -125,12 +125,12 @@ internal sealed class KeeperWorld(int wanted)
         for (int i = 0; i < seconds; i++)
         {
             State.Now += TimeSpan.FromSeconds(1);
-            if (HasMajority)
+            if (HasQuorum)
             {
                 ChangeGroup();
             }
 
-            if (HasMajority && !(IsOn(Leader) && _group.GetValueOrDefault(Leader)))
+            if (HasQuorum && !(IsOn(Leader) && _group.GetValueOrDefault(Leader)))
             {
                 Elect(_group.First(m => m.Value && IsOn(m.Key)).Key);
             }
@@ -142,7 +142,12 @@ internal sealed class KeeperWorld(int wanted)
                     m.Key,
                     _addresses[m.Key],
                     m.Key == Leader,
-                    IsOn(m.Key) switch { false => Reachability.Unreachable, true when m.Value => Reachability.Reachable, true => Reachability.Unknown }
+                    IsOn(m.Key) switch
+                    {
+                        false => Reachability.Unreachable,
+                        true when m.Value => Reachability.Reachable,
+                        true => Reachability.Unknown,
+                    }
                 )
                 {
                     IsLearner = !m.Value,
@@ -219,7 +224,7 @@ internal sealed class KeeperWorld(int wanted)
     {
         string id = change.Node.Id;
         int voters = _group.Count(static m => m.Value);
-        Assert.True(HasMajority, "a change without a majority");
+        Assert.True(HasQuorum, "a change without a majority");
         if (change.Kind == ManagerChangeKind.CancelDemotion)
         {
             Assert.True(IsOn(id) && GetTolerance(without: id) < 0, "the demotion can complete");

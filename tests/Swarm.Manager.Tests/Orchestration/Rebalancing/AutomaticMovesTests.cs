@@ -8,11 +8,11 @@ using Swarm.Scheduler;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>Tests that the work of host programs spreads without a request.</summary>
+/// <summary>Tests that the work of applications spreads without a request.</summary>
 public sealed class AutomaticMovesTests : IAsyncDisposable
 {
     private const string Mailer = "svc-mailer";
-    private const string Program = ProgramLabels.ServicePrefix + "work";
+    private const string Program = ApplicationLabels.ServicePrefix + "work";
 
     private readonly World _world = new();
 

@@ -150,7 +150,7 @@ internal static class PlantedBugs
         }
     }
 
-    /// <summary>A leader uses its lease without a time limit. So it responds to reads as long as it thinks that it leads.</summary>
+    /// <summary>A leader uses its lease without a timeout. So it responds to reads as long as it thinks that it leads.</summary>
     private sealed class StaleRead : IRaftSimulationWrapper
     {
         public Task ReadBarrierAsync(RaftNode node) => node.LeadingTerm != 0 ? Task.CompletedTask : node.ReadBarrierAsync();

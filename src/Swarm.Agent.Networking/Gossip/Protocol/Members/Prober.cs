@@ -162,7 +162,10 @@ internal sealed class Prober(GossipContext context, MemberList members, Action<M
     private void RunTurn()
     {
         var probed = _probes.Values.Select(static p => p.Member.Name).ToHashSet(StringComparer.Ordinal);
-        List<Member> doubtedMembers = members.All.Where(m => m.IsDoubted && m.IsReachable && !probed.Contains(m.Name)).Take(MaxDoubted).ToList();
+        List<Member> doubtedMembers = members
+            .All.Where(m => m.IsDoubted && m.IsReachable && !probed.Contains(m.Name))
+            .Take(MaxDoubted)
+            .ToList();
         foreach (Member doubted in doubtedMembers)
         {
             probed.Add(doubted.Name);

@@ -211,7 +211,7 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
                 {
                     machine.OnTimer(Now);
 
-                    // Otherwise the member would use a complete processor.
+                    // Otherwise the member would use a complete CPU.
                     Assert.False(machine.NextTimer <= Now, "a timer is due again at the same time");
                     Execute(member);
                 }

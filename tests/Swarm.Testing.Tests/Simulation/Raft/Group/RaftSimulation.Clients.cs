@@ -217,7 +217,13 @@ public sealed partial class RaftSimulation
             );
 
     private static string Describe(SimulatedMember m) =>
-m switch { { Node: { } node } => $"{m.Id} term {node.Term} leader {node.Leader} applied {node.AppliedIndex}", { IsLost: true } => $"{m.Id} lost", { IsRetired: true } => $"{m.Id} retired", _ => $"{m.Id} down" };
+        m switch
+        {
+            { Node: { } node } => $"{m.Id} term {node.Term} leader {node.Leader} applied {node.AppliedIndex}",
+            { IsLost: true } => $"{m.Id} lost",
+            { IsRetired: true } => $"{m.Id} retired",
+            _ => $"{m.Id} down",
+        };
 
     private sealed record Operation(int Client, long Call, RegisterInput Input, Task Task, SimulatedMember Member, RegisterMachine Machine);
 }

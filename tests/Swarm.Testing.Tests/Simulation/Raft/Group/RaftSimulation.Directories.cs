@@ -357,7 +357,7 @@ public sealed partial class RaftSimulation
 
         RunUntil(_loop.Now + (30 * Second));
         var reports = _processes.Values.Where(static p => p.Start is not null).ToDictionary(static p => AddressOf(p.ConfiguredId), Report);
-        ulong[] reported = MemberReport.FindLostMajority(reports);
+        ulong[] reported = MemberReport.FindLostQuorum(reports);
         if (!reported.SequenceEqual(lost) || _invariants.LeaderCount != leaders)
         {
             throw new RaftSimulationException(

@@ -313,7 +313,7 @@ public sealed partial class RaftSimulation
         }
         else
         {
-            member.Files.KillProgram();
+            member.Files.KillProcess();
         }
     }
 

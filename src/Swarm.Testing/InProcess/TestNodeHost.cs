@@ -9,10 +9,10 @@ using Swarm.Runtime;
 namespace Swarm.Testing;
 
 /// <summary>
-/// The host program of a node in a test cluster. It adds the node with <c>AddSwarmNode</c>, so that everything works as in a real program.
+/// The application of a node in a test cluster. It adds the node with <c>AddSwarmNode</c>, so that everything works as in a real program.
 /// A real host starts its services on the thread pool. This program starts them in a mailbox, because a fake clock waits for mailboxes.
 /// </summary>
-internal sealed class TestNodeProgram : IAsyncDisposable
+internal sealed class TestNodeHost : IAsyncDisposable
 {
     private readonly ServiceProvider _services;
     private readonly ApplicationLifetime _lifetime;
@@ -21,7 +21,7 @@ internal sealed class TestNodeProgram : IAsyncDisposable
     /// <param name="options">The options of the node.</param>
     /// <param name="dependencies">The dependencies of the node. Its executors are used in addition to the in-process executor.</param>
     /// <param name="configure">Adds work and extensions to the node.</param>
-    public TestNodeProgram(SwarmNodeOptions options, SwarmNodeDependencies dependencies, Action<ISwarmBuilder> configure)
+    public TestNodeHost(SwarmNodeOptions options, SwarmNodeDependencies dependencies, Action<ISwarmBuilder> configure)
     {
         var services = new ServiceCollection();
         services.AddLogging(logging =>

@@ -10,7 +10,7 @@ using Swarm.Unix.Internal;
 namespace Swarm.Agent.Requests;
 
 /// <summary>Reads pages in the text format of Prometheus ("Exposition formats", version 0.0.4). Thread-safe.</summary>
-internal static class MetricsPage
+internal static class MetricsEndpoint
 {
     private const int MaxBytes = 4 << 20;
 

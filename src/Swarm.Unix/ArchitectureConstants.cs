@@ -6,13 +6,13 @@ using System.Runtime.InteropServices;
 namespace Swarm.Unix.Internal;
 
 /// <summary>
-/// Constants of the Linux kernel that depend on the processor. This is the only place for such constants. The names are those of the kernel
+/// Constants of the Linux kernel that depend on the CPU. This is the only place for such constants. The names are those of the kernel
 /// headers. A test compares all values with the headers of both architectures.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ProcessorConstants
+public sealed record ArchitectureConstants
 {
-    internal static readonly ProcessorConstants X64 = new()
+    internal static readonly ArchitectureConstants X64 = new()
     {
         O_DIRECTORY = 0x10000,
         O_NOFOLLOW = 0x20000,
@@ -22,7 +22,7 @@ public sealed record ProcessorConstants
         SYS_setresgid = 119,
     };
 
-    internal static readonly ProcessorConstants Arm64 = new()
+    internal static readonly ArchitectureConstants Arm64 = new()
     {
         O_DIRECTORY = 0x4000,
         O_NOFOLLOW = 0x8000,
@@ -32,8 +32,8 @@ public sealed record ProcessorConstants
         SYS_setresgid = 149,
     };
 
-    /// <summary>Gets the constants of the processor that runs this program.</summary>
-    public static readonly ProcessorConstants Current = RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? Arm64 : X64;
+    /// <summary>Gets the constants of the CPU that runs this program.</summary>
+    public static readonly ArchitectureConstants Current = RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? Arm64 : X64;
 
     /// <summary>Gets a value indicating whether the constants are correct for this system.</summary>
     public static bool IsSupported =>

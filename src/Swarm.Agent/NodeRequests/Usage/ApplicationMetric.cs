@@ -9,8 +9,8 @@ using Swarm.Runtime;
 
 namespace Swarm.Agent.Internal;
 
-/// <summary>A metric that the host program supplies. Its value is the total of a service.</summary>
+/// <summary>A metric that the application supplies. Its value is the total of a service.</summary>
 /// <param name="Name">The name in the target "metric=NAME:VALUE".</param>
 /// <param name="Read">Reads the value.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ProgramMetric(string Name, Func<CancellationToken, Task<double>> Read);
+public sealed record ApplicationMetric(string Name, Func<CancellationToken, Task<double>> Read);

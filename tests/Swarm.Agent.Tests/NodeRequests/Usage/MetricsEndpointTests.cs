@@ -13,7 +13,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Agent.Tests.Requests;
 
 /// <summary>Tests how metrics are read from a page in Prometheus's format.</summary>
-public sealed class MetricsPageTests
+public sealed class MetricsEndpointTests
 {
     [Theory]
     [InlineData("# HELP jobs 9\n# TYPE jobs gauge\njobs 1.5e1\njobs_old 100\n", 15.0, false)]
@@ -26,7 +26,7 @@ public sealed class MetricsPageTests
     [InlineData("jobs{queue=\"a\" 1", double.NaN, false)]
     [InlineData("<html>jobs 3</html>\njobs", null, false)]
     public void Find_Page_AddsTheSamplesOfTheMetric(string page, double? sum, bool isCounter) =>
-        Assert.Equal((sum, isCounter), MetricsPage.Find(page, "jobs"));
+        Assert.Equal((sum, isCounter), MetricsEndpoint.Find(page, "jobs"));
 
     [Theory]
     [InlineData("jobs{queue=\"mail\"}", 3.0)]
@@ -35,7 +35,9 @@ public sealed class MetricsPageTests
     public void Find_MetricWithLabels_AddsOnlyTheirSamples(string metric, double? sum) =>
         Assert.Equal(
             sum,
-            MetricsPage.Find("jobs{queue=\"mail\"} 1\njobs{host=\"b\",queue=\"mail\"} 2\njobs{old_queue=\"mail\"} 4\njobs 8", metric).Sum
+            MetricsEndpoint
+                .Find("jobs{queue=\"mail\"} 1\njobs{host=\"b\",queue=\"mail\"} 2\njobs{old_queue=\"mail\"} 4\njobs 8", metric)
+                .Sum
         );
 
     [Theory]
@@ -45,7 +47,7 @@ public sealed class MetricsPageTests
     public async Task Read_LinkLocalAddress_IsRejected(string url) =>
         Assert.Contains(
             "link-local",
-            (await Assert.ThrowsAsync<HttpRequestException>(() => MetricsPage.ReadAsync(url, null, CancellationToken.None))).Message
+            (await Assert.ThrowsAsync<HttpRequestException>(() => MetricsEndpoint.ReadAsync(url, null, CancellationToken.None))).Message
         );
 
     [Fact]
@@ -58,13 +60,16 @@ public sealed class MetricsPageTests
             new ThreadPoolMailboxFactory(time).Create("agent"),
             NullLogger.Instance
         );
-        var meter = new LoadMeter(new Dictionary<string, (ProgramMetric, Mailbox)>(), usage, static () => [], time) { IsManager = true };
+        var meter = new LoadMeter(new Dictionary<string, (ApplicationMetric, Mailbox)>(), usage, static () => [], time)
+        {
+            IsManager = true,
+        };
         using var server = new TcpListener(IPAddress.Loopback, 0);
         server.Start();
-        var service = new ScaledService { MetricsPage = $"http://{server.LocalEndpoint}/m", Metrics = { "jobs", "calls_total" } };
+        var service = new ScaledService { MetricsEndpoint = $"http://{server.LocalEndpoint}/m", Metrics = { "jobs", "calls_total" } };
 
         Assert.Equal(["3"], await MeasureAsync("200 OK", "jobs 3\ncalls_total 100\n"));
-        Assert.Equal([$"the page {service.MetricsPage} does not contain it", "8"], await MeasureAsync("200 OK", "calls_total 140\n"));
+        Assert.Equal([$"the page {service.MetricsEndpoint} does not contain it", "8"], await MeasureAsync("200 OK", "calls_total 140\n"));
         Assert.Equal(["3", "-1"], await MeasureAsync("200 OK", "jobs 3\ncalls_total -1\n"));
         Assert.All(await MeasureAsync("503 Busy", "jobs 0\n"), static error => Assert.Contains("503 (Busy)", error));
 

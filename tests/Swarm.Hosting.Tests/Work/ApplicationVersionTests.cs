@@ -2,7 +2,7 @@
 namespace Swarm.Hosting.Tests.Work;
 
 /// <summary>Tests the order of program versions.</summary>
-public sealed class ProgramVersionTests
+public sealed class ApplicationVersionTests
 {
     private static readonly string[] Ordered =
     [
@@ -24,11 +24,11 @@ public sealed class ProgramVersionTests
     [Fact]
     public void CompareTo_HasTheOrderOfSemanticVersioning()
     {
-        ProgramVersion[] versions = [.. Ordered.Select(Parse)];
+        ApplicationVersion[] versions = [.. Ordered.Select(Parse)];
 
         for (int i = 0; i < versions.Length; i++)
         {
-            ProgramVersion version = versions[i];
+            ApplicationVersion version = versions[i];
             Assert.All(versions[..i], lower =>
                 Assert.True(version.CompareTo(lower) > 0 && lower.CompareTo(version) < 0, $"{lower}, {version}")
             );
@@ -51,11 +51,11 @@ public sealed class ProgramVersionTests
     [InlineData("1.-2")]
     [InlineData("1.0.0-")]
     [InlineData("1.0.0-a b")]
-    public void TryParse_OtherText_IsFalse(string? text) => Assert.False(ProgramVersion.TryParse(text, out _));
+    public void TryParse_OtherText_IsFalse(string? text) => Assert.False(ApplicationVersion.TryParse(text, out _));
 
-    private static ProgramVersion Parse(string text)
+    private static ApplicationVersion Parse(string text)
     {
-        Assert.True(ProgramVersion.TryParse(text, out ProgramVersion? version), text);
+        Assert.True(ApplicationVersion.TryParse(text, out ApplicationVersion? version), text);
         return version;
     }
 }

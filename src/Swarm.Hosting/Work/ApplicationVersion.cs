@@ -9,13 +9,13 @@ namespace Swarm.Hosting;
 /// The version of a program, with the order of Semantic Versioning 2.0 (§11): 1.0.0-beta.2, 1.0.0-beta.11, 1.0.0, 1.2.0, 1.10.0. One to
 /// four numbers are allowed, because .NET assemblies have four. Immutable.
 /// </summary>
-internal sealed class ProgramVersion : IComparable<ProgramVersion>
+internal sealed class ApplicationVersion : IComparable<ApplicationVersion>
 {
     private const int MaxNumbers = 4;
     private readonly int[] _numbers;
     private readonly string[] _preRelease;
 
-    private ProgramVersion(int[] numbers, string[] preRelease)
+    private ApplicationVersion(int[] numbers, string[] preRelease)
     {
         _numbers = numbers;
         _preRelease = preRelease;
@@ -25,14 +25,14 @@ internal sealed class ProgramVersion : IComparable<ProgramVersion>
     /// Gets the version of the program that is running: the informational version of its entry assembly, or its assembly version. 0.0.0 if
     /// there is no entry assembly.
     /// </summary>
-    public static ProgramVersion Current { get; } = Find(Assembly.GetEntryAssembly());
+    public static ApplicationVersion Current { get; } = Find(Assembly.GetEntryAssembly());
 
     /// <summary>Gets whether this is 1.0.0, the version of a project that sets no version.</summary>
     public bool IsDefault => _numbers is [1, 0, 0, 0] && _preRelease.Length == 0;
 
     /// <summary>Parses a version. The build number after a + is ignored.</summary>
     /// <returns>False if the text is not a version.</returns>
-    public static bool TryParse(string? text, [NotNullWhen(true)] out ProgramVersion? version)
+    public static bool TryParse(string? text, [NotNullWhen(true)] out ApplicationVersion? version)
     {
         version = null;
         string[] parts = (text ?? "").Split('+', 2)[0].Split('-', 2);
@@ -52,11 +52,11 @@ internal sealed class ProgramVersion : IComparable<ProgramVersion>
             }
         }
 
-        version = new ProgramVersion(values, preRelease);
+        version = new ApplicationVersion(values, preRelease);
         return true;
     }
 
-    public int CompareTo(ProgramVersion? other)
+    public int CompareTo(ApplicationVersion? other)
     {
         if (other is null)
         {
@@ -89,12 +89,12 @@ internal sealed class ProgramVersion : IComparable<ProgramVersion>
         return _preRelease.Length == 0 ? numbers : $"{numbers}-{string.Join('.', _preRelease)}";
     }
 
-    private static ProgramVersion Find(Assembly? program)
+    private static ApplicationVersion Find(Assembly? program)
     {
         string? informational = program?.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion;
-        return TryParse(informational, out ProgramVersion? version) || TryParse(program?.GetName().Version?.ToString(), out version)
+        return TryParse(informational, out ApplicationVersion? version) || TryParse(program?.GetName().Version?.ToString(), out version)
             ? version
-            : new ProgramVersion(new int[MaxNumbers], []);
+            : new ApplicationVersion(new int[MaxNumbers], []);
     }
 
     private static bool IsIdentifier(string text) => text.Length > 0 && text.All(static c => char.IsAsciiLetterOrDigit(c) || c == '-');

@@ -3,9 +3,9 @@ using System.ComponentModel;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>The engine labels with which a node reports the versions of the services that its host program declares.</summary>
+/// <summary>The engine labels with which a node reports the versions of the services that its application declares.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public static class ProgramLabels
+public static class ApplicationLabels
 {
     /// <summary>
     /// The first part of the label. The name of the service follows. The value is the version. A task whose code is part of the host
