@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.AspNetCore.Authentication;
-using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
@@ -18,14 +16,6 @@ namespace Microsoft.AspNetCore.Builder;
 /// <summary>Adds the dashboard of a cluster to a web application.</summary>
 public static class SwarmDashboardEndpointExtensions
 {
-    private const string NoUsers =
-        "The dashboard does not know who may open it. Add services.AddAuthentication() with a scheme and services.AddAuthorization() to the "
-        + "application. To allow everyone who can connect, call app.MapSwarmDashboard().AllowAnonymous()";
-
-    private const string NoPolicy =
-        "The dashboard does not know which users may open it. Call app.MapSwarmDashboard().RequireAuthorization(\"POLICY\") with a policy "
-        + "that only administrators meet, or set SwarmDashboardOptions.ChangePolicy";
-
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(20);
 
     /// <summary>
@@ -85,7 +75,7 @@ public static class SwarmDashboardEndpointExtensions
 
         RouteGroupBuilder group = endpoints.MapGroup(path.TrimEnd('/'));
         IEndpointConventionBuilder conventions = group;
-        conventions.Finally(endpoint => RequireUser(endpoint, services, options.ChangePolicy, hasLinks: login is not null));
+        conventions.Finally(endpoint => DashboardAccess.RequireUser(endpoint, services, options.ChangePolicy, hasLinks: login is not null));
         MapApi(group, new ApiHandler(logger), server);
         IEndpointConventionBuilder files = group.MapGet("/{**file}", (RequestDelegate)PageFiles.SendAsync);
         if (login is not null)
@@ -121,46 +111,5 @@ public static class SwarmDashboardEndpointExtensions
         shell.UseWebSockets(new WebSocketOptions { KeepAliveInterval = KeepAliveInterval });
         shell.Run(Handle(static (s, http) => s.OpenShellAsync(http)));
         api.Map("/tasks/{id}/shell", shell.Build());
-    }
-
-    // Conventions of the caller run first. A sign-in alone is not enough, because each customer of a shop can sign in.
-    private static void RequireUser(EndpointBuilder endpoint, IServiceProvider services, string? changePolicy, bool hasLinks)
-    {
-        if (endpoint.Metadata.Any(static m => m is IAllowAnonymous))
-        {
-            return;
-        }
-
-        // An exception here would end all requests of the application without a response.
-        if (
-            services.GetService<IServiceProviderIsService>() is { } known
-            && !(known.IsService(typeof(IAuthorizationService)) && known.IsService(typeof(IAuthenticationService)))
-        )
-        {
-            endpoint.RequestDelegate = static http => ApiResponse.WriteErrorAsync(http, StatusCodes.Status500InternalServerError, NoUsers);
-            return;
-        }
-
-        if (
-            endpoint.Metadata.Any(static m =>
-                m is AuthorizationPolicy or IAuthorizeData { Policy.Length: > 0 } or IAuthorizeData { Roles.Length: > 0 }
-            )
-        )
-        {
-            return;
-        }
-
-        if (changePolicy is not null && changePolicy != DashboardLogin.Scheme)
-        {
-            endpoint.Metadata.Add(new AuthorizeAttribute(changePolicy));
-        }
-        else if (hasLinks || services.GetService<IHostEnvironment>()?.IsDevelopment() == true)
-        {
-            endpoint.Metadata.Add(new AuthorizeAttribute());
-        }
-        else
-        {
-            endpoint.RequestDelegate = static http => ApiResponse.WriteErrorAsync(http, StatusCodes.Status403Forbidden, NoPolicy);
-        }
     }
 }

@@ -68,7 +68,7 @@ public static class SwarmBuilderLeaderOnlyExtensions
 
         ScopeValue<LeaderTerm>.AddTo(builder.Services, nameof(AddLeaderOnly));
         builder.Services.AddSingleton(new LeaderOnlyWork(name, HostedWork.RunAsync<T>));
-        builder.Services.AddHostedService<LeaderOnlyService>();
+        builder.Services.AddHostedService<LeaseHostedService>();
 
         // A node needs at least one executor, also if the program has only leader-only work.
         return builder.UseInProcessExecutor(static _ => { });

@@ -19,7 +19,7 @@ public class SwarmNode : IAsyncDisposable
 {
     private readonly NodeContext _context;
     private readonly NodeTelemetry _telemetry;
-    private readonly NodeLife _life;
+    private readonly NodeLifeRunner _life;
     private bool _isStarted;
     private Task? _stopped;
 
@@ -37,7 +37,7 @@ public class SwarmNode : IAsyncDisposable
             options.Peers.Count > 0 ? new PeerList(options.Peers, dependencies.Network, dependencies.Mailboxes.Time) : null;
         _context = new NodeContext(options, dependencies);
         _telemetry = new NodeTelemetry(_context);
-        _life = new NodeLife(_context, _telemetry);
+        _life = new NodeLifeRunner(_context, _telemetry);
         if (dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
         {
             mailboxes.UnhandledException += OnUnhandledException;

@@ -22,7 +22,7 @@ internal static class OrchestrationControllers
         [
             () => new ServiceRemoval(),
             () => new NodeRemoval(),
-            () => new VersionUpdates(options.Admission),
+            () => new SecretAndConfigUpdates(options.Admission),
             () => new JobScheduler(),
             () => new ReplicatedOrchestrator(options),
             () => new GlobalOrchestrator(options),
@@ -31,11 +31,11 @@ internal static class OrchestrationControllers
             () => new ConstraintEnforcer(),
             () => new RebalanceController(options),
             () => new DefaultNetworks(),
-            () => new TaskAllocator(options),
+            () => new NetworkAllocator(options),
             () => new SchedulingController(options),
             () => new VolumeController(),
             () => new TaskReaper(options),
-            () => new HistoryPruning(options),
+            () => new RevisionPruning(options),
             () => new BlacklistPruning(),
             () => new UnusedNodeRemoval(),
         ];

@@ -327,7 +327,7 @@ public sealed class SwarmManager : IAsyncDisposable
         {
             Mailbox mailbox = manager.CreateMailbox("manager-keeper");
             manager.Parts.Add(
-                new ManagerKeeper(
+                new ManagerCountRunner(
                     count,
                     options.ReplacementDelay,
                     manager.NodeId,

@@ -98,7 +98,7 @@ public sealed class SwarmManagerOptions
     internal IReadOnlyList<ManagerFeature> EnabledFeatures { get; set; } = SwarmManager.AllFeatures;
 
     /// <summary>Gets or sets the time before a manager that is not reachable is replaced. A simulation varies it.</summary>
-    internal TimeSpan ReplacementDelay { get; set; } = ManagerKeeperMachine.ChangeDelay;
+    internal TimeSpan ReplacementDelay { get; set; } = ManagerCountMachine.ChangeDelay;
 
     /// <summary>Gets or sets the function that requests the certificate of a host name. A simulation replaces the ACME client.</summary>
     internal Func<AcmeSettings, string, string, TimeProvider, CancellationToken, Task<AcmeResult>> OrderCertificate { get; set; } =

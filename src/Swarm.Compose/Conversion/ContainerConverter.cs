@@ -55,8 +55,8 @@ internal static class ContainerConverter
         names.AddLabels(spec.Labels, service.Map("labels"));
         StackNames.AddAll(spec.Sysctls, service.Map("sysctls"));
         spec.Mounts.AddRange(service.List("volumes").Cast<ComposeMap>().Select(m => MountConverter.Convert(m, names, scope)));
-        spec.Secrets.AddRange(DataConverter.GetReferences(service, "secret", names).Select(static s => s.ToSecret()));
-        spec.Configs.AddRange(DataConverter.GetReferences(service, "config", names).Select(static c => c.ToConfig()));
+        spec.Secrets.AddRange(SecretAndConfigConverter.GetReferences(service, "secret", names).Select(static s => s.ToSecret()));
+        spec.Configs.AddRange(SecretAndConfigConverter.GetReferences(service, "config", names).Select(static c => c.ToConfig()));
         SetLimits(service, builder);
         SetSecurity(service, spec, names, scope);
     }

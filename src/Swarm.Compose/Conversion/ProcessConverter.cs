@@ -78,8 +78,8 @@ internal static class ProcessConverter
                     process.StopGracePeriod = GoDuration.ToMessage(service.Time("stop_grace_period"));
                     process.RunningWhenListening = options.Flag("running_when_listening");
                 });
-            Array.ForEach([.. DataConverter.GetReferences(service, "secret", names)], secret => builder.Secret(secret.Name));
-            Array.ForEach([.. DataConverter.GetReferences(service, "config", names)], config => builder.Config(config.Name));
+            Array.ForEach([.. SecretAndConfigConverter.GetReferences(service, "secret", names)], secret => builder.Secret(secret.Name));
+            Array.ForEach([.. SecretAndConfigConverter.GetReferences(service, "config", names)], config => builder.Config(config.Name));
         });
         AddVolumes(service, spec.Task, names, scope);
     }

@@ -11,7 +11,7 @@ namespace Swarm.Compose;
 /// <param name="options">The options of the user.</param>
 internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeployOptions options) : IProgress<StackChange>
 {
-    private readonly DataDeployer _data = new(client);
+    private readonly SecretAndConfigDeployer _data = new(client);
     private readonly List<StackChange> _changes = [];
 
     /// <summary>Deploys the stack. It can be called once.</summary>

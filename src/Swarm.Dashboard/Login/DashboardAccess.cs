@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Principal;
+using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Login;
@@ -10,9 +13,59 @@ using Swarm.Dashboard.Rows;
 
 namespace Swarm.Dashboard.Http;
 
-/// <summary>Decides who may change the cluster. The application decides who can open the page. Thread-safe.</summary>
+/// <summary>Decides who may open the page and who may change the cluster, with the policies of the application. Thread-safe.</summary>
 internal sealed class DashboardAccess(SwarmDashboardOptions options)
 {
+    private const string NoUsers =
+        "The dashboard does not know who may open it. Add services.AddAuthentication() with a scheme and services.AddAuthorization() to the "
+        + "application. To allow everyone who can connect, call app.MapSwarmDashboard().AllowAnonymous()";
+
+    private const string NoPolicy =
+        "The dashboard does not know which users may open it. Call app.MapSwarmDashboard().RequireAuthorization(\"POLICY\") with a policy "
+        + "that only administrators meet, or set SwarmDashboardOptions.ChangePolicy";
+
+    /// <summary>Decides who may open an endpoint of the page.</summary>
+    /// <remarks>Conventions of the caller run first. A sign-in alone is not enough, because each customer of a shop can sign in.</remarks>
+    public static void RequireUser(EndpointBuilder endpoint, IServiceProvider services, string? changePolicy, bool hasLinks)
+    {
+        if (endpoint.Metadata.Any(static m => m is IAllowAnonymous))
+        {
+            return;
+        }
+
+        // An exception here would end all requests of the application without a response.
+        if (
+            services.GetService<IServiceProviderIsService>() is { } known
+            && !(known.IsService(typeof(IAuthorizationService)) && known.IsService(typeof(IAuthenticationService)))
+        )
+        {
+            endpoint.RequestDelegate = static http => ApiResponse.WriteErrorAsync(http, StatusCodes.Status500InternalServerError, NoUsers);
+            return;
+        }
+
+        if (
+            endpoint.Metadata.Any(static m =>
+                m is AuthorizationPolicy or IAuthorizeData { Policy.Length: > 0 } or IAuthorizeData { Roles.Length: > 0 }
+            )
+        )
+        {
+            return;
+        }
+
+        if (changePolicy is not null && changePolicy != DashboardLogin.Scheme)
+        {
+            endpoint.Metadata.Add(new AuthorizeAttribute(changePolicy));
+        }
+        else if (hasLinks || services.GetService<IHostEnvironment>()?.IsDevelopment() == true)
+        {
+            endpoint.Metadata.Add(new AuthorizeAttribute());
+        }
+        else
+        {
+            endpoint.RequestDelegate = static http => ApiResponse.WriteErrorAsync(http, StatusCodes.Status403Forbidden, NoPolicy);
+        }
+    }
+
     /// <summary>Gets the name of the user for logs.</summary>
     public static string NameOf(IIdentity? user) => user?.Name is { Length: > 0 } name ? name : "a user";
 

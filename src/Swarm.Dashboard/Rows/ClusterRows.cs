@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Client;
 using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
@@ -233,87 +232,4 @@ internal sealed class ServiceGroup
 
     /// <summary>Gets or sets the ids of the rows that this group has now.</summary>
     public HashSet<string> Rows { get; set; } = [];
-}
-
-/// <summary>Creates the rows of tasks. Pure.</summary>
-internal static class TaskRows
-{
-    /// <summary>Creates the rows of the current tasks of a service. Earlier tasks of a slot have no row.</summary>
-    /// <param name="service">The service. Null if it was removed, or if the tasks have no service.</param>
-    /// <param name="tasks">All tasks of the service.</param>
-    public static IEnumerable<TaskRow> Create(Service? service, IReadOnlyCollection<ClusterTask> tasks)
-    {
-        foreach (IGrouping<(ulong, string), ClusterTask> group in tasks.GroupBy(t => SlotOf(t, service)))
-        {
-            ClusterTask[] slot = [.. group];
-            ClusterTask[] current = [.. slot.Where(IsCurrent)];
-            if (current.Length == 0 && FindFinal(service, slot) is { } final)
-            {
-                current = [final];
-            }
-
-            foreach (ClusterTask task in current)
-            {
-                yield return Create(task, slot);
-            }
-        }
-    }
-
-    private static TaskRow Create(ClusterTask task, ClusterTask[] slot) =>
-        new(task.Id, Texts.Of(task.ObservedState()))
-        {
-            Service = Texts.OrNull(task.ServiceId),
-            Node = Texts.OrNull(task.NodeId),
-            Slot = task.Slot,
-            IsStopping = task.DesiredState > TaskState.Complete && !task.ObservedState().IsTerminal(),
-            Since = task.Status?.Timestamp.ToTime(),
-            Restarts = RestartBackoff.GetRestarts(task),
-            Reason = Texts.OrNull(ReasonOf(task, slot)),
-        };
-
-    // In a global service, each node is a slot. Each task without a service is alone.
-    private static (ulong, string) SlotOf(ClusterTask task, Service? service)
-    {
-        if (task.ServiceId.Length == 0)
-        {
-            return (task.Slot, task.Id);
-        }
-
-        return (task.Slot, TaskNaming.HasSlotNumber(task, service) ? "" : task.NodeId);
-    }
-
-    private static bool IsCurrent(ClusterTask task) => task.DesiredState <= TaskState.Complete || !task.ObservedState().IsTerminal();
-
-    // The restart policy can prevent a replacement. Then the slot stays without a current task. A slot above the number of replicas is no
-    // longer needed, and a task of an earlier run of a job is history.
-    private static ClusterTask? FindFinal(Service? service, ClusterTask[] slot)
-    {
-        ClusterTask newest = slot.MaxBy(static t => (t.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue, t.Id))!;
-        bool endedByItself = newest.ObservedState() is TaskState.Complete or TaskState.Failed or TaskState.Rejected;
-        return
-            service is not null
-            && endedByItself
-            && newest.DesiredState < TaskState.Remove
-            && !(newest.Slot > service.Spec.Replicated?.Replicas)
-            && (!service.IsJob() || newest.GetRun() == service.GetRun())
-            ? newest
-            : null;
-    }
-
-    // If tasks fail again and again, the current task is always new and has no error.
-    private static string ReasonOf(ClusterTask task, ClusterTask[] slot)
-    {
-        string own = TaskReasons.Of(task);
-        if (own.Length > 0 || task.ObservedState() >= TaskState.Running || task.DesiredState > TaskState.Complete)
-        {
-            return own;
-        }
-
-        if (TaskReasons.OfPrevious(task, slot) is { Length: > 0 } previous)
-        {
-            return "previous task: " + previous;
-        }
-
-        return "";
-    }
 }

@@ -52,7 +52,7 @@ internal sealed class GatewayRoute(PublishedService service)
                 return created.Endpoint;
             }
 
-            if (!clusters.TryGetCluster(ClusterFactory.GetId(service), out ClusterState? cluster))
+            if (!clusters.TryGetCluster(YarpClusterFactory.GetId(service), out ClusterState? cluster))
             {
                 return null;
             }
@@ -94,8 +94,8 @@ internal sealed class GatewayRoute(PublishedService service)
     {
         RouteConfig config = new RouteConfig
         {
-            RouteId = ClusterFactory.GetId(service),
-            ClusterId = ClusterFactory.GetId(service),
+            RouteId = YarpClusterFactory.GetId(service),
+            ClusterId = YarpClusterFactory.GetId(service),
             Match = new RouteMatch { Path = service.Path + "/{**path}" },
             MaxRequestBodySize = service.MaxBody,
         }.WithTransformUseOriginalHostHeader();

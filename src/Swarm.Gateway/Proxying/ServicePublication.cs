@@ -42,7 +42,7 @@ internal sealed class ServicePublication(GatewayRoute route)
             return false;
         }
 
-        Cluster = ClusterFactory.Create(service, _found.Endpoints, _found.IsBalanced);
+        Cluster = YarpClusterFactory.Create(service, _found.Endpoints, _found.IsBalanced);
         return true;
     }
 }

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
 using System.Net;
-using System.Net.Security;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
-using System.Security.Authentication;
 using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
@@ -18,7 +16,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -32,7 +29,7 @@ using Yarp.ReverseProxy.Transforms;
 namespace Swarm.Gateway.Serving;
 
 /// <summary>The web server of a gateway. It listens before the node starts, and stops before the node.</summary>
-internal sealed class GatewayServer(
+internal sealed partial class GatewayServer(
     SwarmGatewayOptions options,
     SwarmClient client,
     ISwarmEndpoints? endpoints,
@@ -42,14 +39,10 @@ internal sealed class GatewayServer(
     IMeterFactory? meters
 ) : IHostedLifecycleService, IAsyncDisposable
 {
-    private const string ChallengePath = "/.well-known/acme-challenge/";
-
     // Each gateway adds its name to this header (RFC 8586). A task can copy the header when it calls another service, so some hops are normal.
     private const string LoopHeader = "CDN-Loop";
     private const string LoopName = "swarm-gateway";
     private const int MaxHops = 10;
-
-    private const int MaxHeaders = 500;
 
     private static readonly TimeSpan LimitLogInterval = TimeSpan.FromMinutes(1);
 
@@ -187,18 +180,6 @@ internal sealed class GatewayServer(
         }
     }
 
-    private static int CountHops(HttpRequest request) =>
-        request.Headers[LoopHeader].ToString().Split(',', StringSplitOptions.TrimEntries).Count(static hop => hop == LoopName);
-
-    // A task that copies the headers into a request for another service uses another host name.
-    private static bool HasReturned(HttpRequest request) =>
-        CountHops(request) > 0
-        && string.Equals(
-            request.Headers["X-Forwarded-Host"].ToString(),
-            request.Headers.Host.ToString(),
-            StringComparison.OrdinalIgnoreCase
-        );
-
     private static void Listen(KestrelServerOptions kestrel, IPEndPoint address, Action<ListenOptions> configure)
     {
         if (address.Address.Equals(IPAddress.IPv6Any))
@@ -303,146 +284,6 @@ internal sealed class GatewayServer(
         });
         return app;
     }
-
-    // docs/https.md compares these values with Caddy and Traefik.
-    private void SetLimits(KestrelServerLimits limits)
-    {
-        limits.KeepAliveTimeout = options.IdleTimeout;
-        limits.MaxRequestLineSize = options.MaxHeaderSize;
-        limits.MaxRequestHeadersTotalSize = options.MaxHeaderSize;
-        limits.Http2.MaxRequestHeaderFieldSize = options.MaxHeaderSize;
-        limits.MaxRequestHeaderCount = MaxHeaders;
-        limits.MaxRequestBodySize = null;
-
-        // Streams can pause in both directions. A client that keeps many slow requests open loses its own oldest ones.
-        limits.MinRequestBodyDataRate = null;
-        limits.MinResponseDataRate = null;
-    }
-
-    private ConnectionDelegate LimitConnections(ConnectionDelegate next) =>
-        async connection =>
-        {
-            EndPoint? peer = connection.RemoteEndPoint;
-            using IDisposable place = _connections.Enter(peer, () => OnLimitReached(peer, connection.Abort));
-            await next(connection);
-        };
-
-    private async Task LimitRequestsAsync(HttpContext context, RequestDelegate next)
-    {
-        // Kestrel reuses the context for the next request. So it must not be aborted after this method has returned.
-        using var excess = new CancellationTokenSource();
-        await using CancellationTokenRegistration abort = excess.Token.Register(context.Abort);
-        var client = new IPEndPoint(ClientHeaders.GetAddress(context) ?? IPAddress.Any, 0);
-        using IDisposable place = _requests.Enter(client, () => OnLimitReached(client, excess.Cancel));
-        await next(context);
-    }
-
-    private void OnLimitReached(EndPoint? peer, Action end)
-    {
-        long last = Volatile.Read(ref _limitLoggedAt);
-        if (
-            (last == 0 || time.GetElapsedTime(last) >= LimitLogInterval)
-            && Interlocked.CompareExchange(ref _limitLoggedAt, time.GetTimestamp(), last) == last
-        )
-        {
-            GatewayLog.LimitReached(loggers.CreateLogger<GatewayServer>(), options.PossibleConnections, $"{(peer as IPEndPoint)?.Address}");
-        }
-
-        try
-        {
-            end();
-        }
-        catch (ObjectDisposedException)
-        {
-            // It has just ended by itself.
-        }
-    }
-
-    private ValueTask<SslServerAuthenticationOptions> SelectCertificateAsync(TlsHandshakeCallbackContext context) =>
-        ValueTask.FromResult(
-            new SslServerAuthenticationOptions
-            {
-                ServerCertificateContext = _certificates.Find(context.ClientHelloInfo.ServerName ?? "")?.Certificate
-                    ?? throw new AuthenticationException("the host name has no certificate"),
-            }
-        );
-
-    private async Task ServeHttpAsync(HttpContext context, RequestDelegate next)
-    {
-        // Until the certificates are known, the gateway cannot know which requests need HTTPS.
-        bool isLoaded = _certificates.Loaded.IsCompleted;
-        RequestDelegate forward = _routesLoaded.IsCompleted ? next : GatewayTraffic.WritePageAsync;
-        HttpRequest request = context.Request;
-        ServedHost? host = _certificates.Find(request.Host.Host);
-        if (!isLoaded)
-        {
-            await GatewayTraffic.WritePageAsync(context);
-        }
-        else if (
-            context.Features.Get<ITlsConnectionFeature>() is null
-            && host is null or { Source: HostStatus.Types.Source.Automatic }
-            && FindChallengeResponse(request.Path.Value ?? "") is { } response
-        )
-        {
-            context.Response.ContentType = "application/octet-stream";
-            await context.Response.WriteAsync(response);
-        }
-        else if (request.IsHttps)
-        {
-            await forward(context);
-        }
-        else if (host?.Certificate is not null && HasReturned(request))
-        {
-            // A redirect would make the client repeat its request forever. Clients can forge the headers, so no task may get this request.
-            context.Items[LoopName] = true;
-            await forward(context);
-        }
-        else if (host?.Certificate is not null)
-        {
-            // A client that uses the default port can be behind a router that translates both ports.
-            HostString target =
-                request.Host.Port is null or 80 || options.Https.Port == 443
-                    ? new(request.Host.Host)
-                    : new(request.Host.Host, options.Https.Port);
-            context.Response.Redirect(
-                $"https://{target.ToUriComponent()}{RequestTarget.Get(context, request.Path)}",
-                permanent: true,
-                preserveMethod: true
-            );
-        }
-        else
-        {
-            await forward(context);
-        }
-    }
-
-    private Task StopLoopAsync(HttpContext context, RequestDelegate next)
-    {
-        string hops = context.Request.Headers[LoopHeader].ToString();
-        if (CountHops(context.Request) < MaxHops && !context.Items.ContainsKey(LoopName))
-        {
-            context.Request.Headers[LoopHeader] = hops.Length == 0 ? LoopName : $"{hops}, {LoopName}";
-            return next(context);
-        }
-
-        PublishedService service = context.GetEndpoint()!.Metadata.GetRequiredMetadata<PublishedService>();
-        if (_reportedLoops.TryAdd(service, LoopName))
-        {
-            GatewayLog.RequestLoops(loggers.CreateLogger<GatewayServer>(), service.Name);
-        }
-
-        context.Response.StatusCode = StatusCodes.Status508LoopDetected;
-        return Task.CompletedTask;
-    }
-
-    // The response is valid only for the account of the cluster. So the gateway can respond to each token (RFC 8555, section 8.3).
-    private string? FindChallengeResponse(string path) =>
-        path.StartsWith(ChallengePath, StringComparison.Ordinal)
-        && _certificates.Thumbprint is { Length: > 0 } thumbprint
-        && path[ChallengePath.Length..] is { Length: > 0 } token
-        && token.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
-            ? $"{token}.{thumbprint}"
-            : null;
 
     // The host of the node handles the signals.
     private sealed class NoLifetime : IHostLifetime

@@ -183,7 +183,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                 context,
                 next,
                 clients,
-                proxy.Route.Cluster!.Model.Config.Metadata?.ContainsKey(ClusterFactory.CountedByNodes) == true
+                proxy.Route.Cluster!.Model.Config.Metadata?.ContainsKey(YarpClusterFactory.CountedByNodes) == true
             );
 
             if (

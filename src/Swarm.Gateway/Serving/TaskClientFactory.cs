@@ -53,7 +53,7 @@ internal sealed class TaskClientFactory(TimeProvider time) : ForwarderHttpClient
     }
 
     private static bool NeedsNewConnections(IReadOnlyDictionary<string, string>? metadata) =>
-        metadata?.ContainsKey(ClusterFactory.NeedsNewConnections) == true;
+        metadata?.ContainsKey(YarpClusterFactory.NeedsNewConnections) == true;
 
     private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {

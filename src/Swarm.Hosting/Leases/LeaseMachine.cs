@@ -18,7 +18,7 @@ internal sealed class LeaseMachine(IEnumerable<string> names, LeaseTimes times)
     // The number of failed requests in a row until the delay is at its maximum.
     private const int RetrySteps = 10;
 
-    private readonly WorkLease[] _leases = [.. names.Select(name => new WorkLease(name, times))];
+    private readonly LeaderOnlyWorkLifecycle[] _leases = [.. names.Select(name => new LeaderOnlyWorkLifecycle(name, times))];
     private readonly List<LeaseOutput> _outputs = [];
     private LeaseOutput.Call? _call;
     private DateTimeOffset _sent;
@@ -50,7 +50,7 @@ internal sealed class LeaseMachine(IEnumerable<string> names, LeaseTimes times)
     {
         _outputs.Clear();
         Process(input, now);
-        foreach (WorkLease lease in _leases)
+        foreach (LeaderOnlyWorkLifecycle lease in _leases)
         {
             lease.Advance(_isShutdown, now, _outputs);
         }
@@ -94,7 +94,7 @@ internal sealed class LeaseMachine(IEnumerable<string> names, LeaseTimes times)
 
     private void OnResponse(LeaseOutput.Call call, LeaseInput.Responded responded, DateTimeOffset now)
     {
-        foreach (WorkLease lease in _leases)
+        foreach (LeaderOnlyWorkLifecycle lease in _leases)
         {
             if (call.Released.Any(released => released.Name == lease.Name))
             {
@@ -193,39 +193,4 @@ internal abstract record LeaseOutput
 
     /// <summary>Report that the work ignores the stop request, and that another node can now start the same work.</summary>
     internal sealed record ReportOverdue(string Name) : LeaseOutput;
-}
-
-/// <summary>
-/// The times that a node uses for its leases. <see cref="StopAfter"/> and <see cref="EndAfter"/> count from the moment at which the node
-/// sent its last successful request.
-/// </summary>
-/// <param name="Duration">The time from a renewal to the end of a lease, for the leader.</param>
-internal sealed record LeaseTimes(TimeSpan Duration)
-{
-    /// <summary>The shortest times with which the work continues during an election.</summary>
-    public static readonly LeaseTimes Default = new(TimeSpan.FromSeconds(6));
-
-    /// <summary>The maximum time between two requests of a node that waits for a lease.</summary>
-    public static readonly TimeSpan WaitInterval = TimeSpan.FromSeconds(3);
-
-    /// <summary>The maximum time from a failed request to the next one. The first delays are shorter.</summary>
-    public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
-
-    /// <summary>
-    /// Gets the timeout for one request. If the leader is silent, two requests can reach this limit before <see cref="StopAfter"/>: one
-    /// through a follower, and one to the leader itself.
-    /// </summary>
-    public TimeSpan CallTimeout => Duration / 6;
-
-    /// <summary>Gets the time between two requests of a node that holds a lease.</summary>
-    public TimeSpan RenewInterval => Duration / 12;
-
-    /// <summary>Gets the time after which the work must stop. Until then, the node can make attempts with different managers.</summary>
-    public TimeSpan StopAfter => Duration * 2 / 3;
-
-    /// <summary>
-    /// Gets the time after which the work must have ended. The rest of <see cref="Duration"/> is a margin: the clocks of the node and the
-    /// leader can differ by 13 % in speed.
-    /// </summary>
-    public TimeSpan EndAfter => Duration * 13 / 15;
 }

@@ -3,7 +3,6 @@ using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Manager;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Store;
@@ -17,7 +16,7 @@ namespace Swarm.Hosting.Life;
 /// <param name="context">The shared objects of the node.</param>
 /// <param name="keys">The keys that can encrypt the private key of the node.</param>
 /// <param name="managers">The other managers.</param>
-internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownManagers managers)
+internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, KnownManagers managers)
 {
     // When all managers start after a long time, none of them can respond. So a manager waits only for a short time.
     private static readonly TimeSpan RenewalTimeout = TimeSpan.FromSeconds(10);
@@ -219,69 +218,6 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         }
     }
 
-    // Returns null if this node creates the cluster.
-    private async Task<NodeCredentials?> JoinAsync(EntryKind kind, CancellationToken cancellationToken)
-    {
-        if (context.Peers is { } peers)
-        {
-            return await peers.JoinAsync(cancellationToken);
-        }
-
-        return kind == EntryKind.Join ? await JoinKnownManagerAsync(cancellationToken) : null;
-    }
-
-    private async Task<NodeCredentials> JoinKnownManagerAsync(CancellationToken cancellationToken)
-    {
-        bool waits = context.WaitsForCluster;
-        TimeSpan timeout = waits ? context.Options.ClusterTimeout : context.Options.StartTimeout;
-        using var limit = new CancellationTokenSource(timeout, context.Time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
-        IReadOnlyList<string> addresses = FindOtherAddresses();
-        string shown = string.Join(", ", addresses);
-        var join = new JoinOptions { Token = Token, Availability = context.Options.Availability };
-        join.MaxTries = waits ? int.MaxValue : Math.Max(join.MaxTries, 2 * addresses.Count);
-        string problem = "";
-        join.CallFailed = error =>
-        {
-            problem = $": {AddRecovery(error).Message}";
-            context.ReportWait($"the node cannot join yet{problem}");
-        };
-        try
-        {
-            return await context.JoinAsync(addresses, join, linked.Token);
-        }
-        catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.DeadlineExceeded,
-                $"the node could not join at {shown} within {timeout.TotalSeconds:0} s{problem}"
-            );
-        }
-        catch (SwarmException e) when (e.Reason == LeaderForwarding.NoLeaderReason)
-        {
-            throw AddRecovery(e);
-        }
-    }
-
-    // A new node cannot know whether the cluster is electing a leader, or has lost its majority.
-    private static SwarmException AddRecovery(SwarmException error)
-    {
-        if (error.Reason != LeaderForwarding.NoLeaderReason)
-        {
-            return error;
-        }
-
-        return new SwarmException(error.Code, $"{error.Message.TrimEnd('.')}. {LeaderForwarding.HowToRecover}", error);
-    }
-
-    // All managers can have the same list. Nothing listens at the address of this node yet.
-    private IReadOnlyList<string> FindOtherAddresses()
-    {
-        SwarmNodeOptions options = context.Options;
-        string[] others = [.. context.JoinAddresses.Where(a => !NodeAddresses.IsAdvertised(a, options.Advertise, options.Listen))];
-        return others.Length > 0 ? others : context.JoinAddresses;
-    }
-
     private ClusterBootstrap LoadCluster(NodeCredentials known, CertificateKeyPair root)
     {
         var ca = new ClusterCa(Dependencies.Issuer, root);
@@ -313,81 +249,6 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         spec.CaConfig.ExternalCas.AddRange(context.Options.ExternalAuthorities);
         SpecValidator.Validate(spec);
         return spec;
-    }
-
-    // The managers accept the last certificate of a node, also after it has expired. So the node only needs a manager that responds.
-    private async Task<NodeCredentials> RenewExpiredAsync(NodeCredentials known, CancellationToken cancellationToken)
-    {
-        if (known.Role != NodeRole.Manager || !Dependencies.ManagerState.HasKeys)
-        {
-            // The node starts without a session, and renews the certificate in the background. Its tasks continue in the meantime.
-            LogNotValid(known);
-            return known;
-        }
-
-        if (await TryRenewAsync(known, cancellationToken) is { } renewed)
-        {
-            return renewed;
-        }
-
-        NodeCredentials? issued = await IssueFromLogAsync(known, Dependencies.ManagerState.ReadStore(keys.Open()), cancellationToken);
-        HasTemporaryCertificate = issued is not null;
-        return issued ?? known;
-    }
-
-    private async Task<NodeCredentials?> TryRenewAsync(NodeCredentials known, CancellationToken cancellationToken)
-    {
-        IReadOnlyList<string> others = await managers.FindAsync(isRequired: false, cancellationToken);
-        if (others.Count == 0)
-        {
-            return null;
-        }
-
-        using var limit = new CancellationTokenSource(RenewalTimeout, context.Time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
-        int next = 0;
-        try
-        {
-            NodeCredentials renewed = await context.Enroller.RenewAsync(
-                () => others[next++ % others.Count],
-                new NodeCredentialsSource(known),
-                new JoinOptions { MaxTries = others.Count, RetryDelay = TimeSpan.Zero },
-                linked.Token
-            );
-            Dependencies.Identity.Save(renewed);
-            HostingLog.Renewed(context.Logger, renewed.NotAfter);
-            return renewed;
-        }
-        catch (Exception e) when (e is SwarmException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
-        {
-            // The other managers may be in the same situation. Then each manager uses its own log.
-            return null;
-        }
-    }
-
-    // All managers may have been off for longer than their certificates are valid. Then no manager can renew certificates, but each manager
-    // has the root key in its log.
-    // The clock of this machine can also be wrong. So the stored certificate stays until the cluster has issued a new one.
-    private async Task<NodeCredentials?> IssueFromLogAsync(NodeCredentials known, StoreView store, CancellationToken cancellationToken)
-    {
-        try
-        {
-            NodeCredentials issued = await ManagerCertificate.IssueAsync(
-                Dependencies.Issuer,
-                Dependencies.Manager.ExternalAuthority,
-                store,
-                known,
-                Now,
-                cancellationToken
-            );
-            HostingLog.RenewedFromLog(context.Logger, known.NodeId, known.NotBefore, known.NotAfter, Now);
-            return issued;
-        }
-        catch (SwarmException e)
-        {
-            HostingLog.NotRenewedFromLog(context.Logger, known.NodeId, known.NotBefore, known.NotAfter, e.Message.TrimEnd('.'));
-            return null;
-        }
     }
 
     private bool IsValidNow(NodeCredentials credentials) => credentials.NotBefore <= Now && Now < credentials.NotAfter;

@@ -35,7 +35,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
     private SwarmNodeState _outside;
 
     // Null while the node is in no cluster.
-    private ManagerRoleMachine? _manager;
+    private ManagerLifeMachine? _manager;
     private IdentityOrigin _origin;
 
     // Whether the cluster uses the node: its agent or its manager part was running, or the other managers accepted it.
@@ -249,7 +249,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
     }
 
     // Starts and stops the parts of a node that is in a cluster and stays there.
-    private void Advance(ManagerRoleMachine manager, DateTimeOffset now)
+    private void Advance(ManagerLifeMachine manager, DateTimeOffset now)
     {
         if (now >= JoinsAgainAt)
         {
@@ -340,7 +340,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
         _isUsed = false;
         _hadSession &= !IsNew;
         _copySince = null;
-        _manager = new ManagerRoleMachine(entered.Role, entered.HasManagerData, _enter.LeaderSelectsManagers, _outputs);
+        _manager = new ManagerLifeMachine(entered.Role, entered.HasManagerData, _enter.LeaderSelectsManagers, _outputs);
         if (_ending is null)
         {
             _outputs.Add(new NodeLifeOutput.StartRenewal());
@@ -352,7 +352,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
     private bool CanContinueAfter(NodeLifeInput.ManagerFailed failed)
     {
         bool isLogFailure =
-            !_enter.ForcesNewCluster && (ManagerRoleMachine.NeedsNewLog(failed.Error) || failed.Error.InnerException is LogIOException);
+            !_enter.ForcesNewCluster && (ManagerLifeMachine.NeedsNewLog(failed.Error) || failed.Error.InnerException is LogIOException);
         bool isLate = _enter.WaitsForCluster && failed.Error is SwarmException { Code: SwarmErrorCode.DeadlineExceeded };
         bool worksWithOthers = _origin switch
         {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting.Life;
 
-/// <summary>An output of <see cref="NodeLifeMachine"/>. <see cref="NodeLife"/> executes it.</summary>
+/// <summary>An output of <see cref="NodeLifeMachine"/>. <see cref="NodeLifeRunner"/> executes it.</summary>
 internal abstract record NodeLifeOutput
 {
     /// <summary>Load the identity of the node. Ends with Entered, NoIdentity or EntryFailed.</summary>

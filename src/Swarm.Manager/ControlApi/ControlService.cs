@@ -28,7 +28,7 @@ internal sealed class ControlService : Control.ControlBase
     private readonly ControlServiceOptions _options;
     private readonly ManagerStatusList _managers;
     private readonly StateReader _state;
-    private readonly RootChanges _roots;
+    private readonly RootCaChanges _roots;
     private readonly ServiceAdmission _admission;
 
     /// <summary>Creates the service.</summary>
@@ -58,7 +58,7 @@ internal sealed class ControlService : Control.ControlBase
         _options = options ?? new ControlServiceOptions();
         _managers = managers ?? new ManagerStatusList();
         _state = new StateReader(writer, read ?? (_ => Task.FromResult(_writer.Committed)));
-        _roots = new RootChanges(issuer, new ExternalSigner(external, issuer), time ?? TimeProvider.System);
+        _roots = new RootCaChanges(issuer, new ExternalSigner(external, issuer), time ?? TimeProvider.System);
         _admission = new ServiceAdmission(_options.Features, _managers);
         _options.Validate();
     }

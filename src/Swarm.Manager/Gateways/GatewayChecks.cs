@@ -35,9 +35,9 @@ internal static class GatewayChecks
         GatewayRules.HostTaken.Require(taken is null, taken?.Address, taken?.Service);
         if (published.Certificate is { } name and not GatewayLabels.NoCertificate)
         {
-            Secret? secret = HostSecrets.FindOwn(state, name);
-            string? host = published.GetHosts().FirstOrDefault(h => HostSecrets.Read(secret, h) is null);
-            GatewayRules.Setting.Require(host is null, HostSecrets.DescribeUnusable(secret, name, host ?? ""));
+            Secret? secret = HostCertificateSecrets.FindOwn(state, name);
+            string? host = published.GetHosts().FirstOrDefault(h => HostCertificateSecrets.Read(secret, h) is null);
+            GatewayRules.Setting.Require(host is null, HostCertificateSecrets.DescribeUnusable(secret, name, host ?? ""));
         }
     }
 
@@ -83,7 +83,7 @@ internal static class GatewayChecks
             .All<Service>()
             .Where(s =>
                 LabelValues.Find(s.Spec?.Annotations, GatewayLabels.Certificate) is { } name and not GatewayLabels.NoCertificate
-                && (HostSecrets.FindOwn(state, name)?.Id == secret.Id || (!secret.Internal && IsServed(state, s, secret)))
+                && (HostCertificateSecrets.FindOwn(state, name)?.Id == secret.Id || (!secret.Internal && IsServed(state, s, secret)))
             );
 
     private static bool IsServed(IStoreReader state, Service service, Secret secret) =>

@@ -103,7 +103,7 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
 
         async Task SendAsync(StoreView state)
         {
-            Secret? account = state.GetByName<Secret>(HostSecrets.Account);
+            Secret? account = state.GetByName<Secret>(HostCertificateSecrets.Account);
             string current = account is null ? "" : AcmeClient.GetThumbprint(account.Spec.Data.ToStringUtf8());
             Dictionary<string, GatewayHost> hosts = state
                 .ResourcesByKind(HostRecords.Kind)

@@ -13,8 +13,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Stores the plan of <see cref="HostPlanner"/>, and requests the certificates that are due, one at a time. It exists for one leadership
-/// term, and runs in its mailbox.
+/// Stores the plan of <see cref="HostCertificatePlanner"/>, and requests the certificates that are due, one at a time. It exists for one
+/// leadership term, and runs in its mailbox.
 /// </summary>
 internal sealed class HostKeeper(
     StoreWriter writer,
@@ -27,7 +27,7 @@ internal sealed class HostKeeper(
     // Timers do not notice a change of the clock.
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
 
-    private readonly HostPlanner _planner = new();
+    private readonly HostCertificatePlanner _planner = new();
     private readonly CancellationTokenSource _stop = new();
     private Task _work = Task.CompletedTask;
     private Task _ordering = Task.CompletedTask;
@@ -135,7 +135,7 @@ internal sealed class HostKeeper(
         StoreView state = writer.Committed;
         DateTimeOffset now = mailbox.Time.GetUtcNow();
         List<HostStatus> plan = _planner.Plan(state, now, gateways.IsAnyConnected);
-        _hasHosts = plan.Count > 0 || state.ByNamePrefix<Secret>(HostSecrets.Prefix).Any();
+        _hasHosts = plan.Count > 0 || state.ByNamePrefix<Secret>(HostCertificateSecrets.Prefix).Any();
         foreach (HostStatus status in plan.Where(s => !s.Equals(Find(state, s.Host))))
         {
             // A request for a renewal can arrive after the plan was made. It causes the next plan.
@@ -160,21 +160,21 @@ internal sealed class HostKeeper(
             await WriteAsync(tx => tx.Remove<Secret>(old.Id));
         }
 
-        (HostStatus Status, DateTimeOffset At)? next = HostPlanner.FindNext(plan, now);
+        (HostStatus Status, DateTimeOffset At)? next = HostCertificatePlanner.FindNext(plan, now);
         TimeSpan wait = (next?.At - now) ?? MaxWait;
         if (wait <= TimeSpan.Zero && _ordering.IsCompleted && _outcome is null)
         {
             var settings = AcmeSettings.Of(state.All<Cluster>().FirstOrDefault()?.Spec);
-            if (state.GetByName<Secret>(HostSecrets.Account)?.Spec.Data.ToStringUtf8() is not { } key)
+            if (state.GetByName<Secret>(HostCertificateSecrets.Account)?.Spec.Data.ToStringUtf8() is not { } key)
             {
                 key = AcmeClient.CreateAccountKey();
-                await WriteAsync(tx => HostSecrets.Put(tx, HostSecrets.Account, key, settings.Url));
+                await WriteAsync(tx => HostCertificateSecrets.Put(tx, HostCertificateSecrets.Account, key, settings.Url));
             }
 
             // The attempt counts as a failure until its outcome is stored. So the next leader does not repeat it without a delay.
             HostStatus due = next!.Value.Status;
             HostStatus attempt = due.Clone();
-            attempt.Failure = HostPlanner.Fail(due.Failure, settings.Url, new AcmeResult("", due.Problem), now);
+            attempt.Failure = HostCertificatePlanner.Fail(due.Failure, settings.Url, new AcmeResult("", due.Problem), now);
             await WriteAsync(tx => Put(tx, attempt));
             _ordering = OrderAsync(settings, key, due.Host, due.Failure);
         }
@@ -216,7 +216,7 @@ internal sealed class HostKeeper(
 
         (string host, string authority, FailedOrder? before, AcmeResult result) = outcome;
         DateTimeOffset now = mailbox.Time.GetUtcNow();
-        HostValidity? validity = HostSecrets.ReadPem(result.Pem, host);
+        HostValidity? validity = HostCertificateSecrets.ReadPem(result.Pem, host);
         string error;
         if (result.Error.Length > 0)
         {
@@ -237,7 +237,8 @@ internal sealed class HostKeeper(
         }
 
         HostStatus? status = Find(writer.Committed, host);
-        FailedOrder? failure = error.Length == 0 ? null : HostPlanner.Fail(before, authority, result with { Error = error }, now);
+        FailedOrder? failure =
+            error.Length == 0 ? null : HostCertificatePlanner.Fail(before, authority, result with { Error = error }, now);
         status?.Failure = failure;
         status?.IsRenewalRequested &= failure is not null;
         await WriteAsync(tx =>
@@ -245,10 +246,13 @@ internal sealed class HostKeeper(
             // A certificate with wrong times is better than none, but must not replace a valid certificate.
             if (
                 validity is not null
-                && (failure is null || HostSecrets.Read(tx.GetByName<Secret>(HostSecrets.Prefix + host), host)?.Contains(now) != true)
+                && (
+                    failure is null
+                    || HostCertificateSecrets.Read(tx.GetByName<Secret>(HostCertificateSecrets.Prefix + host), host)?.Contains(now) != true
+                )
             )
             {
-                HostSecrets.Put(tx, HostSecrets.Prefix + host, result.Pem, authority);
+                HostCertificateSecrets.Put(tx, HostCertificateSecrets.Prefix + host, result.Pem, authority);
             }
 
             if (status is not null)

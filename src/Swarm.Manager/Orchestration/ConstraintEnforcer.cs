@@ -36,7 +36,7 @@ internal sealed class ConstraintEnforcer : IController
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        if (change is { New: Node node, Old: Node old } && NodeRules.CanAffectTasks(old, node))
+        if (change is { New: Node node, Old: Node old } && NodeAvailabilityRules.CanAffectTasks(old, node))
         {
             _nodes.Add(node.Id);
         }
@@ -128,7 +128,7 @@ internal sealed class ConstraintEnforcer : IController
 
         return head.All<Node>()
             .Any(node =>
-                NodeRules.AcceptsTasks(node)
+                NodeAvailabilityRules.AcceptsTasks(node)
                 && node.Description.GetProblem().Length == 0
                 && NodeFit.Matches(service?.Spec?.Task ?? task.Spec, node)
             );

@@ -26,7 +26,9 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         head.TasksByServiceAndNode(serviceId, key.NodeId);
 
     private protected override bool MayUpdate(ServiceEntry entry, SlotKey key, IStoreReader head) =>
-        head.Get<Node>(key.NodeId) is { } node && NodeRules.AcceptsTasks(node) && NodeFit.Matches(entry.Service.Spec?.Task, node);
+        head.Get<Node>(key.NodeId) is { } node
+        && NodeAvailabilityRules.AcceptsTasks(node)
+        && NodeFit.Matches(entry.Service.Spec?.Task, node);
 
     private protected override void EnqueueNode(string nodeId, IStoreReader head) => EnqueueAll(new SlotKey(0, nodeId));
 
@@ -51,7 +53,7 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
             return End(slot.Runnable, TaskState.Shutdown);
         }
 
-        bool open = fits && NodeRules.AcceptsTasks(node);
+        bool open = fits && NodeAvailabilityRules.AcceptsTasks(node);
         SlotDecision step = SlotPlanner.Plan(service, key, slot, mayReplace: open, head, time, Options);
         bool free =
             step.Info.State == SlotState.Empty || (step.Info.State == SlotState.Finished && !RestartSupervisor.EndedByItself(step.Main!));

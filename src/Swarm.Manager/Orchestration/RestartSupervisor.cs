@@ -61,7 +61,7 @@ internal static class RestartSupervisor
         DateTimeOffset made = time.GetStart(waiting.CreatedAt());
 
         // A new task that waited for another service replaces no task. So it has no restart delay.
-        bool isFirst = before is null && RestartBackoff.GetRestarts(waiting) == 0 && StartGate.HasWaited(waiting);
+        bool isFirst = before is null && RestartBackoff.GetRestarts(waiting) == 0 && StartOrderGate.HasWaited(waiting);
         DateTimeOffset due = made.After(isFirst ? TimeSpan.Zero : StartDelay(before, RestartBackoff.GetDelay(waiting), updated, head));
         if (due > time.Now)
         {

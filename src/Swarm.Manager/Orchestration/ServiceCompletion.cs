@@ -51,7 +51,9 @@ public static class ServiceCompletion
             ServiceSpec.ModeOneofCase.Global => !state
                 .All<Node>()
                 .Any(node =>
-                    NodeRules.AcceptsTasks(node) && NodeFit.Matches(service.Spec.Task, node) && !finished.Contains(new SlotKey(0, node.Id))
+                    NodeAvailabilityRules.AcceptsTasks(node)
+                    && NodeFit.Matches(service.Spec.Task, node)
+                    && !finished.Contains(new SlotKey(0, node.Id))
                 ),
             _ => false,
         };

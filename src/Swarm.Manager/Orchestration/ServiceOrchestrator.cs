@@ -64,7 +64,7 @@ internal abstract class ServiceOrchestrator : IController
             case ClusterTask task:
                 Enqueue(task.ServiceId, KeyOf(task));
                 break;
-            case Node node when _services.Count > 0 && NodeRules.CanAffectTasks(change.Old as Node, change.New as Node):
+            case Node node when _services.Count > 0 && NodeAvailabilityRules.CanAffectTasks(change.Old as Node, change.New as Node):
                 EnqueueNode(node.Id, head);
                 break;
         }
@@ -149,7 +149,7 @@ internal abstract class ServiceOrchestrator : IController
     // A change of a task or service can make a service ready. Other services can wait for it.
     private void EnqueueHeld(in StoreChange change)
     {
-        if (_held.Count == 0 || !StartGate.CanMakeReady(change))
+        if (_held.Count == 0 || !StartOrderGate.CanMakeReady(change))
         {
             return;
         }
@@ -246,7 +246,7 @@ internal abstract class ServiceOrchestrator : IController
     {
         // This runs for each step of an update, and the second condition can read all slots.
         bool isHeld =
-            StartGate.HoldsUpdate(entry.Service, head)
+            StartOrderGate.HoldsUpdate(entry.Service, head)
             && entry.Update.Dirty.Any(key => entry.SlotsInUse.TryGetValue(key, out SlotInfo info) && info.IsRunning);
         if (isHeld)
         {
@@ -277,7 +277,7 @@ internal abstract class ServiceOrchestrator : IController
         if (entry.MustCheckHeldSlots)
         {
             entry.MustCheckHeldSlots = false;
-            if (StartGate.FindBlocking(service, head) is null)
+            if (StartOrderGate.FindBlocking(service, head) is null)
             {
                 entry.SlotsToCheck.UnionWith(entry.HeldSlots);
             }

@@ -50,7 +50,7 @@ internal static class TransactionExtensions
         }
 
         Cluster? cluster = tx.GetByName<Cluster>(SwarmDefaults.ClusterName);
-        bool waits = canWait && StartGate.FindBlocking(service, tx) is not null;
+        bool waits = canWait && StartOrderGate.FindBlocking(service, tx) is not null;
         ClusterTask task = TaskFactory.Create(
             tx.Ids.NewId(),
             service,
@@ -89,7 +89,7 @@ internal static class TransactionExtensions
             JobRequests.AddLabels(tx, service, task.Annotations ??= new Annotations());
         }
 
-        tx.Create(TaskAllocator.Prepare(task, service));
+        tx.Create(NetworkAllocator.Prepare(task, service));
     }
 
     // SwarmKit's tasks have no fields for these values. Its managers keep the labels.

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Buffers.Binary;
-using System.Collections.Immutable;
 using System.Net;
-using System.Net.Sockets;
 using System.Runtime.InteropServices;
 
 namespace Swarm.Networking.Dns;
@@ -107,47 +104,4 @@ internal sealed class DnsServerState : IDisposable
         rotation = (rotation ^ (rotation >> 27)) * 0x94D049BB133111EB;
         return rotation ^ (rotation >> 31);
     }
-}
-
-/// <summary>Selects the zone for a client by its address, without allocating memory. Immutable and thread-safe.</summary>
-internal sealed class DnsClientZones
-{
-    // The offsets of the address in struct sockaddr_in and struct sockaddr_in6.
-    private const int OffsetV4 = 4;
-    private const int OffsetV6 = 8;
-    private readonly Dictionary<UInt128, DnsZone> _zones = [];
-
-    public DnsClientZones(IReadOnlyDictionary<IPAddress, DnsZone> zones)
-    {
-        Zones = zones;
-        foreach ((IPAddress address, DnsZone zone) in zones)
-        {
-            _zones[KeyOf(address.GetAddressBytes())] = zone;
-        }
-    }
-
-    public static DnsClientZones None { get; } = new(ImmutableDictionary<IPAddress, DnsZone>.Empty);
-
-    public IReadOnlyDictionary<IPAddress, DnsZone> Zones { get; }
-
-    /// <summary>Finds the zone for the sender of a UDP message. Null if the client has no own zone.</summary>
-    public DnsZone? Find(SocketAddress client) =>
-        _zones.Count == 0
-            ? null
-            : Find(
-                client.Family == AddressFamily.InterNetworkV6
-                    ? client.Buffer.Span.Slice(OffsetV6, 16)
-                    : client.Buffer.Span.Slice(OffsetV4, 4)
-            );
-
-    /// <summary>Finds the zone for the client of a connection. Null if the client has no own zone.</summary>
-    public DnsZone? Find(IPAddress? client) => _zones.Count == 0 || client is null ? null : Find(client.GetAddressBytes());
-
-    private DnsZone? Find(ReadOnlySpan<byte> address) => _zones.GetValueOrDefault(KeyOf(address));
-
-    // An IPv4 address has the same key as the IPv6 address that a socket for both families shows instead of it (RFC 4291 §2.5.5.2).
-    private static UInt128 KeyOf(ReadOnlySpan<byte> address) =>
-        address.Length == 4
-            ? new UInt128(0, 0xffff_0000_0000UL | BinaryPrimitives.ReadUInt32BigEndian(address))
-            : BinaryPrimitives.ReadUInt128BigEndian(address);
 }

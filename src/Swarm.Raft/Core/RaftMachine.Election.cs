@@ -266,6 +266,28 @@ internal sealed partial class RaftMachine
         int min = Math.Max(_options.ElectionTicks, _options.MinHeartbeatIntervals * _heartbeatInterval);
         _electionTimeout = min + _random.Next(min);
     }
+
+    internal void Tick()
+    {
+        _ticks++;
+        _electionElapsed++;
+        _sinceHeartbeat++;
+        if (Role == RaftRole.Leader)
+        {
+            TickLeader();
+        }
+        else if (IsPromotable && _electionElapsed >= _electionTimeout)
+        {
+            _electionElapsed = 0;
+            CountUnansweredRound();
+            Campaign(UsePreVote() ? CampaignKind.PreVote : CampaignKind.Vote);
+        }
+        else if (_electionElapsed >= _electionTimeout)
+        {
+            // A learner does not start elections. But it must notice that it receives nothing from the leader, for example after its removal.
+            Leader = 0;
+        }
+    }
 }
 
 /// <summary>The kind of an election.</summary>

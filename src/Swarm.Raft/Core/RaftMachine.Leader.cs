@@ -351,4 +351,39 @@ internal sealed partial class RaftMachine
             }
         }
     }
+
+    private void TickLeader()
+    {
+        if (_electionElapsed >= _options.ElectionTicks)
+        {
+            _electionElapsed = 0;
+            if (_options.CheckQuorum && !Tracker.QuorumActive())
+            {
+                BecomeFollower(Term, 0);
+                return;
+            }
+
+            ResetActivity();
+
+            // After this time, a leadership transfer has failed. Proposals must be possible again (thesis §3.10).
+            if (TransferTarget != 0)
+            {
+                EndTransfer();
+            }
+        }
+
+        if (++_heartbeatElapsed >= _options.HeartbeatTicks)
+        {
+            BroadcastHeartbeat();
+        }
+    }
+
+    private void ResetActivity()
+    {
+        foreach (Progress member in Tracker.Members)
+        {
+            member.WasActive = member.RecentActive;
+            member.RecentActive = member.Id == Id;
+        }
+    }
 }

@@ -4,7 +4,7 @@ namespace Swarm.Raft;
 /// <summary>
 /// The Raft algorithm: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm", extended version (the paper), and
 /// Ongaro, "Consensus: Bridging Theory and Practice" (the thesis). The messages have the same meaning as in etcd's library. This file
-/// contains the state, the roles and the time.
+/// contains the state and the roles.
 /// </summary>
 internal sealed partial class RaftMachine
 {
@@ -67,63 +67,6 @@ internal sealed partial class RaftMachine
 
     /// <summary>True if this member can start an election: it is a voter, and its log is complete.</summary>
     private bool IsPromotable => Tracker.Configuration.IsVoter(Id) && Log.Pending is null;
-
-    internal void Tick()
-    {
-        _ticks++;
-        _electionElapsed++;
-        _sinceHeartbeat++;
-        if (Role == RaftRole.Leader)
-        {
-            TickLeader();
-        }
-        else if (IsPromotable && _electionElapsed >= _electionTimeout)
-        {
-            _electionElapsed = 0;
-            CountUnansweredRound();
-            Campaign(UsePreVote() ? CampaignKind.PreVote : CampaignKind.Vote);
-        }
-        else if (_electionElapsed >= _electionTimeout)
-        {
-            // A learner does not start elections. But it must notice that it receives nothing from the leader, for example after its removal.
-            Leader = 0;
-        }
-    }
-
-    private void TickLeader()
-    {
-        if (_electionElapsed >= _options.ElectionTicks)
-        {
-            _electionElapsed = 0;
-            if (_options.CheckQuorum && !Tracker.QuorumActive())
-            {
-                BecomeFollower(Term, 0);
-                return;
-            }
-
-            ResetActivity();
-
-            // After this time, a leadership transfer has failed. Proposals must be possible again (thesis §3.10).
-            if (TransferTarget != 0)
-            {
-                EndTransfer();
-            }
-        }
-
-        if (++_heartbeatElapsed >= _options.HeartbeatTicks)
-        {
-            BroadcastHeartbeat();
-        }
-    }
-
-    private void ResetActivity()
-    {
-        foreach (Progress member in Tracker.Members)
-        {
-            member.WasActive = member.RecentActive;
-            member.RecentActive = member.Id == Id;
-        }
-    }
 
     private void BecomeFollower(ulong term, ulong leader)
     {

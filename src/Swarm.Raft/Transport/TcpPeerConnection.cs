@@ -2,9 +2,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Net;
-using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
 namespace Swarm.Raft;
@@ -164,63 +162,4 @@ internal sealed class TcpPeerConnection : IDisposable
             socket.SetRawSocketOption(Tcp, TcpUserTimeout, BitConverter.GetBytes((int)timeout.TotalMilliseconds));
         }
     }
-}
-
-/// <summary>Encrypts connections between members. Both sides need a certificate of the same authority.</summary>
-internal static class PeerTls
-{
-    internal static async Task<Stream> ConnectAsync(
-        Stream inner,
-        X509Certificate2 certificate,
-        X509Certificate2 authority,
-        CancellationToken stop
-    )
-    {
-        var stream = new SslStream(inner);
-        await stream.AuthenticateAsClientAsync(
-            new SslClientAuthenticationOptions
-            {
-                // A member proves that it belongs to the group. Its name and address do not matter.
-                TargetHost = "swarm-raft",
-                ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true),
-                CertificateChainPolicy = CreatePolicy(authority),
-                RemoteCertificateValidationCallback = IsMember,
-            },
-            stop
-        );
-        return stream;
-    }
-
-    internal static async Task<Stream> AcceptAsync(
-        Stream inner,
-        X509Certificate2 certificate,
-        X509Certificate2 authority,
-        CancellationToken stop
-    )
-    {
-        var stream = new SslStream(inner);
-        await stream.AuthenticateAsServerAsync(
-            new SslServerAuthenticationOptions
-            {
-                ServerCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true),
-                ClientCertificateRequired = true,
-                CertificateChainPolicy = CreatePolicy(authority),
-                RemoteCertificateValidationCallback = IsMember,
-            },
-            stop
-        );
-        return stream;
-    }
-
-    private static X509ChainPolicy CreatePolicy(X509Certificate2 authority) =>
-        new()
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            CustomTrustStore = { authority },
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-        };
-
-    private static bool IsMember(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) =>
-        certificate is not null && (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None;
 }

@@ -143,7 +143,7 @@ internal sealed class DockerExec(
             ContainerExecInspectResponse? state = await InspectAsync(cancellationToken);
             if (state is not { Running: true } && (state is null || state.ExitCode is not null))
             {
-                return (int)(state?.ExitCode ?? ContainerEnd.Killed);
+                return (int)(state?.ExitCode ?? ContainerExitStatus.Killed);
             }
 
             await Task.Delay(RetryDelay, services.Time, cancellationToken);

@@ -68,7 +68,7 @@ internal sealed partial class DockerTaskController
             }
 
             ContainerInspectResponse? now = options.Follow ? await _container.WaitUntilAsync(static _ => true, cancellationToken) : null;
-            if (now is null || ContainerEnd.HasEnded(now))
+            if (now is null || ContainerExitStatus.HasEnded(now))
             {
                 yield break;
             }

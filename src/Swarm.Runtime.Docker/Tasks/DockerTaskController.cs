@@ -68,10 +68,10 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 if (_container.Id is not null)
                 {
                     // The container existed after prepare.
-                    ContainerEnd.ThrowIfGone(found, _container.Name);
+                    ContainerExitStatus.ThrowIfGone(found, _container.Name);
                 }
 
-                bool started = ContainerEnd.WasStarted(found ?? throw Fatal("was not prepared, or its container was removed"));
+                bool started = ContainerExitStatus.WasStarted(found ?? throw Fatal("was not prepared, or its container was removed"));
                 if (!started)
                 {
                     if (services.Files.IsNeeded(_task))
@@ -101,23 +101,23 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 Task<ContainerInspectResponse?> wait = _container.WaitUntilAsync(
                     c =>
                         c is null
-                        || !ContainerEnd.WasStarted(c)
-                        || ContainerEnd.HasEnded(c)
-                        || ContainerEnd.IsUnhealthy(c)
+                        || !ContainerExitStatus.WasStarted(c)
+                        || ContainerExitStatus.HasEnded(c)
+                        || ContainerExitStatus.IsUnhealthy(c)
                         || _unhealthy.Length > 0,
                     stop
                 );
                 ContainerInspectResponse? end = await StopIfUnreadableAsync(wait, stop);
-                if (end is not null && !ContainerEnd.WasStarted(end))
+                if (end is not null && !ContainerExitStatus.WasStarted(end))
                 {
                     throw Fatal("was never started");
                 }
 
-                if (end is not null && !ContainerEnd.HasEnded(end))
+                if (end is not null && !ContainerExitStatus.HasEnded(end))
                 {
                     // The agent can cancel this call and repeat it. Then the container must stop even if it is healthy again, because it gets no
                     // new connections any longer.
-                    _unhealthy = _unhealthy.Length > 0 ? _unhealthy : ContainerEnd.UnhealthyText(end);
+                    _unhealthy = _unhealthy.Length > 0 ? _unhealthy : ContainerExitStatus.UnhealthyText(end);
                     await dependencies.Networks.DrainAsync(_task, stop);
                     await StopAsync(stop);
                     throw new TaskControllerException(_unhealthy);
@@ -125,7 +125,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
                 _container.KeepStopped();
                 bool outOfMemory = end is not null && await OutOfMemory.EndedAsync(await services.Access.ConnectAsync(stop), end, stop);
-                ContainerEnd.ThrowIfFailed(end, _container.Name, outOfMemory, _container.IsStopped);
+                ContainerExitStatus.ThrowIfFailed(end, _container.Name, outOfMemory, _container.IsStopped);
             },
             cancellationToken
         );
@@ -185,7 +185,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
             {
                 ContainerId = container.ID,
                 Pid = (int)(container.State?.Pid ?? 0),
-                ExitCode = ContainerEnd.HasEnded(container) ? (int)(container.State?.ExitCode ?? 0) : 0,
+                ExitCode = ContainerExitStatus.HasEnded(container) ? (int)(container.State?.ExitCode ?? 0) : 0,
             }
             : null;
     }
@@ -229,7 +229,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     // The agent may have crashed before the container was connected to all its networks.
     private async Task FinishPrepareAsync(ContainerInspectResponse container, CancellationToken stop)
     {
-        if (_task.Networks.Count > 1 && !ContainerEnd.WasStarted(container))
+        if (_task.Networks.Count > 1 && !ContainerExitStatus.WasStarted(container))
         {
             using EngineNetworkLease lease = await AcquireNetworksAsync(stop);
             await ConnectAsync(ContainerNetworks.Of(_task, lease.Networks), stop);
@@ -249,23 +249,23 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     private async Task WaitHealthyAsync(CancellationToken stop)
     {
         Task<ContainerInspectResponse?> wait = _container.WaitUntilAsync(
-            static c => c is null || ContainerEnd.HasEnded(c) || !ContainerEnd.IsStartingHealth(c),
+            static c => c is null || ContainerExitStatus.HasEnded(c) || !ContainerExitStatus.IsStartingHealth(c),
             stop
         );
         ContainerInspectResponse? now = await StopIfUnreadableAsync(wait, stop);
-        if (now is null || ContainerEnd.HasEnded(now))
+        if (now is null || ContainerExitStatus.HasEnded(now))
         {
             // Without a health check, the container may have ended already. Then the wait call reports its result.
             if (now is null || now.State?.Health is { Status: not "none" and not "" and not null })
             {
                 _container.KeepStopped();
-                ContainerEnd.ThrowIfFailed(now, _container.Name);
+                ContainerExitStatus.ThrowIfFailed(now, _container.Name);
             }
         }
-        else if (ContainerEnd.IsUnhealthy(now))
+        else if (ContainerExitStatus.IsUnhealthy(now))
         {
             await StopAsync(stop);
-            throw new TaskControllerException(ContainerEnd.UnhealthyText(now));
+            throw new TaskControllerException(ContainerExitStatus.UnhealthyText(now));
         }
     }
 

@@ -23,8 +23,8 @@ internal static class OutOfMemory
         State state = container.State ?? new State();
         if (
             state.OOMKilled
-            || state.ExitCode != ContainerEnd.Killed
-            || ContainerEnd.IsRemoved(container)
+            || state.ExitCode != ContainerExitStatus.Killed
+            || ContainerExitStatus.IsRemoved(container)
             || container.HostConfig is not { Memory: > 0 }
             || At(state.StartedAt) is not { } started
             || At(state.FinishedAt) is not { } finished

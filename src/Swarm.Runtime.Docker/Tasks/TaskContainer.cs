@@ -79,7 +79,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
         catch (SwarmException e) when (IsUnreadable(e))
         {
-            ContainerListResponse? listed = (await ListAsync(stop)).FirstOrDefault(c => ContainerEnd.BelongsTo(c.Labels, task));
+            ContainerListResponse? listed = (await ListAsync(stop)).FirstOrDefault(c => ContainerExitStatus.BelongsTo(c.Labels, task));
             if (listed is null)
             {
                 throw;
@@ -100,7 +100,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             {
                 if (!await FindIdAsync(stop))
                 {
-                    throw ContainerEnd.Removed(Name);
+                    throw ContainerExitStatus.Removed(Name);
                 }
             }
             catch (SwarmException)
@@ -185,9 +185,9 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         catch (DockerApiException e)
         {
             // Engines return different errors if a container is removed while it starts. So the state of the container is checked.
-            if (ContainerEnd.IsRemoved(await InspectAsync(Id!, stop)))
+            if (ContainerExitStatus.IsRemoved(await InspectAsync(Id!, stop)))
             {
-                throw ContainerEnd.Removed(Name);
+                throw ContainerExitStatus.Removed(Name);
             }
 
             throw new TaskControllerException($"{StatusMarkers.ContainerNotStarted}: {EngineAccess.GetMessage(e)}", e);
@@ -329,7 +329,11 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     // Engines respond to a request to stop or kill a container after its program has ended. So the container does not need to be readable.
     private async Task WaitEndedAsync(CancellationToken stop)
     {
-        await WaitUntilAsync(static c => c is null || !ContainerEnd.WasStarted(c) || ContainerEnd.HasEnded(c), stop, mustRead: false);
+        await WaitUntilAsync(
+            static c => c is null || !ContainerExitStatus.WasStarted(c) || ContainerExitStatus.HasEnded(c),
+            stop,
+            mustRead: false
+        );
         KeepStopped();
     }
 
@@ -359,7 +363,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     // The labels show whether the container belongs to this task.
     private ContainerInspectResponse? Adopt(ContainerInspectResponse found)
     {
-        if (!ContainerEnd.BelongsTo(found.Config?.Labels, task))
+        if (!ContainerExitStatus.BelongsTo(found.Config?.Labels, task))
         {
             return null;
         }

@@ -26,7 +26,7 @@ internal sealed partial class ProcessRun
     public void OnSupervisorEnded() => BeginCleanUp(_record!.SupervisorPid);
 
     // Continues the state of an earlier agent.
-    private void Restore(FoundTask found)
+    private void Restore(RecoveredTask found)
     {
         _state = found.State;
         _record = found.Record;

@@ -248,36 +248,6 @@ internal sealed partial class ProcessRun : IDisposable
         };
     }
 
-    /// <summary>
-    /// Stops the task and waits until none of its processes runs. First sends the stop signal and waits for the grace period, or kills the
-    /// task immediately.
-    /// </summary>
-    public async Task StopAsync(bool immediately, CancellationToken cancellationToken)
-    {
-        RestoreAgain();
-        await KillWithoutRecordAsync(cancellationToken);
-        if (State != RunState.Running)
-        {
-            return;
-        }
-
-        TaskRecord record = _record!;
-        if (!immediately && _processes.SendStopSignal(record) && await WaitEndAsync(record.StopGrace, cancellationToken))
-        {
-            return;
-        }
-
-        TimeSpan limit = _services.Options.KillTimeout;
-        await _processes.KillAsync(record, record.SupervisorPid, cancellationToken);
-        if (!await WaitEndAsync(limit, cancellationToken))
-        {
-            throw new TaskControllerException(
-                TaskControllerErrorKind.Temporary,
-                $"the command of task {TaskId} has ended, but its supervisor {record.SupervisorPid} still runs"
-            );
-        }
-    }
-
     /// <summary>Kills the task and removes all its files.</summary>
     public async Task RemoveAsync(CancellationToken cancellationToken)
     {
@@ -346,7 +316,7 @@ internal sealed partial class ProcessRun : IDisposable
         {
             try
             {
-                Restore(FoundTask.Find(TaskId, _directory, _services.Logger));
+                Restore(RecoveredTask.Find(TaskId, _directory, _services.Logger));
                 _restoreError = null;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -366,15 +336,6 @@ internal sealed partial class ProcessRun : IDisposable
             {
                 return _state;
             }
-        }
-    }
-
-    // If a task directory has no readable record, its processes are still found by the path of this directory.
-    private async Task KillWithoutRecordAsync(CancellationToken cancellationToken)
-    {
-        if (State == RunState.New && Directory.Exists(_directory.Root))
-        {
-            await _processes.KillAsync(null, 0, cancellationToken);
         }
     }
 }

@@ -12,7 +12,7 @@ public sealed class NodeInfo
 {
     private readonly Dictionary<string, int> _activeByService = new(StringComparer.Ordinal);
     private readonly Dictionary<(PortConfig.Types.Protocol, uint), int> _hostPorts = [];
-    private readonly GenericLedger _generic = new();
+    private readonly GenericResourceLedger _generic = new();
     private Dictionary<string, int>? _endingByService;
     private Int128 _reservedNanoCpus;
     private Int128 _reservedMemoryBytes;

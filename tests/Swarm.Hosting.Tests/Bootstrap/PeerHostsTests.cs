@@ -104,7 +104,7 @@ public sealed class PeerHostsTests : IDisposable
         static bool NamesTheOption(string text) => text.Contains("SwarmNodeOptions.ForceNewCluster", StringComparison.Ordinal);
     }
 
-    // ManagerKeeperMachineTests shows with virtual time that the drained node is not promoted later either.
+    // ManagerCountMachineTests shows with virtual time that the drained node is not promoted later either.
     [Fact]
     public async Task Machine_IsRemoved_TheOthersContinueWithTheOldAndTheNewList()
     {

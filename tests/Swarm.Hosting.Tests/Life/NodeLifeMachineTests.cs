@@ -20,7 +20,7 @@ public sealed class NodeLifeMachineTests
     public void RemovedNode_RejectedWhileItsManagerStarts_IsReportedOnce()
     {
         List<NodeLifeOutput> outputs = [];
-        var manager = new ManagerRoleMachine(NodeRole.Manager, hasData: true, requestsNewLog: false, outputs);
+        var manager = new ManagerLifeMachine(NodeRole.Manager, hasData: true, requestsNewLog: false, outputs);
 
         manager.Advance(DateTimeOffset.UnixEpoch);
         manager.Process(new NodeLifeInput.NodeRejected(), DateTimeOffset.UnixEpoch);
@@ -257,7 +257,7 @@ public sealed class NodeLifeMachineTests
     {
         RunWithPeers();
         Step<NodeLifeOutput.NodeRemoved>(new NodeLifeInput.NodeRejected());
-        _now += ManagerRoleMachine.RemovalWait / 2;
+        _now += ManagerLifeMachine.RemovalWait / 2;
 
         Assert.Empty(_machine.Step(new NodeLifeInput.SessionOpened(), _now));
 
@@ -270,8 +270,8 @@ public sealed class NodeLifeMachineTests
     {
         RunWithPeers();
         Step<NodeLifeOutput.NodeRemoved>(new NodeLifeInput.NodeRejected());
-        Assert.Equal(_now + ManagerRoleMachine.RemovalWait, _machine.NextDue);
-        _now += ManagerRoleMachine.RemovalWait;
+        Assert.Equal(_now + ManagerLifeMachine.RemovalWait, _machine.NextDue);
+        _now += ManagerLifeMachine.RemovalWait;
 
         Assert.Contains(new NodeLifeOutput.StopAgent(EndTasks: true), _machine.Step(new NodeLifeInput.Ticked(), _now));
 

@@ -54,7 +54,7 @@ public sealed class GatewayRuleTests
     {
         using ControlHarness harness = await StartAsync();
         await harness.Writer.SubmitAsync("test", static tx =>
-            HostSecrets.Put(tx, HostSecrets.Prefix + "shop.example", "key", "https://ca.example")
+            HostCertificateSecrets.Put(tx, HostCertificateSecrets.Prefix + "shop.example", "key", "https://ca.example")
         );
         Secret secret = harness.State.All<Secret>().Single();
         await CallAsWorkerAsync(harness);
@@ -212,7 +212,9 @@ public sealed class GatewayRuleTests
     public async Task SecretInternal_Rejected()
     {
         using ControlHarness harness = await StartAsync();
-        await harness.Writer.SubmitAsync("test", static tx => HostSecrets.Put(tx, HostSecrets.Account, "key", "https://ca.example"));
+        await harness.Writer.SubmitAsync("test", static tx =>
+            HostCertificateSecrets.Put(tx, HostCertificateSecrets.Account, "key", "https://ca.example")
+        );
 
         await ControlRules.SecretInternal.RejectsAsync(() => harness.CreateServiceAsync(WithSecret(harness.State.All<Secret>().Single())));
     }

@@ -124,7 +124,9 @@ public sealed class GatewayServiceTests
     {
         string pem = TestCertificates.Create(Host, World.Mailbox.Time.GetUtcNow());
         World.Do(World.Mailbox, () =>
-            World.Manager.Writer.SubmitAsync("test", tx => HostSecrets.Put(tx, HostSecrets.Prefix + Host, pem, AcmeSettings.LetsEncrypt))
+            World.Manager.Writer.SubmitAsync("test", tx =>
+                HostCertificateSecrets.Put(tx, HostCertificateSecrets.Prefix + Host, pem, AcmeSettings.LetsEncrypt)
+            )
         );
         World.CreateService("shop", 0);
         Change(static spec => spec.Annotations.Labels[GatewayLabels.Host] = Host);

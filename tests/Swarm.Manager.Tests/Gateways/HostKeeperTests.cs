@@ -16,7 +16,7 @@ namespace Swarm.Manager.Tests.Gateways;
 public sealed class HostKeeperTests
 {
     private const string Host = "shop.public";
-    private const string Name = HostSecrets.Prefix + Host;
+    private const string Name = HostCertificateSecrets.Prefix + Host;
 
     private int _orders;
 
@@ -29,7 +29,7 @@ public sealed class HostKeeperTests
         DateTimeOffset now = harness.Time.GetUtcNow();
         string old = TestCertificates.Create(Host, now.AddDays(-age));
         string issued = TestCertificates.Create(Host, now.AddDays(1));
-        await harness.Writer.SubmitAsync("test", tx => HostSecrets.Put(tx, Name, old, AcmeSettings.LetsEncrypt));
+        await harness.Writer.SubmitAsync("test", tx => HostCertificateSecrets.Put(tx, Name, old, AcmeSettings.LetsEncrypt));
 
         await LeadAsync(harness, Task.FromResult(new AcmeResult(issued)), () => Find(harness)?.Problem.Length > 0);
 
@@ -61,7 +61,7 @@ public sealed class HostKeeperTests
         DateTimeOffset now = harness.Time.GetUtcNow();
         string old = TestCertificates.Create(Host, now.AddDays(-1));
         string issued = TestCertificates.Create(Host, now.AddHours(-1));
-        await harness.Writer.SubmitAsync("test", tx => HostSecrets.Put(tx, Name, old, AcmeSettings.LetsEncrypt));
+        await harness.Writer.SubmitAsync("test", tx => HostCertificateSecrets.Put(tx, Name, old, AcmeSettings.LetsEncrypt));
         Task<AcmeResult> result = Task.FromResult(new AcmeResult(issued));
         await LeadAsync(harness, result, () => Find(harness)?.NextAttemptAt.ToTime() > now.AddDays(1));
 

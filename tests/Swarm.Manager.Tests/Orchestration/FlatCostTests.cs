@@ -280,7 +280,7 @@ public sealed class FlatCostTests
                 _logs,
                 _roots,
                 Keeper,
-                new RoleMachine(TimeSpan.FromSeconds(1)),
+                new RoleChangeMachine(TimeSpan.FromSeconds(1)),
                 new ClusterVolumesMachine(),
                 new ScalingMachine(Read),
             ];
@@ -301,7 +301,7 @@ public sealed class FlatCostTests
 
         public NetworksMachine Networks { get; } = new(new NetworkStreamOptions());
 
-        public ManagerKeeperMachine Keeper { get; } = new(wanted: 3, Manager);
+        public ManagerCountMachine Keeper { get; } = new(wanted: 3, Manager);
 
         public DispatcherMachine Dispatcher { get; } =
             new(new DispatcherOptions(), Manager, new SeededRandom(4), new SeededIdGenerator(new SeededRandom(5)));

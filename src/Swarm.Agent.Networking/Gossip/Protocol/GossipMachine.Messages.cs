@@ -123,7 +123,7 @@ internal sealed partial class GossipMachine
             case MessageKind.Ping:
                 if (_prober.OnPing(body) is { } ack)
                 {
-                    _context.Send(Prober.GetSource(body) ?? from, ack);
+                    _context.Send(FailureDetector.GetSource(body) ?? from, ack);
                 }
 
                 break;

@@ -27,7 +27,7 @@ internal sealed partial class GossipMachine
 
     private readonly GossipContext _context;
     private readonly MemberList _members;
-    private readonly Prober _prober;
+    private readonly FailureDetector _prober;
     private readonly NetworkDatabase _database;
     private IReadOnlyList<IPEndPoint> _entryPoints = [];
     private DateTimeOffset? _nextNews;
@@ -50,7 +50,7 @@ internal sealed partial class GossipMachine
             Lost = OnLost,
             DeclaredDead = OnDeclaredDead,
         };
-        _prober = new Prober(_context, _members, ConnectToProbe);
+        _prober = new FailureDetector(_context, _members, ConnectToProbe);
         _database = new NetworkDatabase(_context, _members) { Attached = OnAttached };
     }
 

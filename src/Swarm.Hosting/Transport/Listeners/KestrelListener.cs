@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Grpc.AspNetCore.Server;
@@ -7,7 +6,6 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
@@ -136,107 +134,4 @@ internal static class KestrelListener
 
         public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
-}
-
-/// <summary>
-/// Creates the loggers of Kestrel, ASP.NET Core and gRPC. They write Information messages with the level Debug. Otherwise the log of the
-/// application would contain several lines for each call between the nodes. Errors of the start also get this level, because the exception
-/// of <see cref="RpcServer.StartAsync(CancellationToken)"/> explains them better.
-/// </summary>
-internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
-{
-    private const string StartCategory = "Microsoft.Extensions.Hosting.Internal.Host";
-
-    // If any level of this category is enabled, ASP.NET Core keeps an activity and a log scope for each call. Its errors are about the start.
-    private const string CallCategory = "Microsoft.AspNetCore.Hosting.Diagnostics";
-
-    /// <summary>Wraps a logger, so that the errors of calls that their callers have ended get the level Debug.</summary>
-    public static ILogger HideCancellations(ILogger logger) => new ServerLogger(logger, highest: LogLevel.Debug);
-
-    public ILogger CreateLogger(string categoryName) =>
-        new ServerLogger(
-            inner.CreateLogger(categoryName),
-            categoryName is StartCategory or CallCategory ? LogLevel.Critical : LogLevel.Information
-        );
-
-    public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);
-
-    public void Dispose()
-    {
-        // The inner factory belongs to the application.
-    }
-
-    /// <summary>Writes messages with the level Debug if their level is between Information and a highest level.</summary>
-    private sealed class ServerLogger(ILogger inner, LogLevel highest) : ILogger
-    {
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => inner.BeginScope(state);
-
-        public bool IsEnabled(LogLevel logLevel) => inner.IsEnabled(Lowered(logLevel));
-
-        public void Log<TState>(
-            LogLevel logLevel,
-            EventId eventId,
-            TState state,
-            Exception? exception,
-            Func<TState, Exception?, string> formatter
-        ) => inner.Log(IsCancellation(exception) ? LogLevel.Debug : Lowered(logLevel), eventId, state, exception, formatter);
-
-        // The caller has ended its call or its connection. It receives the error itself. Kestrel has no type for the reset of one call.
-        private static bool IsCancellation(Exception? error) =>
-            error
-                is OperationCanceledException
-                    or ConnectionResetException
-                    or IOException { InnerException: OperationCanceledException }
-                    or IOException { Message: "The client reset the request stream." };
-
-        private LogLevel Lowered(LogLevel level) => level >= LogLevel.Information && level <= highest ? LogLevel.Debug : level;
-    }
-}
-
-/// <summary>
-/// HTTP middleware that adds calls to the trace of their caller. It also starts a trace for each call of the control API. Heartbeats and
-/// other regular calls of nodes have no trace, because nobody would read them.
-/// </summary>
-internal static class CallActivity
-{
-    private const string ControlApi = "/docker.swarmkit.v1.Control/";
-    private static readonly ActivitySource Activities = new(SwarmTelemetry.RpcServer);
-
-    public static Task InvokeAsync(HttpContext context, RequestDelegate next)
-    {
-        if (
-            !Activities.HasListeners()
-            || context.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.Type != MethodType.Unary
-        )
-        {
-            return next(context);
-        }
-
-        string path = context.Request.Path.Value ?? "";
-        ActivityContext caller = FindCaller(context.Request.Headers);
-        return caller == default && !path.StartsWith(ControlApi, StringComparison.Ordinal)
-            ? next(context)
-            : TraceAsync(context, next, path, caller);
-    }
-
-    private static async Task TraceAsync(HttpContext context, RequestDelegate next, string path, ActivityContext caller)
-    {
-        if (Activity.Current?.Source.HasListeners() == false)
-        {
-            // ASP.NET Core creates activities for its logs. If nobody collects them, they must not be part of the trace.
-            Activity.Current = null;
-        }
-
-        using Activity? activity = Activities.StartActivity("swarm.rpc.call", ActivityKind.Server, Activity.Current?.Context ?? caller);
-        activity?.SetTag("rpc.method", path.TrimStart('/'));
-        await next(context);
-        if (GrpcStatusTag.FindStatus(context) is { } status and not 0)
-        {
-            activity?.SetStatus(ActivityStatusCode.Error, ((StatusCode)status).ToString());
-        }
-    }
-
-    private static ActivityContext FindCaller(IHeaderDictionary headers) =>
-        ActivityContext.TryParse(headers.TraceParent, headers.TraceState, isRemote: true, out ActivityContext context) ? context : default;
 }

@@ -6,8 +6,8 @@ using Swarm.Manager.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Adds a <see cref="ForwardedCall"/> to the methods of a service. It works with any messages, because each method has its own marshallers.
-/// This manager serves the sessions of nodes itself, unless the leader has an earlier version.
+/// Adds a <see cref="LeaderForwardingCall"/> to the methods of a service. It works with any messages, because each method has its own
+/// marshallers. This manager serves the sessions of nodes itself, unless the leader has an earlier version.
 /// </summary>
 internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBase
 {
@@ -22,7 +22,7 @@ internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBa
         _builder.AddMethod(method, (request, context) =>
             IsOfSession(method) && owner.ServesSessionOf(context)
                 ? handler!(request, context)
-                : new ForwardedCall(owner, context).UnaryAsync(method, request, handler!)
+                : new LeaderForwardingCall(owner, context).UnaryAsync(method, request, handler!)
         );
 
     public override void AddMethod<TRequest, TResponse>(
@@ -30,7 +30,7 @@ internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBa
         ClientStreamingServerMethod<TRequest, TResponse>? handler
     ) =>
         _builder.AddMethod(method, (requests, context) =>
-            new ForwardedCall(owner, context).ClientStreamingAsync(method, requests, handler!)
+            new LeaderForwardingCall(owner, context).ClientStreamingAsync(method, requests, handler!)
         );
 
     public override void AddMethod<TRequest, TResponse>(
@@ -43,7 +43,7 @@ internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBa
         DuplexStreamingServerMethod<TRequest, TResponse>? handler
     ) =>
         _builder.AddMethod(method, (requests, responses, context) =>
-            new ForwardedCall(owner, context).DuplexStreamingAsync(method, requests, responses, handler!)
+            new LeaderForwardingCall(owner, context).DuplexStreamingAsync(method, requests, responses, handler!)
         );
 
     private static bool IsOfSession(IMethod method) =>
@@ -57,12 +57,12 @@ internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBa
         where TResponse : class
     {
         Task ForwardOnceAsync(TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
-            new ForwardedCall(owner, context).ServerStreamingAsync(method, request, responses, handler);
+            new LeaderForwardingCall(owner, context).ServerStreamingAsync(method, request, responses, handler);
 
         return method switch
         {
             Method<SessionRequest, SessionMessage> => (request, responses, context) =>
-                new ForwardedCall(owner, context).SessionAsync(method, request, responses, handler),
+                new LeaderForwardingCall(owner, context).SessionAsync(method, request, responses, handler),
             Method<ListenSubscriptionsRequest, SubscriptionMessage> => (request, responses, context) =>
                 new SubscriptionRelay(owner, (IServerStreamWriter<SubscriptionMessage>)responses, context).RunAsync(relay =>
                     ForwardOnceAsync(request, (IServerStreamWriter<TResponse>)relay, context)

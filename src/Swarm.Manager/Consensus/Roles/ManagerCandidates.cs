@@ -8,8 +8,8 @@ using NodeState = Swarm.Api.NodeStatus.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The indexes of <see cref="ManagerKeeperMachine"/> for one leadership term. With them, a check reads all nodes only to choose a manager, or
-/// after the managers or their sites have changed. Not thread-safe.
+/// The indexes of <see cref="ManagerCountMachine"/> for one leadership term. With them, a check reads all nodes only to choose a manager,
+/// or after the managers or their sites have changed. Not thread-safe.
 /// </summary>
 internal sealed class ManagerCandidates
 {
@@ -94,7 +94,7 @@ internal sealed class ManagerCandidates
             ? null
             : ReadMachine(ManagerSite.GetMachine(node))
                 .FirstOrDefault(next =>
-                    next.Status?.State == NodeState.Ready && ManagerSite.IsSuccessor(node, next, ManagerKeeperMachine.ChangeDelay)
+                    next.Status?.State == NodeState.Ready && ManagerSite.IsSuccessor(node, next, ManagerCountMachine.ChangeDelay)
                 );
 
     /// <summary>Finds a worker that has a successor.</summary>

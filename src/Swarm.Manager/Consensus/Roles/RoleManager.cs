@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 internal sealed class RoleManager : IAsyncDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
-    private readonly RoleMachine _machine = new(RetryDelay);
+    private readonly RoleChangeMachine _machine = new(RetryDelay);
     private readonly LeaderMachineRunner _runner;
     private readonly ManagerMembership _membership;
     private readonly RaftMemberTable _members;
@@ -123,7 +123,7 @@ internal sealed class RoleManager : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // No caller waits for this result. RoleMachine retries after every error.
+            // No caller waits for this result. RoleChangeMachine retries after every error.
             error = e as SwarmException ?? new SwarmException(SwarmErrorCode.Internal, e.Message, e);
         }
 
@@ -142,7 +142,7 @@ internal sealed class RoleManager : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // No caller waits for this result. RoleMachine retries after every error.
+            // No caller waits for this result. RoleChangeMachine retries after every error.
             error = e as SwarmException ?? new SwarmException(SwarmErrorCode.Internal, e.Message, e);
             if (error.Code is SwarmErrorCode.FailedPrecondition or SwarmErrorCode.Internal)
             {

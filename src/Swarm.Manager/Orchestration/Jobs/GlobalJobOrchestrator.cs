@@ -46,7 +46,7 @@ internal sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null
             return End(Array.Find(slot.Runnable, static t => t.ObservedState() != TaskState.Complete), TaskState.Shutdown);
         }
 
-        bool open = NodeRules.AcceptsTasks(node) && NodeFit.Matches(job.Spec?.Task, node);
+        bool open = NodeAvailabilityRules.AcceptsTasks(node) && NodeFit.Matches(job.Spec?.Task, node);
         SlotDecision step = JobSlotPlanner.Plan(job, key, slot, mayReplace: open, head, time, Options);
         if (step.Info.State != SlotState.Empty || step.Write is not null || !open || !JobRuns.HasStarted(job))
         {

@@ -118,5 +118,5 @@ internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
     }
 
     private static bool IsMissing(Service job, Node node, HashSet<SlotKey> finished) =>
-        NodeRules.AcceptsTasks(node) && NodeFit.Matches(job.Spec?.Task, node) && !finished.Contains(new SlotKey(0, node.Id));
+        NodeAvailabilityRules.AcceptsTasks(node) && NodeFit.Matches(job.Spec?.Task, node) && !finished.Contains(new SlotKey(0, node.Id));
 }

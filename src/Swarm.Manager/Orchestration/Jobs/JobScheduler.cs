@@ -97,11 +97,11 @@ internal sealed class JobScheduler : IController
         }
 
         // A planned run has a deadline, so it starts before the requested runs.
-        SchedulePlan? plan = null;
+        NextRunPlan? plan = null;
         if (JobSchedule.Has(job.Spec))
         {
             ScheduleStatus stored = ScheduleRecords.Read(context.Head.GetByName<Resource>(ScheduleRecords.GetName(id)));
-            plan = new SchedulePlan(job, stored, context.Head, context.Now);
+            plan = new NextRunPlan(job, stored, context.Head, context.Now);
             if (!plan.Status.Equals(stored) && !Store(context, job, plan, stored))
             {
                 return false;
@@ -135,7 +135,7 @@ internal sealed class JobScheduler : IController
         return true;
     }
 
-    private static bool Store(IControllerContext context, Service job, SchedulePlan plan, ScheduleStatus before)
+    private static bool Store(IControllerContext context, Service job, NextRunPlan plan, ScheduleStatus before)
     {
         bool isWritten = context.TryUpdateOrSkip(job, tx =>
         {

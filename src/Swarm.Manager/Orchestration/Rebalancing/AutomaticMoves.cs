@@ -50,9 +50,9 @@ internal sealed class AutomaticMoves(PlacementOptions placement)
             case Node node when change.Action == ChangeAction.Remove:
                 _delays.Remove(node.Id);
                 break;
-            case Node node when _services.Count > 0 && NodeRules.CanAffectTasks(change.Old as Node, node):
+            case Node node when _services.Count > 0 && NodeAvailabilityRules.CanAffectTasks(change.Old as Node, node):
                 _hasChanged = true;
-                if (NodeRules.AcceptsTasks(node) && !(change.Old is Node old && NodeRules.AcceptsTasks(old)))
+                if (NodeAvailabilityRules.AcceptsTasks(node) && !(change.Old is Node old && NodeAvailabilityRules.AcceptsTasks(old)))
                 {
                     _arrived.Add(node.Id);
                 }

@@ -123,7 +123,7 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
             Cluster? cluster = tx.GetByName<Cluster>(SwarmDefaults.ClusterName);
             ClusterTask task = TaskFactory.Create(tx.Ids.NewId(), service, cluster, move.Slot, move.ToNodeId, TaskState.Running, tx.Now);
             task.Annotations = new Annotations { Labels = { [RebalanceLabels.Replaces] = move.TaskId } };
-            tx.Create(TaskAllocator.Prepare(task, service));
+            tx.Create(NetworkAllocator.Prepare(task, service));
             status.InProgress.Add(new TaskMoveInProgress { Move = move, NewTaskId = task.Id });
         }
 
@@ -155,7 +155,7 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
             return false;
         }
 
-        bool targetAcceptsTasks = head.Get<Node>(move.ToNodeId) is { } node && NodeRules.AcceptsTasks(node);
+        bool targetAcceptsTasks = head.Get<Node>(move.ToNodeId) is { } node && NodeAvailabilityRules.AcceptsTasks(node);
         return targetAcceptsTasks && new SlotTasks(head.TasksBySlot(move.ServiceId, move.Slot)).Runnable.Length == 1;
     }
 

@@ -43,7 +43,7 @@ internal static class RebalancePlans
         var nodes = new NodeSet(placement);
         foreach (Node node in state.All<Node>())
         {
-            bool isLeftOut = takesPart is not null && NodeRules.AcceptsTasks(node) && !takesPart(node);
+            bool isLeftOut = takesPart is not null && NodeAvailabilityRules.AcceptsTasks(node) && !takesPart(node);
             nodes.AddOrUpdateNode(
                 isLeftOut ? node.WithSpec((node.Spec ?? new NodeSpec()).WithAvailability(NodeSpec.Types.Availability.Pause)) : node
             );

@@ -65,7 +65,7 @@ internal static class SlotPlanner
             return PlanSuccessor(service, key, slot, main, mayReplace, head, info);
         }
 
-        if (waits && !main.ObservedState().IsTerminal() && StartGate.IsHeld(main, service, head))
+        if (waits && !main.ObservedState().IsTerminal() && StartOrderGate.IsHeld(main, service, head))
         {
             return new SlotDecision(info, main, null, null) { IsHeld = true };
         }

@@ -11,8 +11,8 @@ using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
 namespace Swarm.Manager.Tests.Roles;
 
 /// <summary>
-/// A model of a cluster around <see cref="ManagerKeeperMachine"/>. The Raft group follows the desired roles, with one step in each second. The
-/// model checks the safety rules for each change.
+/// A model of a cluster around <see cref="ManagerCountMachine"/>. The Raft group follows the desired roles, with one step in each second.
+/// The model checks the safety rules for each change.
 /// </summary>
 internal sealed class KeeperWorld(int wanted)
 {
@@ -27,7 +27,7 @@ internal sealed class KeeperWorld(int wanted)
 
     public TestState State { get; } = new();
 
-    public ManagerKeeperMachine Machine { get; private set; } = new(wanted, "");
+    public ManagerCountMachine Machine { get; private set; } = new(wanted, "");
 
     public string Leader { get; private set; } = "";
 
@@ -108,7 +108,7 @@ internal sealed class KeeperWorld(int wanted)
     public void Elect(string id)
     {
         Machine.StopLeading();
-        Machine = id == Leader ? Machine : new ManagerKeeperMachine(wanted, id);
+        Machine = id == Leader ? Machine : new ManagerCountMachine(wanted, id);
         Leader = id;
         _members = [];
         _observedSince = State.Now;
@@ -249,9 +249,9 @@ internal sealed class KeeperWorld(int wanted)
                 ManagerChangeKind.Promote => IsOn(id)
                     && change.Node.Spec.Availability != NodeSpec.Types.Availability.Drain
                     && (voters < wanted || (voters == wanted && allAreOn)),
-                _ when IsOn(id) => allAreOn && (voters > wanted || voters % 2 == 0) && observed >= ManagerKeeperMachine.ChangeDelay,
+                _ when IsOn(id) => allAreOn && (voters > wanted || voters % 2 == 0) && observed >= ManagerCountMachine.ChangeDelay,
                 _ => isReplaced
-                    || (State.Now - _offSince[id] >= ManagerKeeperMachine.ChangeDelay && observed >= ManagerKeeperMachine.ChangeDelay),
+                    || (State.Now - _offSince[id] >= ManagerCountMachine.ChangeDelay && observed >= ManagerCountMachine.ChangeDelay),
             },
             $"{change.Kind} {id} with the voters {Voters}: {change.Reason}"
         );

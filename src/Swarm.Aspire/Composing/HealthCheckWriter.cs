@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Aspire.Hosting;
+using Aspire.Hosting.ApplicationModel;
+
+namespace Swarm.Aspire.Composing;
+
+/// <summary>Writes the HTTP probe of a resource as a health check. Docker runs health checks as commands in the container.</summary>
+internal static class HealthCheckWriter
+{
+    // Images contain different programs for this: Alpine has wget, and Debian has bash. A response with an error status is a failure. Users
+    // see the output of a failed check.
+    private const string Request = """
+        url="http://127.0.0.1:$0$1";
+        if command -v wget >/dev/null; then wget -q -O /dev/null "$url";
+        elif command -v curl >/dev/null; then curl -sSf -o /dev/null "$url";
+        elif command -v bash >/dev/null; then bash -c '
+        exec 3<>/dev/tcp/127.0.0.1/$0 && printf "GET %s HTTP/1.0\r\nHost: localhost\r\n\r\n" "$1" >&3 &&
+        read -r _ status _ <&3 && [ "$status" -lt 400 ] || { echo "status ${status:-unknown}"; exit 1; }
+        ' "$0" "$1";
+        else echo "the image needs wget, curl or bash for this check"; exit 1;
+        fi || { echo "$url does not respond with success"; exit 1; }
+        """;
+
+    /// <summary>Writes the health check of a resource.</summary>
+    /// <returns>The section of the Compose file. Null if the resource has no probe.</returns>
+    public static JsonObject? Write(IResource resource, ApplicationServices services)
+    {
+        // Docker has only one health check. The others would also accept a task that cannot serve requests yet.
+        EndpointProbeAnnotation? probe = resource
+            .Annotations.OfType<EndpointProbeAnnotation>()
+            .OrderBy(static p => p.Type == ProbeType.Readiness ? 0 : 1)
+            .FirstOrDefault();
+        if (probe is null || services.FindEndpoint(probe.EndpointReference) is not { } endpoint)
+        {
+            return null;
+        }
+
+        string port = endpoint.Port.ToString(CultureInfo.InvariantCulture);
+        string path = "/" + probe.Path.TrimStart('/');
+        string[] test = ["CMD", "/bin/sh", "-c", Request.ReplaceLineEndings(" "), port, path];
+        return new JsonObject
+        {
+            ["test"] = new JsonArray([.. test.Select(static word => JsonValue.Create(ValueWriter.Escape(word)))]),
+            ["interval"] = FormatSeconds(probe.PeriodSeconds),
+            ["timeout"] = FormatSeconds(probe.TimeoutSeconds),
+            ["retries"] = probe.FailureThreshold,
+            ["start_period"] = FormatSeconds(probe.InitialDelaySeconds),
+        };
+    }
+
+    private static string FormatSeconds(int seconds) => seconds.ToString(CultureInfo.InvariantCulture) + "s";
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
+using Swarm.Core;
+
+namespace Swarm.Client;
+
+/// <summary>Finds out whether a task waits for a service that cannot become ready without a user. Pure.</summary>
+/// <param name="services">All services of the cluster. Null if they are unknown.</param>
+/// <param name="tasks">All tasks of the cluster.</param>
+internal sealed class StartExplainer(IReadOnlyCollection<Service>? services, IReadOnlyCollection<ClusterTask> tasks)
+{
+    /// <summary>Finds the first service that does not become ready.</summary>
+    /// <param name="names">The names of the services that must be ready first.</param>
+    /// <returns>The service with its problem, to follow "waits for". The advice solves it. Null if there is no such service.</returns>
+    public (string Problem, string Advice)? Find(IReadOnlyList<string> names)
+    {
+        foreach (string name in services is null ? [] : names)
+        {
+            Service? other = services!.FirstOrDefault(s =>
+                string.Equals(ObjectNaming.GetName(s), name, StringComparison.OrdinalIgnoreCase)
+            );
+            if (other is null)
+            {
+                return ($"service {name}, which does not exist", $"Create the service {name}, or select other services with --start-after");
+            }
+
+            if (Explain(other, name) is { } found)
+            {
+                return found;
+            }
+        }
+
+        return null;
+    }
+
+    private (string Problem, string Advice)? Explain(Service other, string name)
+    {
+        ServiceProgress progress = ServiceProgress.Of(other, [.. tasks.Where(t => t.ServiceId == other.Id)]);
+        return progress switch
+        {
+            { IsJob: true, Phase: ServicePhase.Stopped } => (
+                $"job {name}, which has failed: {progress.Reason}",
+                $"Correct the job {name}, and run it again with \"swarmctl service update {name} --force\""
+            ),
+            { IsJob: false, Running: 0, Phase: ServicePhase.Stopped } => (
+                $"service {name}, which has stopped: {progress.Reason}",
+                $"Correct the service {name}, and start it again with \"swarmctl service update {name} --force\""
+            ),
+            { IsJob: false, Running: 0 } when other.Spec?.Replicated is { Replicas: 0 } => (
+                $"service {name}, which has 0 replicas",
+                $"Start the service {name} with \"swarmctl service scale {name}=1\""
+            ),
+            _ => null,
+        };
+    }
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Core;
+
+namespace Swarm.Compose;
+
+/// <summary>Converts secrets and configs, and the files that containers receive from them.</summary>
+internal static class SecretAndConfigConverter
+{
+    private static readonly string[] _sources = ["file", "environment", "content"];
+
+    /// <summary>Converts a secret, and reads its data.</summary>
+    /// <param name="key">The key of the secret.</param>
+    /// <param name="secret">Its definition.</param>
+    /// <param name="names">The names of the stack.</param>
+    /// <param name="scope">Reads files and variables.</param>
+    /// <exception cref="SwarmException">The data is missing, or a value is not valid.</exception>
+    public static SecretSpec ToSecret(string key, ComposeMap secret, StackNames names, ComposeScope scope)
+    {
+        var spec = new SecretSpec
+        {
+            Annotations = names.Annotate(names.GetName(key, secret), secret.Map("labels")),
+            Templating = GetTemplating(secret),
+        };
+        if (secret.Text("driver") is { Length: > 0 } driver)
+        {
+            spec.Driver = StackNames.ToDriver(driver, secret.Map("driver_opts"));
+        }
+        else
+        {
+            spec.Data = ReadData(secret, scope);
+        }
+
+        StackConverter.Check(secret.At, () => SpecValidator.Validate(spec));
+        return spec;
+    }
+
+    /// <summary>Converts a config, and reads its data.</summary>
+    /// <param name="key">The key of the config.</param>
+    /// <param name="config">Its definition.</param>
+    /// <param name="names">The names of the stack.</param>
+    /// <param name="scope">Reads files and variables.</param>
+    /// <exception cref="SwarmException">The data is missing, or a value is not valid.</exception>
+    public static ConfigSpec ToConfig(string key, ComposeMap config, StackNames names, ComposeScope scope)
+    {
+        var spec = new ConfigSpec
+        {
+            Annotations = names.Annotate(names.GetName(key, config), config.Map("labels")),
+            Data = ReadData(config, scope),
+            Templating = GetTemplating(config),
+        };
+        StackConverter.Check(config.At, () => SpecValidator.Validate(spec));
+        return spec;
+    }
+
+    /// <summary>Gets the secrets or configs of a service, ordered by name.</summary>
+    /// <param name="service">The long form of the service.</param>
+    /// <param name="kind">"secret" or "config".</param>
+    /// <param name="names">The names of the stack.</param>
+    /// <returns>The names in the cluster, and the files in the container.</returns>
+    /// <exception cref="SwarmException">The file does not define the object, or a value is not valid.</exception>
+    public static IEnumerable<FileReference> GetReferences(ComposeMap service, string kind, StackNames names) =>
+        service
+            .List(kind + "s")
+            .Cast<ComposeMap>()
+            .Select(r => ConvertReference(r, names.GetName(r.At, kind, r.Text("source"))))
+            .OrderBy(static r => r.Name, StringComparer.Ordinal);
+
+    private static FileReference ConvertReference(ComposeMap reference, string name)
+    {
+        var file = new FileReference(name, reference.Text("target", reference.Text("source")));
+        return file with
+        {
+            Uid = reference.Text("uid", file.Uid),
+            Gid = reference.Text("gid", file.Gid),
+            Mode = reference.Parse("mode", static text => ComposeText.ParseMode(text, ComposeText.MaxPermissions), file.Mode),
+        };
+    }
+
+    private static Driver? GetTemplating(ComposeMap data) =>
+        data.Text("template_driver") is { Length: > 0 } driver ? new Driver { Name = driver } : null;
+
+    private static ByteString ReadData(ComposeMap data, ComposeScope scope)
+    {
+        string[] given = [.. _sources.Where(s => data.Find(s) is not null)];
+        if (given is not [string source])
+        {
+            throw data.Reject(
+                given.Length == 0
+                    ? "the data is missing: add the key file or environment, or external: true if the object exists already"
+                    : $"use only one of the keys {string.Join(" and ", given)}"
+            );
+        }
+
+        var value = (ComposeScalar)data.Find(source)!;
+        switch (source)
+        {
+            case "file":
+                byte[] bytes = [];
+                StackConverter.Check(value.At, () => bytes = scope.ReadData(value.Text));
+                return ByteString.CopyFrom(bytes);
+            case "environment":
+                return ByteString.CopyFromUtf8(
+                    scope.FindVariable(value.Text) ?? throw ComposeRules.Variable.Rejection(value.At, value.Text, "")
+                );
+            default:
+                return ByteString.CopyFromUtf8(value.Text);
+        }
+    }
+}

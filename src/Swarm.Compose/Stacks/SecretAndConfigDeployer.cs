@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Client;
+using Swarm.Core;
+
+namespace Swarm.Compose;
+
+/// <summary>
+/// Changes the secrets and configs of a stack. The data of an object never changes, so new data becomes a new version. The services of the
+/// stack then use this version.
+/// </summary>
+internal sealed class SecretAndConfigDeployer(SwarmClient client)
+{
+    // Earlier specs of services, which a rollback restores, use earlier versions. Managers keep as many specs.
+    private const int KeptVersions = 10;
+
+    // The reason of this project's managers, and the message of SwarmKit's managers.
+    private const string FixedReason = "data-fixed";
+    private const string FixedMessage = "only updates to Labels are allowed";
+
+    /// <summary>Changes a secret.</summary>
+    /// <param name="latest">The latest version.</param>
+    /// <param name="desired">The new spec. It does not change.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <returns>False if nothing has changed.</returns>
+    /// <exception cref="SwarmException">A call failed.</exception>
+    public Task<bool> UpdateAsync(Secret latest, SecretSpec desired, CancellationToken cancellationToken) =>
+        UpdateAsync(
+            client.Secrets,
+            latest,
+            desired,
+            spec =>
+            {
+                spec.Data = desired.Data;
+                spec.Driver = desired.Driver;
+                spec.Templating = desired.Templating;
+                SetLabels(spec.Annotations, desired.Annotations, latest);
+            },
+            cancellationToken
+        );
+
+    /// <summary>Changes a config.</summary>
+    /// <param name="latest">The latest version.</param>
+    /// <param name="desired">The new spec. It does not change.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <returns>False if nothing has changed.</returns>
+    /// <exception cref="SwarmException">A call failed.</exception>
+    public Task<bool> UpdateAsync(Config latest, ConfigSpec desired, CancellationToken cancellationToken) =>
+        UpdateAsync(
+            client.Configs,
+            latest,
+            desired,
+            spec =>
+            {
+                spec.Data = desired.Data;
+                spec.Templating = desired.Templating;
+                SetLabels(spec.Annotations, desired.Annotations, latest);
+            },
+            cancellationToken
+        );
+
+    private static async Task<bool> UpdateAsync<T, TSpec, TFilters>(
+        DataOperations<T, TSpec, TFilters> data,
+        T latest,
+        TSpec desired,
+        Action<TSpec> change,
+        CancellationToken cancellationToken
+    )
+        where T : class, IStoreObject
+        where TSpec : IDeepCloneable<TSpec>
+        where TFilters : class, IDeepCloneable<TFilters>, new()
+    {
+        try
+        {
+            T updated = await data.UpdateAsync(latest.Id, change, cancellationToken);
+            return !Equals(updated.GetAnnotations(), latest.GetAnnotations());
+        }
+        catch (SwarmException e) when (e.Reason == FixedReason || e.Message.Contains(FixedMessage, StringComparison.Ordinal))
+        {
+            await data.CreateVersionAsync(latest.Id, desired, cancellationToken);
+            await data.RemoveOldVersionsAsync(DataVersion.Of(latest.GetAnnotations()).Name, KeptVersions, cancellationToken);
+            return true;
+        }
+    }
+
+    private static void SetLabels(Annotations stored, Annotations desired, IStoreObject latest)
+    {
+        stored.Labels.Clear();
+        stored.Labels.Add(desired.Labels);
+        DataVersion.Of(latest.GetAnnotations()).ApplyTo(stored);
+    }
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Core;
+using Swarm.Hosting.Internal;
+using Swarm.Unix.Internal;
+
+namespace Swarm.EngineApi.Http;
+
+/// <summary>
+/// Creates the unix sockets of the web server, so that only the owner of the socket and one group can connect. Each client can run any
+/// program as root.
+/// </summary>
+internal static class GuardedSocket
+{
+    private const string Setting = "address for the API (swarmd: --docker-api)";
+    private const UnixFileMode OwnerAndGroup =
+        UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
+
+    /// <summary>Creates a socket that accepts connections. Replaces the socket of a program that has ended.</summary>
+    /// <param name="endPoint">The path. Its directory is created if it does not exist.</param>
+    /// <param name="group">The group that can connect. Empty: only the owner.</param>
+    /// <exception cref="SwarmException">The socket cannot be created. The message says why.</exception>
+    public static Socket Bind(UnixDomainSocketEndPoint endPoint, string group)
+    {
+        string path = endPoint.ToString()!;
+        CreateDirectory(path);
+        using var pathLock = ControlSocketLock.Acquire(endPoint, Setting);
+        Socket socket = PrivateSocket.Bind(endPoint);
+        try
+        {
+            if (group.Length > 0)
+            {
+                SetGroup(path, group);
+            }
+
+            // The lock ends here. Another program would replace a socket that does not accept connections.
+            socket.Listen();
+            SocketCopies.Renew(path);
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    private static void CreateDirectory(string path)
+    {
+        try
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The next step reports the problem.
+        }
+    }
+
+    private static void SetGroup(string path, string group)
+    {
+        if (!OperatingSystem.IsLinux() || UserGroup.Find(group) is not { } id)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"this machine has no group '{group}'. Create it, or set another --docker-api-group "
+                    + "(in C#: DockerEngineApiOptions.SocketGroup)."
+            );
+        }
+
+        try
+        {
+            UserGroup.SetGroup(path, id);
+            File.SetUnixFileMode(path, OwnerAndGroup);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"{e.Message.TrimEnd('.')}. Run this program as root, or set a group to which this user belongs.",
+                e
+            );
+        }
+    }
+}

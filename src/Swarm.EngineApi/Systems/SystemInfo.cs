@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Google.Protobuf.WellKnownTypes;
+using Microsoft.AspNetCore.Http;
+using Swarm.Api.Objects;
+using Swarm.EngineApi.Clusters;
+using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
+
+namespace Swarm.EngineApi.Systems;
+
+/// <summary>
+/// Creates the response to <c>GET /info</c>: the response of the Docker Engine, but with the state of this node in its cluster. All other
+/// values stay as they are, also values that this package does not know.
+/// </summary>
+internal static class SystemInfo
+{
+    private const string OtherSwarm =
+        "WARNING: the Docker Engine of this node belongs to another swarm, so its containers cannot join the "
+        + "networks of this swarm. Run 'docker --host ADDRESS swarm leave' with the address of the engine.";
+
+    /// <summary>Creates the response.</summary>
+    /// <param name="engine">The response of the engine. Null if there is none.</param>
+    /// <param name="swarm">The state of this node in its cluster.</param>
+    /// <param name="problem">The reason why the engine has not responded. Null if it has.</param>
+    /// <returns>The JSON text.</returns>
+    public static JsonObject Create(JsonElement? engine, DockerSwarmInfo swarm, string? problem)
+    {
+        List<string> warnings = [];
+        if (problem is not null)
+        {
+            warnings.Add("WARNING: " + problem);
+        }
+
+        warnings.AddRange(swarm.Warnings ?? []);
+        if (IsInSwarmMode(engine))
+        {
+            warnings.Add(OtherSwarm);
+        }
+
+        JsonObject info = JsonObject.Create(engine ?? DescribeMachine(swarm.NodeId))!;
+        if (info.ContainsKey("Swarm"))
+        {
+            info["Swarm"] = JsonObject.Create(EngineJson.ToElement(swarm));
+        }
+
+        if (warnings.Count > 0)
+        {
+            info.AppendItems("Warnings", warnings.Select(static w => (JsonNode?)w));
+        }
+
+        return info;
+    }
+
+    private static bool IsInSwarmMode(JsonElement? engine) =>
+        engine is { } info
+        && info.TryGetProperty("Swarm", out JsonElement swarm)
+        && swarm.ValueKind == JsonValueKind.Object
+        && swarm.TryGetProperty("LocalNodeState", out JsonElement state)
+        && state.GetString() is not (null or "" or "inactive");
+
+    // The response on a machine without an engine. Clients expect that all these values exist.
+    private static JsonElement DescribeMachine(string nodeId) =>
+        JsonElement.Parse(
+            $$"""
+            {
+              "ID": {{Quote(nodeId)}}, "Containers": 0, "ContainersRunning": 0, "ContainersPaused": 0, "ContainersStopped": 0, "Images": 0,
+              "Driver": "", "DriverStatus": null, "Plugins": { "Volume": [], "Network": [], "Authorization": null, "Log": [] },
+              "MemoryLimit": true, "SwapLimit": true, "CpuCfsPeriod": true, "CpuCfsQuota": true, "CPUShares": true, "CPUSet": true,
+              "PidsLimit": true, "IPv4Forwarding": true, "Debug": false, "NFd": 0, "OomKillDisable": true, "NGoroutines": 0,
+              "SystemTime": {{Quote(GoTime.Format(Timestamp.FromDateTimeOffset(TimeProvider.System.GetUtcNow())))}},
+              "LoggingDriver": "", "CgroupDriver": "", "NEventsListener": 0, "KernelVersion": {{Quote($"{Environment.OSVersion.Version}")}},
+              "OperatingSystem": {{Quote(RuntimeInformation.OSDescription)}}, "OSVersion": "", "OSType": "linux",
+              "Architecture": {{Quote(RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "aarch64" : "x86_64")}},
+              "IndexServerAddress": "https://index.docker.io/v1/",
+              "RegistryConfig": { "IndexConfigs": {}, "InsecureRegistryCIDRs": [], "Mirrors": null },
+              "NCPU": {{Environment.ProcessorCount}}, "MemTotal": {{GC.GetGCMemoryInfo().TotalAvailableMemoryBytes}}, "GenericResources": null,
+              "DockerRootDir": "", "HttpProxy": "", "HttpsProxy": "", "NoProxy": "", "Name": {{Quote(
+                Environment.MachineName
+            )}}, "Labels": [],
+              "ExperimentalBuild": false, "ServerVersion": {{Quote(EngineEndpoint.EngineVersion)}}, "Runtimes": {}, "DefaultRuntime": "",
+              "Swarm": null, "LiveRestoreEnabled": false, "Isolation": "", "InitBinary": "", "ContainerdCommit": { "ID": "" },
+              "RuncCommit": { "ID": "" }, "InitCommit": { "ID": "" }, "SecurityOptions": [], "CDISpecDirs": [], "Warnings": null
+            }
+            """
+        );
+
+    private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text)}\"";
+}

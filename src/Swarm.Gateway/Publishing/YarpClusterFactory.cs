@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Microsoft.AspNetCore.Http;
+using Swarm.Core.Internal;
+using Swarm.ServiceDiscovery;
+using Yarp.ReverseProxy.Configuration;
+using Yarp.ReverseProxy.Forwarder;
+using Yarp.ReverseProxy.Health;
+using Yarp.ReverseProxy.SessionAffinity;
+
+namespace Swarm.Gateway.Publishing;
+
+/// <summary>Creates the configuration of YARP for a published service. YARP calls it a cluster.</summary>
+internal static class YarpClusterFactory
+{
+    /// <summary>The key in the metadata of a cluster whose requests the nodes already count as connections.</summary>
+    public const string CountedByNodes = "swarm.counted-by-nodes";
+
+    /// <summary>The key in the metadata of a cluster whose requests reach other tasks only through new connections.</summary>
+    public const string NeedsNewConnections = "swarm.needs-new-connections";
+
+    private const int DefaultPort = -1;
+    private const string Http2WithoutTls = "h2c";
+
+    private static readonly SessionAffinityCookieConfig _cookie = new()
+    {
+        HttpOnly = true,
+        SameSite = SameSiteMode.Lax,
+        SecurePolicy = CookieSecurePolicy.SameAsRequest,
+    };
+
+    private static readonly HealthCheckConfig _healthCheck = new()
+    {
+        Passive = new PassiveHealthCheckConfig { Enabled = true, Policy = ConnectionFailurePolicy.PolicyName },
+        AvailableDestinationsPolicy = HealthCheckConstants.AvailableDestinations.HealthyOrPanic,
+    };
+
+    /// <summary>Gets the id of the cluster and of the route. Its prefix separates it from the ids of the program.</summary>
+    public static string GetId(PublishedService service) => "swarm/" + service.Name;
+
+    /// <summary>Creates the configuration.</summary>
+    /// <returns>The configuration.</returns>
+    public static ClusterConfig Create(PublishedService service, IReadOnlyList<SwarmEndpoint> endpoints, bool isBalanced) =>
+        new()
+        {
+            ClusterId = GetId(service),
+            Destinations = endpoints
+                .Where(static e => Uri.CheckHostName(e.Host) != UriHostNameType.Unknown)
+                .ToDictionary(
+                    static e => e.Id,
+                    e => new DestinationConfig { Address = GetAddress(service, e) },
+                    StringComparer.OrdinalIgnoreCase
+                ),
+            HealthCheck = _healthCheck,
+            Metadata = isBalanced ? CreateBalancedMetadata(service) : null,
+            HttpRequest = CreateRequestConfig(service),
+            SessionAffinity = !service.IsSticky
+                ? null
+                : new SessionAffinityConfig
+                {
+                    Enabled = true,
+                    Policy = SessionAffinityConstants.Policies.HashCookie,
+                    AffinityKeyName = "swarm-" + service.Name,
+                    Cookie = _cookie,
+                },
+        };
+
+    private static ForwarderRequestConfig CreateRequestConfig(PublishedService service)
+    {
+        var config = new ForwarderRequestConfig { ActivityTimeout = service.Timeout ?? Timeout.InfiniteTimeSpan };
+        if (service.Protocol == Http2WithoutTls)
+        {
+            return config with { Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact };
+        }
+
+        return config;
+    }
+
+    private static Dictionary<string, string> CreateBalancedMetadata(PublishedService service)
+    {
+        var metadata = new Dictionary<string, string>(StringComparer.Ordinal);
+
+        // With HTTP/2, many requests share one connection.
+        if (service.Protocol != Http2WithoutTls)
+        {
+            metadata[CountedByNodes] = "true";
+        }
+
+        // The cookie selects only the balancer. Each new connection could lead to another task.
+        if (!service.IsSticky)
+        {
+            metadata[NeedsNewConnections] = "true";
+        }
+
+        return metadata;
+    }
+
+    private static string GetAddress(PublishedService service, SwarmEndpoint endpoint)
+    {
+        bool isHttps = service.Protocol is null ? endpoint.IsHttps : service.Protocol == Uri.UriSchemeHttps;
+        string scheme = isHttps ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
+        return new UriBuilder(scheme, endpoint.Host, endpoint.Port > 0 ? endpoint.Port : DefaultPort).Uri.AbsoluteUri;
+    }
+}

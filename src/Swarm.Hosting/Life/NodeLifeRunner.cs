@@ -1,0 +1,563 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent.Internal;
+using Swarm.Api;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
+
+namespace Swarm.Hosting.Life;
+
+/// <summary>
+/// The I/O adapter of <see cref="NodeLifeMachine"/>. It starts and stops the parts of a node as the state machine decides, and reports the
+/// results. Used only in the node's mailbox, except the members that are marked as thread-safe.
+/// </summary>
+internal sealed class NodeLifeRunner : IDisposable
+{
+    private readonly NodeContext _context;
+    private readonly NodeTelemetry _telemetry;
+    private readonly NodeLifeMachine _machine;
+    private readonly MonotonicClock _clock;
+    private readonly MailboxTimer _timer;
+    private readonly Queue<NodeLifeInput> _inputs = new();
+    private readonly Dictionary<UserCall, TaskCompletionSource> _calls = [];
+    private readonly ManagerAddress _address;
+    private readonly AddressWatch _addressWatch;
+    private readonly KnownManagers _managers;
+    private readonly NodeKeys _keys;
+    private readonly ClusterEntry _entry;
+    private readonly ManagerRunner _manager;
+    private readonly AgentRunner _agent;
+    private readonly ControlApiInvoker _controlApi;
+    private readonly SeededRandom _random;
+    private CancellationTokenSource _stopping = new();
+    private CancellationTokenSource? _managerStart;
+    private CertificateRenewer? _renewer;
+    private Task _addressWatching = Task.CompletedTask;
+    private Exception? _stopError;
+    private bool _isStepping;
+
+    public NodeLifeRunner(NodeContext context, NodeTelemetry telemetry)
+    {
+        _context = context;
+        _telemetry = telemetry;
+        _machine = new NodeLifeMachine(context.Options.StartTimeout);
+        _clock = new MonotonicClock(context.Time);
+        _timer = new MailboxTimer(context.Mailbox, () => _clock.Now, () => Step(new NodeLifeInput.Ticked()));
+        _random = new SeededRandom(context.Dependencies.Seed, 2);
+        _address = new ManagerAddress(() => context.Options, context.Dependencies.Transport, context.Dependencies.Identity);
+        _addressWatch = new AddressWatch(context, _address, () => Step(new NodeLifeInput.AddressChanged()));
+        _managers = new KnownManagers(context, _address);
+        _keys = new NodeKeys(context, () => _renewer?.RenewNow());
+        _entry = new ClusterEntry(context, _keys, _managers);
+        _manager = new ManagerRunner(
+            context,
+            _keys,
+            _address,
+            _managers,
+            telemetry,
+            OnManagerAccepted,
+            logFailed: error => Step(new NodeLifeInput.ManagerLogFailed(error)),
+            removed: withNode => Step(new NodeLifeInput.MemberRemoved(withNode)),
+            foundCopy: () => Step(new NodeLifeInput.CopyFound())
+        );
+        _agent = new AgentRunner(context, _manager, _address, _managers, telemetry, Step);
+        _managers.Found = _agent.AddManagers;
+        telemetry.Manager = () => _manager.Manager;
+        telemetry.ManagerAddresses = () => _managers.Addresses;
+        telemetry.MissingManagers = () => _managers.Missing;
+        telemetry.Agent = () => _agent.Agent;
+        _controlApi = new ControlApiInvoker(context, () => _manager.ControlApi, _managers, telemetry);
+        Client = new SwarmClient(_controlApi, context.Time, SwarmClient.DefaultCallTimeout);
+    }
+
+    /// <summary>Gets the running manager part. Null if there is none. Thread-safe.</summary>
+    public SwarmManager? Manager => _manager.Manager;
+
+    /// <summary>Gets the replicated log of the manager part, also while the manager part is starting. Null if there is none.</summary>
+    public ManagerConsensus? Consensus => _manager.Consensus;
+
+    /// <summary>Gets a client that calls the manager part, or another manager. Thread-safe.</summary>
+    public SwarmClient Client { get; }
+
+    /// <summary>Gets or sets the action of <see cref="SwarmNode.OnPromoted"/>. It runs in the node's mailbox.</summary>
+    public Action? OnPromoted { get; set; }
+
+    /// <summary>Gets how the node gets a cluster according to its options, if it has none.</summary>
+    public EntryKind ConfiguredEntry => _entry.Configured;
+
+    /// <summary>Gets whether the node can create or join a cluster, or load its identity again.</summary>
+    public bool CanEnter => _machine.CanEnter;
+
+    /// <summary>Gets the relation between the node and its cluster.</summary>
+    public SwarmNodeState State => _machine.State;
+
+    // The managers to call for a certificate. The manager part of this node forwards the call to the leader, if it knows the leader.
+    private IReadOnlyList<string> ManagersToCall => _manager.HasLeader || _managers.Others.Count == 0 ? [_address.Local] : _managers.Others;
+
+    // The manager of the current session is reachable. The other known addresses can be old, or belong to nodes that are no longer
+    // managers.
+    private IReadOnlyList<string> ManagersForRenewal =>
+        !_manager.HasLeader && _telemetry.SessionManager is { Length: > 0 } manager ? [manager] : ManagersToCall;
+
+    /// <summary>Loads the identity of the node and starts its parts.</summary>
+    /// <param name="otherwise">The action if the node does not belong to a cluster yet.</param>
+    /// <param name="cancellationToken">Cancels the start. Everything is stopped again.</param>
+    public Task EnterAsync(EntryKind otherwise, CancellationToken cancellationToken)
+    {
+        _telemetry.Reset();
+        var enter = new NodeLifeInput.Enter(otherwise)
+        {
+            ForcesNewCluster = _context.ForcesNewCluster,
+            HasPeers = _context.Peers is not null,
+            LeaderSelectsManagers = _context.Options.Managers is not null,
+            WaitsForCluster = _context.WaitsForCluster,
+        };
+        return CallAsync(UserCall.Enter, enter, cancellationToken);
+    }
+
+    /// <summary>Leaves the cluster and deletes its state.</summary>
+    /// <param name="force">True to leave without a demotion.</param>
+    /// <param name="cancellationToken">Cancels the wait for the demotion.</param>
+    public Task LeaveAsync(bool force, CancellationToken cancellationToken) =>
+        CallAsync(UserCall.Leave, new NodeLifeInput.Leave(force), cancellationToken);
+
+    /// <summary>Stops all parts. The node stays in its cluster, and can enter it again. Its tasks continue where possible.</summary>
+    /// <exception cref="SwarmException">The node is not running.</exception>
+    /// <exception cref="OperationCanceledException">The node stopped permanently.</exception>
+    public Task PauseAsync() => CallAsync(UserCall.Pause, new NodeLifeInput.Pause(), CancellationToken.None);
+
+    /// <summary>Stops the node permanently.</summary>
+    public Task StopAsync(bool endTasks) => CallAsync(UserCall.Stop, new NodeLifeInput.Stop(endTasks), CancellationToken.None);
+
+    /// <summary>Stops the parts of the node after an unexpected error.</summary>
+    public void OnFault(Exception error) => Step(new NodeLifeInput.Faulted(error));
+
+    public IRpcConnection ConnectToManager(int attempt)
+    {
+        if (_context.Credentials.Current is null)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, "the node does not belong to a cluster");
+        }
+
+        IReadOnlyList<string> managers = ManagersToCall;
+        return _context.CreateConnector().Connect(managers[attempt % managers.Count], SwarmRoleNames.Manager);
+    }
+
+    /// <summary>Releases the timer. Call it after the node has stopped, on any thread.</summary>
+    public void Dispose()
+    {
+        _stopping.Dispose();
+        _timer.Stop();
+    }
+
+    // Calls of the same kind share one result.
+    private async Task CallAsync(UserCall call, NodeLifeInput input, CancellationToken cancellationToken)
+    {
+        _calls.TryAdd(call, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        Task ended = _calls[call].Task;
+        Step(input);
+        using (cancellationToken.Register(() => _context.Mailbox.Post(() => Step(new NodeLifeInput.Cancel(call)))))
+        {
+            await ended;
+        }
+    }
+
+    // An output can cause a new input. The queue makes sure that all outputs of the previous input are executed first.
+    private void Step(NodeLifeInput input)
+    {
+        _inputs.Enqueue(input);
+        if (_isStepping)
+        {
+            return;
+        }
+
+        _isStepping = true;
+        while (_inputs.TryDequeue(out NodeLifeInput? next))
+        {
+            IReadOnlyList<NodeLifeOutput> outputs = _machine.Step(next, _clock.Now);
+            _telemetry.Phase = _machine.Phase;
+            _telemetry.State = _machine.State;
+            foreach (NodeLifeOutput output in outputs)
+            {
+                try
+                {
+                    Execute(output);
+                }
+                catch (Exception e)
+                {
+                    // Without this input, the start and the stop of the node would wait forever.
+                    HostingLog.StepFailed(_context.Logger, output.GetType().Name, e);
+                    _inputs.Enqueue(new NodeLifeInput.Faulted(e));
+                }
+            }
+        }
+
+        _isStepping = false;
+        _timer.Set(_machine.NextDue);
+    }
+
+    private void OnManagerAccepted()
+    {
+        _renewer?.OnManagerAccepted();
+        Step(new NodeLifeInput.ManagerAccepted());
+    }
+
+    private void Execute(NodeLifeOutput output)
+    {
+        switch (output)
+        {
+            case NodeLifeOutput.LoadIdentity:
+                _context.Mailbox.Observe(RunAsync(LoadIdentity, static e => new NodeLifeInput.EntryFailed(e)));
+                break;
+            case NodeLifeOutput.CreateIdentity create:
+                if (create.Kind != EntryKind.Create)
+                {
+                    _context.ReportWait("waiting until the cluster accepts this node");
+                }
+
+                _context.Mailbox.Observe(
+                    RunAsync(() => _entry.CreateIdentityAsync(create.Kind, _stopping.Token), static e => new NodeLifeInput.EntryFailed(e))
+                );
+                break;
+            case NodeLifeOutput.StartRenewal:
+                StartRenewal();
+                break;
+            case NodeLifeOutput.RenewCertificate:
+                _renewer!.RenewNow();
+                break;
+            case NodeLifeOutput.StartAgent:
+                _context.Mailbox.Observe(
+                    RunAsync(() => _agent.StartAsync(_renewer!, _random, _stopping.Token), static e => new NodeLifeInput.AgentFailed(e))
+                );
+                break;
+            case NodeLifeOutput.StopAgent stop:
+                _context.Mailbox.Observe(StopPartAsync(() => StopAgentAsync(stop.EndTasks), new NodeLifeInput.AgentStopped()));
+                break;
+            case NodeLifeOutput.StartManager:
+                _context.Mailbox.Observe(RunAsync(StartManagerAsync, e => new NodeLifeInput.ManagerFailed(e, _managers.KnewOthers())));
+                break;
+            case NodeLifeOutput.CancelManagerStart:
+                _managerStart?.Cancel();
+                break;
+            case NodeLifeOutput.StopManager:
+                _context.Mailbox.Observe(StopPartAsync(_manager.StopAsync, new NodeLifeInput.ManagerStopped()));
+                break;
+            case NodeLifeOutput.DeleteManagerData:
+                _context.Mailbox.Observe(RunAsync(DeleteManagerData, static e => new NodeLifeInput.ManagerDataDeleted(e)));
+                break;
+            case NodeLifeOutput.CancelAll:
+                _stopping.Cancel();
+                break;
+            case NodeLifeOutput.DeleteIdentity:
+                _entry.DeleteIdentity();
+                break;
+            case NodeLifeOutput.Close close:
+                _context.Mailbox.Observe(RunAsync(() => CloseAsync(close.DeletesState), static e => new NodeLifeInput.Closed(e)));
+                break;
+            case NodeLifeOutput.ResetOptions:
+                _telemetry.Reset();
+                _context.ResetOptions();
+                break;
+            case NodeLifeOutput.Demote:
+                _context.Mailbox.Observe(DemoteAsync());
+                break;
+            case NodeLifeOutput.RequestNewLog:
+                _context.Mailbox.Observe(RequestNewLogAsync());
+                break;
+            default:
+                Report(output);
+                break;
+        }
+    }
+
+    // Each operation ends with exactly one input, also after an unexpected error.
+    private async Task RunAsync(Func<Task<NodeLifeInput>> operation, Func<Exception, NodeLifeInput> onError)
+    {
+        NodeLifeInput result;
+        try
+        {
+            result = await operation();
+        }
+        catch (Exception e)
+        {
+            result = onError(e);
+        }
+
+        Step(result);
+    }
+
+    private Task<NodeLifeInput> LoadIdentity()
+    {
+        if (_stopping.IsCancellationRequested)
+        {
+            _stopping.Dispose();
+            _stopping = new CancellationTokenSource();
+        }
+
+        return _entry.LoadAsync(_stopping.Token);
+    }
+
+    private void StartRenewal()
+    {
+        SwarmNodeDependencies dependencies = _context.Dependencies;
+        _renewer = new CertificateRenewer(
+            _context.Enroller,
+            _context.Credentials,
+            dependencies.Identity,
+            dependencies.Issuer,
+            _context.Mailbox,
+            _random.Fork(),
+            () => ManagersForRenewal,
+            _context.Logger,
+            _telemetry
+        )
+        {
+            // The node that created the cluster has a file with the old root key. The log contains the new one.
+            RootReplacing = dependencies.Identity.RemoveRootKey,
+            FindValid = cancel => _entry.FindValidAsync(Manager?.Writer.Committed, cancel),
+            IsTemporary = _entry.HasTemporaryCertificate,
+            Renewed = () =>
+            {
+                _agent.Agent?.ReopenSession();
+                Step(new NodeLifeInput.CertificateRenewed(_context.Current.Role));
+            },
+        };
+        _renewer.Start(_stopping.Token);
+        _addressWatching = _addressWatch.RunAsync(_stopping.Token);
+        _controlApi.Open();
+    }
+
+    private Task StopAgentAsync(bool endTasks)
+    {
+        string tasks = endTasks ? "now stops its tasks" : "leaves its tasks running where possible";
+        HostingLog.Stops(_context.Logger, _context.Current.NodeId, tasks);
+        return _agent.StopAsync(endTasks);
+    }
+
+    private async Task<NodeLifeInput> StartManagerAsync()
+    {
+        (ClusterBootstrap? bootstrap, bool isNewCluster) = _entry.TakeBootstrap();
+        using var start = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        if (!isNewCluster && _managers.KnewOthers())
+        {
+            _context.ReportWait("waiting for the other managers");
+        }
+
+        _managerStart = start;
+        try
+        {
+            await _manager.StartAsync(bootstrap, isNewCluster, _stopping.Token, start.Token);
+        }
+        finally
+        {
+            _managerStart = null;
+        }
+
+        if (isNewCluster && NodeAddresses.LacksAddress(_context.Options.Advertise, _context.Options.Listen))
+        {
+            HostingLog.OnlyLocalAddress(_context.Logger, _address.Advertised);
+        }
+
+        _agent.AddManagers([_address.Local]);
+        return new NodeLifeInput.ManagerStarted();
+    }
+
+    private Task<NodeLifeInput> DeleteManagerData()
+    {
+        _keys.DeleteManagerData();
+        return Task.FromResult<NodeLifeInput>(new NodeLifeInput.ManagerDataDeleted());
+    }
+
+    private async Task DemoteAsync()
+    {
+        string nodeId = _context.Current.NodeId;
+        try
+        {
+            if (Manager is null)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"the manager part of this node is not running ({_telemetry.ManagerProblem}). "
+                        + $"First run 'swarmctl node demote {nodeId}' on another manager."
+                );
+            }
+
+            await Client.Nodes.UpdateAsync(nodeId, static spec => spec.DesiredRole = NodeRole.Worker, _stopping.Token);
+        }
+        catch (Exception e)
+        {
+            Step(new NodeLifeInput.DemotionFailed(e));
+        }
+    }
+
+    private async Task RequestNewLogAsync()
+    {
+        CancellationToken stopping = _stopping.Token;
+        try
+        {
+            await Client.Nodes.UpdateAsync(_context.Current.NodeId, static spec => spec.DesiredRole = NodeRole.Worker, stopping);
+        }
+        catch (Exception e)
+        {
+            if (!stopping.IsCancellationRequested)
+            {
+                Step(new NodeLifeInput.NewLogRejected(e));
+            }
+        }
+    }
+
+    private async Task<NodeLifeInput> CloseAsync(bool deletesState)
+    {
+        if (_renewer is { } renewer)
+        {
+            await renewer.StopAsync();
+        }
+
+        _renewer = null;
+        await _addressWatching;
+        await _controlApi.CloseAsync();
+        _keys.Close();
+        if (deletesState)
+        {
+            await _entry.DeleteClusterStateAsync();
+        }
+
+        Exception? error = _stopError;
+        _stopError = null;
+        return new NodeLifeInput.Closed(error);
+    }
+
+    // Stop all other parts, even if one part fails to stop. The user receives the first error.
+    private async Task StopPartAsync(Func<Task> stop, NodeLifeInput stopped)
+    {
+        try
+        {
+            await stop();
+        }
+        catch (Exception e)
+        {
+            _stopError ??= e;
+        }
+
+        Step(stopped);
+    }
+
+    private void Report(NodeLifeOutput output)
+    {
+        string nodeId = _context.Credentials.Current?.NodeId ?? "";
+        string clusterId = _context.Credentials.Current?.Organization ?? "";
+        switch (output)
+        {
+            case NodeLifeOutput.CallEnded ended:
+                OnCallEnded(ended.Call, ended.Error);
+                break;
+            case NodeLifeOutput.ManagerWorks works:
+                _telemetry.ManagerProblem = "";
+                if (works.IsNews)
+                {
+                    HostingLog.RoleFollowed(_context.Logger, nodeId, _context.Current.Role);
+                    _context.Mailbox.Post(() => OnPromoted?.Invoke());
+                }
+
+                break;
+            case NodeLifeOutput.ManagerEnded ended:
+                _telemetry.ManagerProblem = "";
+                if (ended.IsWorker)
+                {
+                    HostingLog.RoleFollowed(_context.Logger, nodeId, _context.Current.Role);
+                }
+
+                break;
+            case NodeLifeOutput.ManagerFailed failed:
+                OnManagerFailed(failed, nodeId);
+                break;
+            case NodeLifeOutput.NewLogRejected rejected:
+                HostingLog.NewLogRejected(_context.Logger, nodeId, rejected.Error.Message);
+                break;
+            case NodeLifeOutput.Interrupted interrupted:
+                _telemetry.StateReason = interrupted.Reason;
+                HostingLog.Interrupted(_context.Logger, nodeId, interrupted.Reason);
+                break;
+            case NodeLifeOutput.MemberRemoved:
+                HostingLog.TakenOut(_context.Logger, nodeId);
+                break;
+            case NodeLifeOutput.NodeRemoved:
+                // The agent continues to connect, because the information can come from a manager without a majority. The tasks of this
+                // node stop only when its managers request it.
+                HostingLog.Removed(_context.Logger, nodeId, clusterId);
+                break;
+            default:
+                throw new InvalidOperationException($"the output {output} is not supported");
+        }
+    }
+
+    private void OnCallEnded(UserCall call, Exception? error)
+    {
+        if (call == UserCall.Enter && error is not null)
+        {
+            _telemetry.StateReason = State is SwarmNodeState.Locked or SwarmNodeState.Failed ? error.Message : "";
+        }
+        else if (call == UserCall.Enter && State is SwarmNodeState.Worker or SwarmNodeState.Manager)
+        {
+            HostingLog.Runs(_context.Logger, _context.Current.NodeId, _context.Current.Organization, _context.Current.Role);
+        }
+
+        if (!_calls.Remove(call, out TaskCompletionSource? waiting) && call == UserCall.Enter)
+        {
+            OnEnteredAgain(error);
+        }
+
+        if (error is null)
+        {
+            waiting?.SetResult();
+        }
+        else
+        {
+            waiting?.SetException(error);
+        }
+    }
+
+    // No user waits for this start.
+    private void OnEnteredAgain(Exception? error)
+    {
+        if (error is null && Manager is not null)
+        {
+            _context.Mailbox.Post(() => OnPromoted?.Invoke());
+        }
+        else if (error is not (null or OperationCanceledException))
+        {
+            _telemetry.StateReason = error.Message;
+            HostingLog.OutsideCluster(_context.Logger, State, error.Message);
+        }
+    }
+
+    private void OnManagerFailed(NodeLifeOutput.ManagerFailed failed, string nodeId)
+    {
+        string reason = failed.Error.Message;
+        _telemetry.ManagerProblem = reason;
+        if (failed.RetryDelay is null && _context.Options.Managers is not null)
+        {
+            _telemetry.ManagerProblem =
+                $"{reason.TrimEnd('.')}. The node requests its demotion. The leader then selects another manager, or gives this one a new log";
+            HostingLog.LogUnusable(_context.Logger, nodeId, _telemetry.ManagerProblem);
+        }
+        else if (failed.RetryDelay is not { } delay)
+        {
+            _telemetry.ManagerProblem =
+                $"{reason.TrimEnd('.')}. To give this manager a new log, run 'swarmctl node demote {nodeId}' "
+                + $"on another manager, wait until this node is a worker, then run 'swarmctl node promote {nodeId}'";
+            HostingLog.LogUnusable(_context.Logger, nodeId, _telemetry.ManagerProblem);
+        }
+        else if (failed.WasRunning)
+        {
+            HostingLog.ManagerFailed(_context.Logger, nodeId, reason, GoDuration.Format(delay));
+        }
+        else if (failed.Error is not SwarmException e || !RpcErrors.IsNodeRemovedError(e.Code, reason))
+        {
+            HostingLog.RoleNotFollowed(_context.Logger, nodeId, _context.Current.Role, GoDuration.Format(delay), reason);
+        }
+    }
+}

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager;
+using Swarm.Scheduler;
+using Swarm.Store;
+using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
+
+namespace Swarm.Hosting;
+
+/// <summary>Finds the problems of a cluster. Metrics and alerts use them.</summary>
+internal static class ClusterProblems
+{
+    // Each problem becomes a time series. After the loss of a large cluster, the first names are sufficient.
+    private const int MaxPerKind = 100;
+
+    /// <summary>Gets the problems, each with the number of affected tasks, or 1 for the problem of a node.</summary>
+    public static IEnumerable<KeyValuePair<ClusterProblem, int>> Find(
+        StoreView state,
+        IEnumerable<ManagerMember> managers,
+        DateTimeOffset now
+    ) =>
+        state
+            .All<Node>()
+            .SelectMany(OfNode)
+            .Concat(
+                managers
+                    .Where(static m => m.Reachability == RaftMemberStatus.Types.Reachability.Unreachable)
+                    .Select(m => new ClusterProblem(
+                        "manager-unreachable",
+                        state.Get<Node>(m.NodeId)?.Description?.Hostname ?? m.NodeId,
+                        ""
+                    ))
+            )
+            .Concat(state.All<Service>().SelectMany(OfService))
+            .Concat(
+                state
+                    .All<Service>()
+                    .Where(s => ScalingRecords.Read(state.GetByName<Resource>(ScalingRecords.GetName(s.Id))).Problem.Length > 0)
+                    .Select(static s => new ClusterProblem("scaling", "", s.Spec.Annotations.Name))
+            )
+            .Concat(
+                state
+                    .All<Service>()
+                    .Where(s =>
+                        s.IsJob() && ScheduleRecords.Read(state.GetByName<Resource>(ScheduleRecords.GetName(s.Id))).Problem.Length > 0
+                    )
+                    .Select(static s => new ClusterProblem("schedule", "", s.Spec.Annotations.Name))
+            )
+            .Concat(
+                state
+                    .ResourcesByKind(HostRecords.Kind)
+                    .Select(HostRecords.Read)
+                    .Where(static h => h is { Problem.Length: > 0, Services.Count: > 0 })
+                    .Select(static h => new ClusterProblem("host-certificate", "", h!.Services[0]))
+            )
+            .Concat(state.All<ClusterTask>().SelectMany(task => OfTask(task, now)))
+            .CountBy(static problem => problem)
+            .GroupBy(static problem => problem.Key.Kind)
+            .SelectMany(static kind => kind.Take(MaxPerKind));
+
+    // An operator who drained a node knows that it can be off.
+    private static IEnumerable<ClusterProblem> OfNode(Node node)
+    {
+        string name = node.Description?.Hostname ?? node.Id;
+        if (node.Status?.State == NodeStatus.Types.State.Down && node.Spec?.Availability != NodeSpec.Types.Availability.Drain)
+        {
+            yield return new ClusterProblem("node-down", name, "");
+        }
+        else if (node.Status?.State == NodeStatus.Types.State.Ready && node.GetProblem().Length > 0)
+        {
+            yield return new ClusterProblem("node-problem", name, "");
+        }
+    }
+
+    private static IEnumerable<ClusterProblem> OfService(Service service) =>
+        service.UpdateStatus?.State is UpdateState.Paused or UpdateState.RollbackPaused
+            ? [new ClusterProblem("update-paused", "", service.Spec?.Annotations?.Name ?? service.Id)]
+            : [];
+
+    private static IEnumerable<ClusterProblem> OfTask(ClusterTask task, DateTimeOffset now)
+    {
+        string service = task.ServiceAnnotations?.Name ?? "";
+        if (PendingReason.MainOf(task).Length > 0)
+        {
+            yield return new ClusterProblem("tasks-pending", "", service);
+        }
+
+        if (RestartBackoff.IsCrashLoop(task, now))
+        {
+            yield return new ClusterProblem("tasks-crashing", "", service);
+        }
+    }
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
+using Grpc.AspNetCore.Server;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+using Swarm.Core;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// HTTP middleware that adds calls to the trace of their caller. It also starts a trace for each call of the control API. Heartbeats and
+/// other regular calls of nodes have no trace, because nobody would read them.
+/// </summary>
+internal static class CallActivity
+{
+    private const string ControlApi = "/docker.swarmkit.v1.Control/";
+    private static readonly ActivitySource Activities = new(SwarmTelemetry.RpcServer);
+
+    public static Task InvokeAsync(HttpContext context, RequestDelegate next)
+    {
+        if (
+            !Activities.HasListeners()
+            || context.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.Type != MethodType.Unary
+        )
+        {
+            return next(context);
+        }
+
+        string path = context.Request.Path.Value ?? "";
+        ActivityContext caller = FindCaller(context.Request.Headers);
+        return caller == default && !path.StartsWith(ControlApi, StringComparison.Ordinal)
+            ? next(context)
+            : TraceAsync(context, next, path, caller);
+    }
+
+    private static async Task TraceAsync(HttpContext context, RequestDelegate next, string path, ActivityContext caller)
+    {
+        if (Activity.Current?.Source.HasListeners() == false)
+        {
+            // ASP.NET Core creates activities for its logs. If nobody collects them, they must not be part of the trace.
+            Activity.Current = null;
+        }
+
+        using Activity? activity = Activities.StartActivity("swarm.rpc.call", ActivityKind.Server, Activity.Current?.Context ?? caller);
+        activity?.SetTag("rpc.method", path.TrimStart('/'));
+        await next(context);
+        if (GrpcStatusTag.FindStatus(context) is { } status and not 0)
+        {
+            activity?.SetStatus(ActivityStatusCode.Error, ((StatusCode)status).ToString());
+        }
+    }
+
+    private static ActivityContext FindCaller(IHeaderDictionary headers) =>
+        ActivityContext.TryParse(headers.TraceParent, headers.TraceState, isRemote: true, out ActivityContext context) ? context : default;
+}

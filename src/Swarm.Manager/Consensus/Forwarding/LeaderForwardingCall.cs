@@ -1,0 +1,502 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// One forwarded call. It finds the leader, or waits for a leader, and decides whether a failed attempt can be repeated. Use an instance
+/// for one call only.
+/// </summary>
+internal sealed class LeaderForwardingCall
+{
+    private const string TwoRedirects = "more than one redirect to leader from";
+    private readonly LeaderForwarding _owner;
+    private readonly ServerCallContext _context;
+    private readonly bool _forwarded;
+    private readonly long _startTime;
+    private readonly TimeSpan _timeout;
+
+    public LeaderForwardingCall(LeaderForwarding owner, ServerCallContext context)
+    {
+        _owner = owner;
+        _context = context;
+        _forwarded = ForwardedIdentity.IsForwarded(context.RequestHeaders);
+        _startTime = owner.Time.GetTimestamp();
+        _timeout = LeaderForwardingOptions.LeaderWait;
+        if (context.Deadline != DateTime.MaxValue)
+        {
+            // End before the deadline, so that the caller still receives the reason.
+            TimeSpan left = (context.Deadline.ToUniversalTime() - owner.Time.GetUtcNow().UtcDateTime) * 0.9;
+            _timeout = left < _timeout ? left : _timeout;
+        }
+    }
+
+    private enum ErrorAction
+    {
+        /// <summary>Return this result to the caller.</summary>
+        Return,
+
+        /// <summary>Try again. The leader did not execute the call, or it is safe to execute the call twice.</summary>
+        Retry,
+
+        /// <summary>There is no response, and the leader may have executed the call.</summary>
+        Unknown,
+    }
+
+    private TimeSpan RemainingTime => _timeout - _owner.Time.GetElapsedTime(_startTime);
+
+    /// <summary>Returns the current leader. Waits if there is none.</summary>
+    private async Task<LeaderRoute> RouteAsync()
+    {
+        while (true)
+        {
+            var change = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            TimeSpan left = RemainingTime;
+            LeaderRoute? route = _owner.GetRoute(out LeaderState state, left > TimeSpan.Zero ? change : null);
+            if (_forwarded && route is not { IsLocal: true } && !state.IsCatchingUp)
+            {
+                // The manager that forwarded this call will find the new leader itself. Forwarding again could create a loop.
+                throw new SwarmException(
+                    SwarmErrorCode.ResourceExhausted,
+                    $"{TwoRedirects}: {ForwardedIdentity.RedirectedFrom(_context.RequestHeaders)}"
+                );
+            }
+
+            if (route is not null)
+            {
+                return route;
+            }
+
+            if (left <= TimeSpan.Zero)
+            {
+                throw _owner.CreateNoLeaderError();
+            }
+
+            await _owner.WaitAsync(change, left, _context.CancellationToken);
+        }
+    }
+
+    /// <summary>Waits a short time for a leader, as long as an election needs.</summary>
+    /// <returns>The time since which there is no leader. Null if there is one.</returns>
+    private async Task<DateTimeOffset?> FindLossOfLeaderAsync()
+    {
+        while (true)
+        {
+            var change = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            if (_owner.GetRoute(out _, change) is not null || _owner.NoLeaderSince is not { } since)
+            {
+                return null;
+            }
+
+            TimeSpan left = LeaderForwardingOptions.EarlierStateDelay - (_owner.Time.GetUtcNow() - since);
+            if (left <= TimeSpan.Zero)
+            {
+                _owner.RemoveWaiter(change);
+                return since;
+            }
+
+            await _owner.WaitAsync(change, left, _context.CancellationToken);
+        }
+    }
+
+    /// <summary>Waits before the next attempt, for a short time or until the leader changes.</summary>
+    /// <param name="failure">The error of the last attempt. Thrown if no time is left.</param>
+    private async Task WaitBeforeRetryAsync(Exception failure)
+    {
+        TimeSpan left = RemainingTime;
+        if (left <= TimeSpan.Zero)
+        {
+            throw failure is RpcException unsent && RpcErrors.WasNotSent(unsent)
+                ? new SwarmException(
+                    SwarmErrorCode.Unavailable,
+                    $"the leader cannot be reached: {RpcErrors.ToSwarmException(unsent).Message}",
+                    unsent
+                )
+                : _owner.CreateNoLeaderError(failure);
+        }
+
+        var change = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _owner.AddWaiter(change);
+        TimeSpan pause = _owner.Options.RetryDelay;
+        await _owner.WaitAsync(change, pause < left ? pause : left, _context.CancellationToken);
+    }
+
+    private CallOptions Options(CancellationToken attempt) =>
+        new(ForwardedHeaders.ForRequest(_context), _context.Deadline == DateTime.MaxValue ? null : _context.Deadline, attempt);
+
+    private ErrorAction ClassifyError(Exception error, LeaderRoute route, bool isIdempotent)
+    {
+        if (_context.CancellationToken.IsCancellationRequested)
+        {
+            return ErrorAction.Return;
+        }
+
+        if (route.IsLocal)
+        {
+            return error is SwarmException { Code: SwarmErrorCode.NotLeader } && !_forwarded ? ErrorAction.Retry : ErrorAction.Return;
+        }
+
+        if (error is ObjectDisposedException)
+        {
+            // The connection was closed before the call started.
+            return ErrorAction.Retry;
+        }
+
+        if (error is not RpcException failure)
+        {
+            return ErrorAction.Return;
+        }
+
+        bool isRejected =
+            RpcErrors.WasNotSent(failure)
+            || (!RpcErrors.IsTransportError(failure) && RpcErrors.ToSwarmException(failure).Code == SwarmErrorCode.NotLeader)
+            || (
+                failure.StatusCode == StatusCode.ResourceExhausted
+                && failure.Status.Detail.StartsWith(TwoRedirects, StringComparison.Ordinal)
+            );
+        bool isLost =
+            RpcErrors.IsTransportError(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsEnd.IsCancellationRequested);
+        if (isRejected || (isLost && isIdempotent))
+        {
+            return ErrorAction.Retry;
+        }
+
+        return isLost ? ErrorAction.Unknown : ErrorAction.Return;
+    }
+
+    /// <summary>Converts an error of the leader to the error of this call.</summary>
+    private RpcException ToCallError(RpcException error)
+    {
+        // If the leader has rejected this manager, the caller must not think that its own node was removed.
+        SwarmErrorCode code = RpcErrors.ToErrorCode(error.StatusCode);
+        return
+            RpcErrors.IsNodeRemovedError(code, error.Status.Detail)
+            && !RpcErrors.IsNodeRemovedError(code, error.Status.Detail, _context.GetCaller().NodeId)
+            ? RpcErrors.ToRpcException(
+                new SwarmException(SwarmErrorCode.Unavailable, "this manager is no longer in the cluster. Try another manager")
+            )
+            : new(new Status(error.StatusCode, error.Status.Detail), ForwardedHeaders.ForResponse(error.Trailers));
+    }
+
+    private void CopyTrailers(Metadata trailers) => ForwardedHeaders.Copy(trailers, _context.ResponseTrailers);
+
+    public async Task<TResponse> UnaryAsync<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        TRequest request,
+        UnaryServerMethod<TRequest, TResponse> handler
+    )
+        where TRequest : class
+        where TResponse : class
+    {
+        bool acceptsEarlierState = !_forwarded && IsRead(method) && EarlierState.IsAccepted(_context.RequestHeaders);
+        while (true)
+        {
+            if (acceptsEarlierState && await FindLossOfLeaderAsync() is { } since)
+            {
+                EarlierState.Use(_context, since);
+                return await handler(request, _context);
+            }
+
+            LeaderRoute route = await RouteAsync();
+            Exception failure;
+            try
+            {
+                return route.IsLocal ? await handler(request, _context) : await ForwardAsync(method, request, route);
+            }
+            catch (Exception e) when (e is RpcException or SwarmException or ObjectDisposedException)
+            {
+                switch (ClassifyError(e, route, IsIdempotent(method)))
+                {
+                    case ErrorAction.Unknown:
+                        throw new SwarmException(
+                            SwarmErrorCode.OutcomeUnknown,
+                            "the connection to the leader was lost during this call. The request may or may not have been executed. "
+                                + "Check the state before you try again",
+                            e
+                        );
+                    case ErrorAction.Return when e is RpcException answer && !route.IsLocal:
+                        throw ToCallError(answer);
+                    case ErrorAction.Return:
+                        throw;
+                    default:
+                        failure = e;
+                        break;
+                }
+            }
+
+            await WaitBeforeRetryAsync(failure);
+        }
+    }
+
+    private async Task<TResponse> ForwardAsync<TRequest, TResponse>(Method<TRequest, TResponse> method, TRequest request, LeaderRoute route)
+        where TRequest : class
+        where TResponse : class
+    {
+        using var attempt = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken, route.CallsEnd);
+        using AsyncUnaryCall<TResponse> call = route.Invoker.AsyncUnaryCall(method, null, Options(attempt.Token), request);
+        TResponse response = await call.ResponseAsync;
+        Metadata headers = ForwardedHeaders.ForResponse(await call.ResponseHeadersAsync);
+        if (headers.Count > 0)
+        {
+            await _context.WriteResponseHeadersAsync(headers);
+        }
+
+        CopyTrailers(call.GetTrailers());
+        return response;
+    }
+
+    private static bool IsRead(IMethod method) =>
+        method.Name.StartsWith("Get", StringComparison.Ordinal) || method.Name.StartsWith("List", StringComparison.Ordinal);
+
+    /// <summary>Checks whether a method can safely run twice. This is true for reads, and for reports of the current status.</summary>
+    private static bool IsIdempotent(IMethod method) =>
+        IsRead(method)
+        || (method.ServiceName == NodeCA.Descriptor.FullName && method.Name == nameof(NodeCA.NodeCABase.NodeCertificateStatus))
+        || (
+            method.ServiceName == Dispatcher.Descriptor.FullName
+            && method.Name is nameof(Dispatcher.DispatcherBase.Heartbeat) or nameof(Dispatcher.DispatcherBase.UpdateTaskStatus)
+        );
+
+    private const string LeadershipLost = "the connection ended, because the leader of the cluster changed";
+
+    /// <summary>True after a part of the response was sent to the caller. Then the call cannot start again.</summary>
+    private bool _hasResponded;
+
+    public Task ServerStreamingAsync<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        TRequest request,
+        IServerStreamWriter<TResponse> responses,
+        ServerStreamingServerMethod<TRequest, TResponse> handler
+    )
+        where TRequest : class
+        where TResponse : class
+    {
+        return StreamAsync<TRequest, bool>(requests: null, RunHereAsync, RunOnLeaderAsync);
+
+        async Task<bool> RunHereAsync(ServerCallContext context)
+        {
+            await handler(request, new ResponseWriter<TResponse>(this, responses), context);
+            return true;
+        }
+
+        async Task<bool> RunOnLeaderAsync(CallInvoker leader, CallOptions options)
+        {
+            using AsyncServerStreamingCall<TResponse> call = leader.AsyncServerStreamingCall(method, null, options, request);
+            await RelayAsync(call.ResponseStream, call.ResponseHeadersAsync, responses);
+            CopyTrailers(call.GetTrailers());
+            return true;
+        }
+    }
+
+    /// <summary>Opens a session on this manager, as soon as it has contact with a leader. Forwards it to a leader of an earlier version.</summary>
+    public async Task SessionAsync<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        TRequest request,
+        IServerStreamWriter<TResponse> responses,
+        ServerStreamingServerMethod<TRequest, TResponse> handler
+    )
+        where TRequest : class
+        where TResponse : class
+    {
+        while (await RouteAsync() is { ServesAllNodes: false } && _owner.ServesSessionOf(_context))
+        {
+            try
+            {
+                await handler(request, new ResponseWriter<TResponse>(this, responses), _context);
+                return;
+            }
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.NotLeader && !_hasResponded)
+            {
+                await WaitBeforeRetryAsync(e);
+            }
+        }
+
+        await ServerStreamingAsync(method, request, responses, handler);
+    }
+
+    public Task<TResponse> ClientStreamingAsync<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        IAsyncStreamReader<TRequest> requests,
+        ClientStreamingServerMethod<TRequest, TResponse> handler
+    )
+        where TRequest : class
+        where TResponse : class
+    {
+        var source = new ForwardedRequests<TRequest>(requests, _context.CancellationToken);
+        return StreamAsync(source, RunHereAsync, RunOnLeaderAsync);
+
+        Task<TResponse> RunHereAsync(ServerCallContext context) => handler(source.ToReader(), context);
+
+        async Task<TResponse> RunOnLeaderAsync(CallInvoker leader, CallOptions options)
+        {
+            using AsyncClientStreamingCall<TRequest, TResponse> call = leader.AsyncClientStreamingCall(method, null, options);
+            _ = source.SendToAsync(call.RequestStream, options.CancellationToken);
+            TResponse response = await call.ResponseAsync;
+            await ForwardHeadersAsync(call.ResponseHeadersAsync);
+            CopyTrailers(call.GetTrailers());
+            return response;
+        }
+    }
+
+    public Task DuplexStreamingAsync<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        IAsyncStreamReader<TRequest> requests,
+        IServerStreamWriter<TResponse> responses,
+        DuplexStreamingServerMethod<TRequest, TResponse> handler
+    )
+        where TRequest : class
+        where TResponse : class
+    {
+        var source = new ForwardedRequests<TRequest>(requests, _context.CancellationToken);
+        return StreamAsync(source, RunHereAsync, RunOnLeaderAsync);
+
+        async Task<bool> RunHereAsync(ServerCallContext context)
+        {
+            await handler(source.ToReader(), responses, context);
+            return true;
+        }
+
+        async Task<bool> RunOnLeaderAsync(CallInvoker leader, CallOptions options)
+        {
+            using AsyncDuplexStreamingCall<TRequest, TResponse> call = leader.AsyncDuplexStreamingCall(method, null, options);
+            _ = source.SendToAsync(call.RequestStream, options.CancellationToken);
+            await RelayAsync(call.ResponseStream, call.ResponseHeadersAsync, responses);
+            CopyTrailers(call.GetTrailers());
+            return true;
+        }
+    }
+
+    // The requests are null if the call has only one request.
+    private async Task<T> StreamAsync<TRequest, T>(
+        ForwardedRequests<TRequest>? requests,
+        Func<ServerCallContext, Task<T>> runHere,
+        Func<CallInvoker, CallOptions, Task<T>> runOnLeader
+    )
+        where TRequest : class
+    {
+        while (true)
+        {
+            LeaderRoute route = await RouteAsync();
+            Exception failure;
+            var attempt = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken, route.StreamsEnd);
+            try
+            {
+                return route.IsLocal
+                    ? await runHere(new LeaderBoundContext(_context, attempt.Token))
+                    : await runOnLeader(route.Invoker, Options(attempt.Token));
+            }
+            catch (Exception e) when (e is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException)
+            {
+                // A service of this manager may have processed requests of the stream. Then they must not be sent again.
+                bool canRestart = !_hasResponded && (requests is null || (!route.IsLocal && requests.CanRestart));
+                failure =
+                    canRestart && ClassifyError(e, route, isIdempotent: false) == ErrorAction.Retry ? e : throw ConvertError(e, route);
+            }
+            finally
+            {
+                // Stop all tasks that still copy messages.
+                attempt.Cancel();
+                attempt.Dispose();
+            }
+
+            await WaitBeforeRetryAsync(failure);
+        }
+    }
+
+    private Exception ConvertError(Exception error, LeaderRoute route)
+    {
+        if (_context.CancellationToken.IsCancellationRequested)
+        {
+            return new RpcException(new Status(StatusCode.Cancelled, "the call was cancelled"));
+        }
+
+        bool isGivenUp =
+            error is OperationCanceledException or ObjectDisposedException or RpcException { StatusCode: StatusCode.Cancelled };
+        if (isGivenUp && route.StreamsEnd.IsCancellationRequested)
+        {
+            return new SwarmException(SwarmErrorCode.Unavailable, LeadershipLost, error);
+        }
+
+        if (error is not RpcException failure || route.IsLocal)
+        {
+            return error;
+        }
+
+        if (RpcErrors.IsTransportError(failure))
+        {
+            return new SwarmException(
+                SwarmErrorCode.Unavailable,
+                $"the connection to the leader was lost: {RpcErrors.ToSwarmException(failure).Message}",
+                failure
+            );
+        }
+
+        return ToCallError(failure);
+    }
+
+    // Read the next message only after the caller has received this one. So a slow caller also slows down the leader.
+    private async Task RelayAsync<T>(IAsyncStreamReader<T> leader, Task<Metadata> headers, IServerStreamWriter<T> origin)
+    {
+        Task started = ForwardHeadersAsync(headers);
+        try
+        {
+            while (await leader.MoveNext(CancellationToken.None))
+            {
+                await started;
+                _hasResponded = true;
+                await origin.WriteAsync(leader.Current);
+            }
+        }
+        finally
+        {
+            await started;
+        }
+    }
+
+    private async Task ForwardHeadersAsync(Task<Metadata> coming)
+    {
+        Metadata headers;
+        try
+        {
+            headers = ForwardedHeaders.ForResponse(await coming);
+        }
+        catch (RpcException)
+        {
+            // The result of the call contains the same error.
+            return;
+        }
+
+        // If a response contains only trailers, gRPC returns them as headers.
+        if (headers.Count > 0 && headers.Get(RpcErrors.CodeTrailer) is null)
+        {
+            _hasResponded = true;
+            await _context.WriteResponseHeadersAsync(headers);
+        }
+    }
+
+    private sealed class ResponseWriter<T>(LeaderForwardingCall call, IServerStreamWriter<T> origin) : IServerStreamWriter<T>
+    {
+        public WriteOptions? WriteOptions
+        {
+            get => origin.WriteOptions;
+            set => origin.WriteOptions = value;
+        }
+
+        public Task WriteAsync(T message)
+        {
+            call._hasResponded = true;
+            return origin.WriteAsync(message);
+        }
+
+        public Task WriteAsync(T message, CancellationToken cancellationToken)
+        {
+            call._hasResponded = true;
+            return origin.WriteAsync(message, cancellationToken);
+        }
+    }
+}

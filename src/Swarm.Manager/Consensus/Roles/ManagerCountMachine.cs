@@ -1,0 +1,415 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
+using Swarm.Store;
+using static Swarm.Manager.ManagerCandidates;
+using NodeState = Swarm.Api.NodeStatus.Types.State;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// The deterministic state machine that keeps the number of managers. It changes only the desired role of nodes, as an operator does.
+/// <see cref="RoleChangeMachine"/> then changes the Raft group. Consensus/README.md explains the order of the rules. Not thread-safe.
+/// </summary>
+/// <param name="wanted">The number of managers, if there are enough nodes. It is odd.</param>
+/// <param name="ownNodeId">The node of this manager.</param>
+internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeaderMachine
+{
+    /// <summary>The time before a manager is replaced, or a healthy manager is demoted. It is longer than the restart of a machine.</summary>
+    public static readonly TimeSpan ChangeDelay = TimeSpan.FromMinutes(5);
+
+    /// <summary>The time in which a promoted node must become a member. After that, it has more time to receive the log.</summary>
+    public static readonly TimeSpan JoinTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>The time in which a demoted node is not promoted, so that it can leave. It doubles with each failed promotion.</summary>
+    public static readonly TimeSpan DemotionPause = TimeSpan.FromMinutes(1);
+
+    private const int MaxDoublings = 6;
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
+
+    // A new leader does not report too few nodes during this time, because the nodes of a new cluster are still joining.
+    private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(15);
+
+    // The time for which a node must stay READY before it replaces a newer node of its machine.
+    private static readonly TimeSpan ReturnWait = TimeSpan.FromMinutes(1);
+
+    // If a timer is later than this, the leader was paused. It does not know who was reachable in that time.
+    private static readonly TimeSpan MaxTimerDelay = TimeSpan.FromSeconds(10);
+
+    // All three have the node id as key.
+    private readonly TimerQueue<string> _pauses = new();
+    private readonly Dictionary<string, int> _failedPromotions = new(StringComparer.Ordinal);
+    private Dictionary<string, DateTimeOffset> _awaySince = [];
+
+    private IReadOnlyList<ManagerMember> _members = [];
+    private ManagerChange? _inFlight;
+
+    // The time since which all managers are healthy, but there are too many, or another node has a better site.
+    private DateTimeOffset? _improvableSince;
+    private string _choiceOfOperator = "";
+    private int _reportedCount;
+    private DateTimeOffset _reportsFrom;
+    private string? _replacedId;
+    private DateTimeOffset _replacedSince;
+
+    // Null unless this manager is the leader.
+    private ManagerCandidates? _candidates;
+
+    /// <summary>Gets the time before a manager that is not reachable is replaced.</summary>
+    public TimeSpan ReplacementDelay { get; init; } = ChangeDelay;
+
+    public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node];
+
+    public DateTimeOffset? NextTimer { get; private set; }
+
+    public MachineOutputs Outputs { get; } = new();
+
+    public void StartLeading(IStoreReader view, DateTimeOffset now)
+    {
+        StopLeading();
+        _candidates = new ManagerCandidates(view, _pauses.IsSet);
+        _reportsFrom = now + ReportDelay;
+        Check(now);
+    }
+
+    public void StopLeading()
+    {
+        _candidates = null;
+        _inFlight = null;
+        NextTimer = null;
+        _reportedCount = 0;
+        RestartDelays();
+    }
+
+    // Followers also note demotions: a leader that is demoted transfers its leadership to one of them.
+    public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
+    {
+        _candidates?.View = view;
+        foreach (StoreChange change in changes)
+        {
+            if (change.Old is Node old)
+            {
+                OnNodeChanged(old, change.New as Node, now);
+            }
+
+            if (_candidates is not null && change.Subject is Node)
+            {
+                NextTimer ??= now + CheckInterval;
+                _candidates.OnNodeChanged(change.Old as Node, change.New as Node);
+            }
+        }
+    }
+
+    public void OnTimer(DateTimeOffset now) => Check(now);
+
+    /// <summary>Processes the current members of the Raft group and their status.</summary>
+    public void OnMembers(IReadOnlyList<ManagerMember> members, DateTimeOffset now)
+    {
+        _members = members;
+        Check(now);
+    }
+
+    /// <summary>Processes the result of a change.</summary>
+    /// <param name="change">The change.</param>
+    /// <param name="isApplied">True if the change is committed.</param>
+    /// <param name="now">The current time.</param>
+    public void OnWritten(ManagerChange change, bool isApplied, DateTimeOffset now)
+    {
+        if (!ReferenceEquals(change, _inFlight))
+        {
+            return;
+        }
+
+        _inFlight = null;
+        if (!isApplied)
+        {
+            RestartDelaysAfterPause(now);
+            NextTimer = now + RetryDelay;
+        }
+        else if (change.Kind == ManagerChangeKind.CancelPromotion)
+        {
+            int failures = Math.Min(_failedPromotions.GetValueOrDefault(change.Node.Id) + 1, MaxDoublings);
+            _failedPromotions[change.Node.Id] = failures;
+            _pauses.Set(change.Node.Id, now + ExponentialBackoff.GetDelay(DemotionPause, TimeSpan.MaxValue, failures + 1));
+        }
+    }
+
+    private static bool IsHealthy(ManagerMember? member) =>
+        member is { IsLearner: false, Reachability: RaftMemberStatus.Types.Reachability.Reachable };
+
+    private static bool HasQuorum(IReadOnlyList<ManagerMember> members) =>
+        2 * members.Count(IsHealthy) > members.Count(static m => !m.IsLearner);
+
+    private void OnNodeChanged(Node old, Node? node, DateTimeOffset now)
+    {
+        if (node is null)
+        {
+            _pauses.Cancel(old.Id);
+            _failedPromotions.Remove(old.Id);
+        }
+        else if (IsManager(old) && !IsManager(node))
+        {
+            _pauses.Set(node.Id, now + DemotionPause);
+        }
+        else if (!IsManager(old) && IsManager(node))
+        {
+            _choiceOfOperator = _candidates is not null && _inFlight?.Node.Id != node.Id ? node.Id : "";
+        }
+        else if (old.Status?.State == NodeState.Down && node.Status?.State != NodeState.Down)
+        {
+            // The node has started again, perhaps with corrected options.
+            _pauses.Cancel(node.Id);
+        }
+    }
+
+    private void RestartDelays()
+    {
+        _awaySince.Clear();
+        _replacedId = null;
+        _improvableSince = null;
+    }
+
+    private void RestartDelaysAfterPause(DateTimeOffset now)
+    {
+        if (now - NextTimer > MaxTimerDelay)
+        {
+            RestartDelays();
+        }
+    }
+
+    private void Check(DateTimeOffset now)
+    {
+        if (_candidates is null)
+        {
+            NextTimer = null;
+            return;
+        }
+
+        RestartDelaysAfterPause(now);
+        while (_pauses.TryTakeDue(now, out _))
+        {
+            // The node can be promoted again.
+        }
+
+        Node[] managers = _candidates.GetManagers();
+        var awaySince = new Dictionary<string, DateTimeOffset>(StringComparer.Ordinal);
+        foreach (Node manager in managers)
+        {
+            if (IsHealthy(FindMember(manager)))
+            {
+                _failedPromotions.Remove(manager.Id);
+            }
+            else
+            {
+                awaySince[manager.Id] = _awaySince.GetValueOrDefault(manager.Id, now);
+            }
+        }
+
+        _awaySince = awaySince;
+        // The wait before a removal must not include a time in which the older node was not READY.
+        if (_replacedId is not null && _candidates.FindReplacedWorker()?.Id != _replacedId)
+        {
+            _replacedId = null;
+        }
+
+        if (CanChange() && Decide(_candidates, managers, now) is { } change)
+        {
+            _inFlight = change with { Managers = [.. managers.Select(static n => n.Id)] };
+            Outputs.Add(_inFlight);
+        }
+
+        bool hasDelay = _awaySince.Count > 0 || _improvableSince is not null || _replacedId is not null || _pauses.Next is not null;
+        bool isIdle = _inFlight is null && !hasDelay && now >= _reportsFrom;
+        NextTimer = isIdle ? null : now + CheckInterval;
+    }
+
+    // Only the status list of a leader says who is reachable.
+    private bool CanChange() => _inFlight is null && _members.Any(m => m.IsLeader && m.NodeId == ownNodeId) && HasQuorum(_members);
+
+    private ManagerChange? Decide(ManagerCandidates candidates, Node[] managers, DateTimeOffset now)
+    {
+        Node? FindSuccessor(Node node) => IsHealthy(FindMember(node)) ? null : candidates.FindSuccessor(node);
+        bool IsLost(Node node) =>
+            FindSuccessor(node) is not null
+            || now - _awaySince.GetValueOrDefault(node.Id, now) >= (FindMember(node) is null ? JoinTimeout : ReplacementDelay);
+
+        // A member that is not a manager means that a demotion is in progress.
+        ManagerMember[] leaving = [.. _members.Where(m => !managers.Any(n => n.Id == m.NodeId))];
+        if (leaving.Length > 0)
+        {
+            return managers.Any(IsLost) ? CancelBlockedDemotion(candidates, leaving) : null;
+        }
+
+        Node[] joining = Array.FindAll(managers, n => FindMember(n) is not { IsLearner: false });
+        if (joining.Length > 0)
+        {
+            return Array.Find(joining, IsLost) is { } failed
+                ? new(
+                    ManagerChangeKind.CancelPromotion,
+                    failed,
+                    "its promotion did not complete. Check its log, and that the managers can reach it"
+                )
+                : null;
+        }
+
+        ManagerSite[] sites = [.. managers.Select(n => new ManagerSite(n, FindMember(n)!.Addr))];
+        candidates.SetSites(sites);
+        int available = candidates.Count(max: wanted);
+
+        // A lost manager counts for the majority but never votes, so its demotion comes first. Without another node, a single lost manager
+        // stays: the remaining number would be even, and the manager can still return.
+        Node[] lost = Array.FindAll(managers, IsLost);
+        if (Array.Find(lost, n => FindSuccessor(n) is not null) is { } replaced)
+        {
+            return new(ManagerChangeKind.Demote, replaced, DescribeSuccessor(FindSuccessor(replaced)!));
+        }
+
+        if (lost.Length > 1 || (lost.Length == 1 && (available > 0 || managers.Length > wanted || managers.Length % 2 == 0)))
+        {
+            return new(ManagerChangeKind.Demote, lost[0], $"it was not reachable for {GoDuration.Format(ReplacementDelay)}");
+        }
+
+        int possible = Math.Min(wanted, managers.Length + available);
+        int target = possible % 2 == 0 ? possible - 1 : possible;
+        if (managers.Length < target)
+        {
+            // If the target needs a node whose promotion has failed before, try that node first. Another failure then leaves an odd number.
+            _improvableSince = null;
+            ManagerSite[] all = candidates.Read(onlyBetter: false);
+            bool needsRetry = managers.Length + all.Count(c => !HasFailed(c)) < target;
+            Node best = all.Where(c => HasFailed(c) == needsRetry).MinBy(c => Rank(c, sites))!.Node;
+            return new(ManagerChangeKind.Promote, best, $"the cluster has {managers.Length} of {wanted} managers");
+        }
+
+        if (DecideRemoval(candidates, now) is { } removal)
+        {
+            return removal;
+        }
+
+        // A node that was just demoted can become a manager again soon.
+        if (now >= _reportsFrom && (_pauses.Next is null || _failedPromotions.Count > 0))
+        {
+            ReportCount(target);
+        }
+
+        bool canImprove = _awaySince.Count == 0 && (managers.Length > target || candidates.HasBetter);
+        _improvableSince = canImprove ? _improvableSince ?? now : null;
+        return now - _improvableSince >= ChangeDelay ? Improve(sites, candidates, target) : null;
+    }
+
+    private ManagerChange? DecideRemoval(ManagerCandidates candidates, DateTimeOffset now)
+    {
+        Node? former = candidates.FindReplacedWorker();
+        if (former?.Id != _replacedId)
+        {
+            _replacedId = former?.Id;
+            _replacedSince = now;
+        }
+
+        if (former is null)
+        {
+            return null;
+        }
+
+        // An older node can be READY only because its heartbeats are not yet missed, while the newer one has a short problem.
+        Node next = candidates.FindSuccessor(former)!;
+        bool isNextNewer = next.Meta?.CreatedAt.ToTime() > former.Meta?.CreatedAt.ToTime();
+        return isNextNewer || now - _replacedSince >= ReturnWait ? new(ManagerChangeKind.Remove, former, DescribeSuccessor(next)) : null;
+    }
+
+    // Another manager was lost during the demotion, and the majority now needs the leaving member.
+    private ManagerChange? CancelBlockedDemotion(ManagerCandidates candidates, ManagerMember[] leaving)
+    {
+        ManagerMember? needed = Array.Find(leaving, member => IsHealthy(member) && !HasQuorum([.. _members.Except([member])]));
+        return needed is not null && candidates.View.Get<Node>(needed.NodeId) is { } node
+            ? new(ManagerChangeKind.CancelDemotion, node, "its demotion cannot complete, because another manager is lost")
+            : null;
+    }
+
+    // A manager moves in two steps: first the promotion, then the demotion. Each move lowers the overlap, so the moves end.
+    private ManagerChange Improve(ManagerSite[] managers, ManagerCandidates candidates, int target)
+    {
+        if (managers.Length > target)
+        {
+            Node worst = managers.MaxBy(m => (m.Overlap(managers), m.Node.Id != _choiceOfOperator, m.Node.Id != ownNodeId))!.Node;
+            return new(ManagerChangeKind.Demote, worst, $"the cluster has {managers.Length} managers, and keeps {target}");
+        }
+
+        Node better = candidates.Read(onlyBetter: true).MinBy(c => Rank(c, managers))!.Node;
+        return new(ManagerChangeKind.Promote, better, "it replaces a manager that shares a machine or a zone with another manager");
+    }
+
+    private static string DescribeSuccessor(Node next) => $"its machine has joined again as node {next.Id}";
+
+    private static (int Overlap, bool HasProblem) Rank(ManagerSite candidate, ManagerSite[] managers) =>
+        (candidate.Overlap(managers), candidate.Node.Description.GetProblem().Length > 0);
+
+    private void ReportCount(int count)
+    {
+        if (count < wanted && count != _reportedCount)
+        {
+            Outputs.Add(new TooFewManagers(count, wanted));
+        }
+
+        _reportedCount = count;
+    }
+
+    private bool HasFailed(ManagerSite candidate) => _failedPromotions.ContainsKey(candidate.Node.Id);
+
+    private ManagerMember? FindMember(Node node) => _members.FirstOrDefault(m => m.NodeId == node.Id);
+}
+
+/// <summary>The kinds of <see cref="ManagerChange"/>.</summary>
+internal enum ManagerChangeKind
+{
+    Promote,
+    Demote,
+    CancelPromotion,
+    CancelDemotion,
+    Remove,
+}
+
+/// <summary>An output of <see cref="ManagerCountMachine"/>: change a node, then report the result.</summary>
+/// <param name="Kind">The change.</param>
+/// <param name="Node">The node at the time of the decision.</param>
+/// <param name="Reason">The reason, for the log.</param>
+internal sealed record ManagerChange(ManagerChangeKind Kind, Node Node, string Reason) : MachineOutput
+{
+    /// <summary>The nodes with the desired role of a manager at the time of the decision.</summary>
+    public IReadOnlyList<string> Managers { get; init; } = [];
+
+    /// <summary>Writes the change, with the rules of the control API.</summary>
+    /// <returns>False if the node or the managers have changed since the decision. Then nothing is written.</returns>
+    /// <exception cref="SwarmException">A rule rejects the change.</exception>
+    public bool TryApply(IStoreTransaction tx, CertificateIssuer issuer, IReadOnlyList<ManagerMember> members)
+    {
+        if (
+            tx.Get<Node>(Node.Id) is not { } node
+            || !node.Equals(Node)
+            || !tx.All<Node>().Where(static n => n.Spec?.DesiredRole == NodeRole.Manager).Select(static n => n.Id).SequenceEqual(Managers)
+        )
+        {
+            return false;
+        }
+
+        if (Kind == ManagerChangeKind.Remove)
+        {
+            NodeCommands.Remove(tx, node, force: false, issuer, members);
+            return true;
+        }
+
+        NodeSpec spec = node.Spec.Clone();
+        spec.DesiredRole = Kind is ManagerChangeKind.Promote or ManagerChangeKind.CancelDemotion ? NodeRole.Manager : NodeRole.Worker;
+        NodeCommands.CheckRole(tx, node, spec.DesiredRole, members);
+        tx.Update(node.WithSpec(spec));
+        return true;
+    }
+}
+
+/// <summary>An output of <see cref="ManagerCountMachine"/>: log that too few nodes can be managers.</summary>
+internal sealed record TooFewManagers(int Count, int Wanted) : MachineOutput;

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Calculates which root certificates a cluster has after a change of its spec. It creates keys and can call external authorities, so it
+/// must run before the transaction. Thread-safe.
+/// </summary>
+/// <param name="issuer">Creates and checks certificates.</param>
+/// <param name="external">Signs with external authorities.</param>
+/// <param name="time">The clock.</param>
+internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner external, TimeProvider time)
+{
+    // A root that expires soon would need the next change immediately.
+    private static readonly TimeSpan MinValidity = TimeSpan.FromDays(365);
+
+    /// <summary>Calculates the root certificates.</summary>
+    /// <param name="stored">The cluster before the change, with its keys.</param>
+    /// <param name="desired">The new settings, with all keys.</param>
+    /// <param name="cancellationToken">Cancels calls to external authorities.</param>
+    /// <returns>The new value. The same object as before if the root certificates do not change.</returns>
+    /// <exception cref="SwarmException">The new settings are not valid for this cluster.</exception>
+    public async Task<RootCA> ApplyAsync(Cluster stored, ClusterSpec desired, CancellationToken cancellationToken)
+    {
+        RootCA root = stored.RootCa ?? new RootCA();
+        CAConfig before = stored.Spec?.CaConfig ?? new CAConfig();
+        CAConfig after = desired.CaConfig ?? before;
+        ByteString certificate = PemCertificates.Normalize(after.SigningCaCert);
+        bool isForced = after.ForceRotate != root.LastForcedRotation;
+        bool isSame = certificate.Equals(PemCertificates.Normalize(before.SigningCaCert)) && after.SigningCaKey.Equals(before.SigningCaKey);
+        if (certificate.IsEmpty)
+        {
+            ControlRules.ClusterSigningKey.Require(after.SigningCaKey.IsEmpty);
+            return isForced
+                ? await StartAsync(root, after, issuer.CreateRoot(time.GetUtcNow()), cancellationToken)
+                : await KeepAsync(root, before, after, cancellationToken);
+        }
+
+        if (isSame && !isForced)
+        {
+            return await KeepAsync(root, before, after, cancellationToken);
+        }
+
+        await CheckAsync(root, after, certificate, cancellationToken);
+        var next = new CertificateKeyPair(certificate, after.SigningCaKey);
+        if (certificate.Equals(PemCertificates.Normalize(root.CaCert)))
+        {
+            // The cluster stays with its root, or returns to it. Certificates of the other root remain valid, because the cross certificate
+            // follows them.
+            return root.WithCaKey(next.KeyPem).WithRootRotation(null).WithLastForcedRotation(after.ForceRotate);
+        }
+
+        return root.RootRotation is { } rotation && certificate.Equals(PemCertificates.Normalize(rotation.CaCert))
+            ? root.WithRootRotation(rotation.WithCaKey(next.KeyPem)).WithLastForcedRotation(after.ForceRotate)
+            : await StartAsync(root, after, next, cancellationToken);
+    }
+
+    private async Task<RootCA> StartAsync(RootCA root, CAConfig config, CertificateKeyPair next, CancellationToken cancellationToken)
+    {
+        ByteString cross;
+        if (!root.CaKey.IsEmpty)
+        {
+            cross = issuer.CrossSign(new CertificateKeyPair(root.CaCert, root.CaKey), next.CertificatePem);
+        }
+        else
+        {
+            ControlRules.ClusterExternalToExternal.Require(!next.KeyPem.IsEmpty);
+            IReadOnlyList<Uri> addresses = ExternalSigner.GetAddresses(config, root.CaCert, root.CaCert);
+            ControlRules.ClusterExternalSigner.Require(
+                addresses.Count > 0,
+                "the settings name no authority for the current root certificate"
+            );
+            cross = await external.CrossSignAsync(addresses, root.CaCert, next, cancellationToken);
+        }
+
+        return root.WithRootRotation(
+                new RootRotation
+                {
+                    CaCert = PemCertificates.Normalize(next.CertificatePem),
+                    CaKey = next.KeyPem,
+                    CrossSignedCaCert = PemCertificates.Normalize(cross),
+                }
+            )
+            .WithLastForcedRotation(config.ForceRotate);
+    }
+
+    // Without its own key, the cluster needs an external authority. So the last one cannot be removed.
+    private async Task<RootCA> KeepAsync(RootCA root, CAConfig before, CAConfig after, CancellationToken cancellationToken)
+    {
+        (ByteString certificate, ByteString key) = root.RootRotation is { } next ? (next.CaCert, next.CaKey) : (root.CaCert, root.CaKey);
+        if (key.IsEmpty && !certificate.IsEmpty && !after.ExternalCas.Equals(before.ExternalCas))
+        {
+            await RequireExternalAsync(root, after, certificate, cancellationToken);
+        }
+
+        return root;
+    }
+
+    private async Task CheckAsync(RootCA root, CAConfig config, ByteString certificate, CancellationToken cancellationToken)
+    {
+        CertificateAuthorityInfo authority;
+        try
+        {
+            authority = issuer.ReadAuthority(certificate);
+        }
+        catch (SwarmException e)
+        {
+            throw ControlRules.ClusterSigningCertificate.Rejection(e.Message);
+        }
+
+        ControlRules.ClusterSigningCertificate.Require(
+            authority.NotAfter >= time.GetUtcNow() + MinValidity,
+            "it must be valid for at least one more year"
+        );
+        if (config.SigningCaKey.IsEmpty)
+        {
+            await RequireExternalAsync(root, config, certificate, cancellationToken);
+            return;
+        }
+
+        ControlRules.ClusterSigningKey.Require(issuer.IsKeyOf(certificate, config.SigningCaKey));
+
+        // Nodes could not distinguish the new root from the old one.
+        ControlRules.ClusterSigningCertificate.Require(
+            certificate.Equals(PemCertificates.Normalize(root.CaCert)) || !issuer.IsKeyOf(root.CaCert, config.SigningCaKey),
+            "it must have another key than the current root certificate"
+        );
+    }
+
+    private async Task RequireExternalAsync(RootCA root, CAConfig config, ByteString certificate, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<Uri> addresses = ExternalSigner.GetAddresses(config, root.CaCert, certificate);
+        string? problem = await external.FindProblemAsync(addresses, certificate, cancellationToken);
+        ControlRules.ClusterExternalSigner.Require(problem is null, problem);
+    }
+}

@@ -1,0 +1,313 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
+using Swarm.Store;
+using Source = Swarm.Api.Ext.HostStatus.Types.Source;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Decides which certificate each host name has, and when the leader requests the next one. A deterministic state machine, not thread-safe.
+/// Its own state is only a cache, so the next leader continues from the store.
+/// </summary>
+internal sealed class HostCertificatePlanner
+{
+    /// <summary>The problem of a host name that needs a certificate while no gateway is connected.</summary>
+    public const string NoGateway =
+        "no gateway is connected to the leader: start swarmd with --gateway on a node, or call AddSwarmGateway()";
+
+    private const int MaxHourlyAttempts = 50;
+
+    // Let's Encrypt allows five failed challenges for a name in one hour. The first delay is short, because a gateway may only have died.
+    private static readonly TimeSpan[] RetryDelays =
+    [
+        TimeSpan.FromSeconds(5),
+        TimeSpan.FromMinutes(1),
+        TimeSpan.FromMinutes(5),
+        TimeSpan.FromMinutes(15),
+        TimeSpan.FromHours(1),
+    ];
+
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromDays(8);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan ExpiryWarning = TimeSpan.FromDays(14);
+
+    private static readonly string[] PrivateDomains =
+    [
+        ".example",
+        ".example.com",
+        ".example.net",
+        ".example.org",
+        ".test",
+        ".invalid",
+        ".localhost",
+        ".local",
+        ".internal",
+        ".lan",
+        ".arpa",
+    ];
+
+    // Caches the parsed certificates. Each plan copies the entries that it needs from the previous plan, so unused entries disappear.
+    // Stored secrets are immutable, so the same object has the same content.
+    private Dictionary<string, (Secret Secret, HostValidity? Validity)> _previousCache = new(StringComparer.Ordinal);
+    private Dictionary<string, (Secret Secret, HostValidity? Validity)> _cache = new(StringComparer.Ordinal);
+
+    /// <summary>Records a failed request, and plans the next one.</summary>
+    /// <param name="before">The previous failure. Null if there is none.</param>
+    /// <param name="authority">The address of the authority.</param>
+    /// <param name="result">The failure.</param>
+    /// <param name="now">The current time.</param>
+    public static FailedOrder Fail(FailedOrder? before, string authority, AcmeResult result, DateTimeOffset now)
+    {
+        uint count = (before?.Count ?? 0) + 1;
+        TimeSpan delay = count > MaxHourlyAttempts ? TimeSpan.FromDays(1) : RetryDelays[Math.Min(count, RetryDelays.Length) - 1];
+        if (result.RetryAfter > MaxRetryDelay)
+        {
+            delay = MaxRetryDelay;
+        }
+        else if (result.RetryAfter > delay)
+        {
+            delay = result.RetryAfter;
+        }
+
+        return new FailedOrder
+        {
+            Authority = authority,
+            Reason = result.Error,
+            IsRateLimit = result.IsRateLimit,
+            Count = count,
+            FailedAt = now.ToTimestamp(),
+            RetryAt = (now + delay).ToTimestamp(),
+        };
+    }
+
+    /// <summary>Finds the next request of a plan. Null if there is none.</summary>
+    /// <remarks>A limit of the authority can apply to one name or to all names. So the other names wait, too, but not for days.</remarks>
+    public static (HostStatus Status, DateTimeOffset At)? FindNext(IReadOnlyList<HostStatus> plan, DateTimeOffset now)
+    {
+        if (plan.Where(static s => s.NextAttemptAt is not null).MinBy(static s => s.NextAttemptAt.ToTime()) is not { } next)
+        {
+            return null;
+        }
+
+        DateTimeOffset attemptAt = next.NextAttemptAt.ToDateTimeOffset();
+        foreach (HostStatus status in plan)
+        {
+            if (status.Failure is not { IsRateLimit: true } failure || !IsPlausible(failure, now))
+            {
+                continue;
+            }
+
+            DateTimeOffset retryAt = failure.RetryAt.ToDateTimeOffset();
+            DateTimeOffset maxPauseEnd = failure.FailedAt.ToDateTimeOffset() + MaxPause;
+            DateTimeOffset pauseEnd = retryAt < maxPauseEnd ? retryAt : maxPauseEnd;
+            if (pauseEnd > attemptAt)
+            {
+                attemptAt = pauseEnd;
+            }
+        }
+
+        return (next, attemptAt);
+    }
+
+    /// <summary>Decides the state of all host names. A request is due if its <see cref="HostStatus.NextAttemptAt"/> is not in the future.</summary>
+    /// <returns>The states, ordered by host name.</returns>
+    public List<HostStatus> Plan(IStoreReader state, DateTimeOffset now, bool hasGateway)
+    {
+        _previousCache = _cache;
+        _cache = new(StringComparer.Ordinal);
+        string authority = AcmeSettings.Of(state.All<Cluster>().FirstOrDefault()?.Spec).Url;
+        var plan = new List<HostStatus>();
+        IEnumerable<IGrouping<string, PublishedService>> servicesByHost = LabelReader
+            .ReadAll(state.All<Service>())
+            .SelectMany(static s => s.GetHosts(), static (service, host) => (service, host))
+            .GroupBy(static p => p.host, static p => p.service, StringComparer.Ordinal)
+            .OrderBy(static g => g.Key, StringComparer.Ordinal);
+        foreach (IGrouping<string, PublishedService> services in servicesByHost)
+        {
+            var status = new HostStatus { Host = services.Key, Services = { services.Select(static s => s.Name) } };
+            HostStatus? stored = HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(status.Host)));
+            string? own = services.Select(static s => s.Certificate).FirstOrDefault(static c => c is not null);
+            if (own is null)
+            {
+                status.Source = Source.Automatic;
+            }
+            else if (own == GatewayLabels.NoCertificate)
+            {
+                status.Source = Source.None;
+            }
+            else
+            {
+                status.Source = Source.Own;
+            }
+
+            plan.Add(status);
+            if (status.Source == Source.None)
+            {
+                continue;
+            }
+
+            Secret? secret = own is null
+                ? state.GetByName<Secret>(HostCertificateSecrets.Prefix + status.Host)
+                : HostCertificateSecrets.FindOwn(state, own);
+            HostValidity? validity = Use(status, secret);
+            if (own is null)
+            {
+                // After a change of the authority, the old certificate stays in use until the new one is there.
+                PlanOrder(
+                    status,
+                    stored,
+                    HostCertificateSecrets.GetAuthority(secret) == authority ? validity : null,
+                    authority,
+                    now,
+                    hasGateway
+                );
+            }
+            else if (validity is not { } valid)
+            {
+                status.Problem = HostCertificateSecrets.DescribeUnusable(secret, own, status.Host);
+            }
+            else if (now < valid.Start)
+            {
+                status.Problem =
+                    $"the certificate is valid only from {valid.Start:u}: wait, or replace it with 'swarmctl secret update {own} FILE'";
+            }
+            else if (valid.End - ExpiryWarning < now && valid.RenewAt < now)
+            {
+                status.Problem = $"the certificate is valid only until {valid.End:u}: replace it with 'swarmctl secret update {own} FILE'";
+            }
+
+            bool isValidNow = validity?.Contains(now) == true;
+            if (isValidNow || stored is null || stored.SecretId.Length == 0)
+            {
+                continue;
+            }
+
+            // The gateways keep the certificate that they serve, if there is no other one or if only the served one is valid now.
+            Secret? served = state.Get<Secret>(stored.SecretId);
+            if (served is not null && (validity is null || Read(served, status.Host)?.Contains(now) == true))
+            {
+                Use(status, served);
+            }
+        }
+
+        return plan;
+    }
+
+    /// <summary>
+    /// Finds the certificates that have expired, and that no host name of a plan uses. Others stay for the next deployment, because
+    /// authorities limit the certificates for each name.
+    /// </summary>
+    public List<Secret> FindUnused(IStoreReader state, IEnumerable<HostStatus> plan, DateTimeOffset now)
+    {
+        HashSet<string> used = [.. plan.Select(static s => s.SecretId)];
+        var unused = new List<Secret>();
+        foreach (Secret secret in state.ByNamePrefix<Secret>(HostCertificateSecrets.Prefix))
+        {
+            if (!secret.Internal || used.Contains(secret.Id))
+            {
+                continue;
+            }
+
+            string host = secret.Spec.Annotations.Name[HostCertificateSecrets.Prefix.Length..];
+            HostValidity? validity = Read(secret, host);
+            if (validity is null || validity.Value.End <= now)
+            {
+                unused.Add(secret);
+            }
+        }
+
+        return unused;
+    }
+
+    private static void PlanOrder(
+        HostStatus status,
+        HostStatus? stored,
+        HostValidity? validity,
+        string authority,
+        DateTimeOffset now,
+        bool hasGateway
+    )
+    {
+        status.IsRenewalRequested = stored?.IsRenewalRequested == true;
+
+        // If the certificate is from the future, the clock is wrong and the renewal would be late. The request reports this.
+        if (!status.IsRenewalRequested && validity is { } valid && now < valid.RenewAt && now > valid.Start - AcmeClient.MaxClockSkew)
+        {
+            status.NextAttemptAt = valid.RenewAt.ToTimestamp();
+            return;
+        }
+
+        status.Failure = stored?.Failure?.Authority == authority ? stored.Failure : null;
+        string? obstacle = FindObstacle(status.Host, authority);
+        if (obstacle is null && !hasGateway)
+        {
+            obstacle = NoGateway;
+        }
+
+        status.Problem = obstacle ?? status.Failure?.Reason ?? "";
+        if (obstacle is null)
+        {
+            if (status.Failure is { } failure && IsPlausible(failure, now))
+            {
+                status.NextAttemptAt = failure.RetryAt;
+            }
+            else if (stored?.NextAttemptAt.ToTime() <= now)
+            {
+                // A request that is already due keeps its time, so that the status does not change with each plan.
+                status.NextAttemptAt = stored!.NextAttemptAt;
+            }
+            else
+            {
+                status.NextAttemptAt = now.ToTimestamp();
+            }
+        }
+    }
+
+    // A failure in the future was recorded with a wrong clock.
+    private static bool IsPlausible(FailedOrder failure, DateTimeOffset now) => failure.FailedAt.ToTime() < now + AcmeClient.MaxClockSkew;
+
+    private static string? FindObstacle(string host, string authority)
+    {
+        const string Advice =
+            $"Set the label {GatewayLabels.Certificate} to a secret with your own certificate, or to {GatewayLabels.NoCertificate}";
+        bool isPrivate =
+            !host.Contains('.', StringComparison.Ordinal) || PrivateDomains.Any(d => $".{host}".EndsWith(d, StringComparison.Ordinal));
+        if (host.StartsWith('*') || IPAddress.TryParse(host, out _))
+        {
+            return $"the cluster requests no certificates for names with * or for addresses. {Advice}";
+        }
+
+        if (isPrivate && authority == AcmeSettings.LetsEncrypt)
+        {
+            return $"Let's Encrypt issues no certificates for private names and for examples. {Advice}";
+        }
+
+        return null;
+    }
+
+    private HostValidity? Use(HostStatus status, Secret? secret)
+    {
+        HostValidity? validity = secret is null ? null : Read(secret, status.Host);
+        status.SecretId = validity is null ? "" : secret!.Id;
+        status.ExpiresAt = validity?.End.ToTimestamp();
+        return validity;
+    }
+
+    private HostValidity? Read(Secret secret, string host)
+    {
+        string key = $"{secret.Id} {host}";
+        if (!_previousCache.TryGetValue(key, out var entry) || !ReferenceEquals(entry.Secret, secret))
+        {
+            entry = (secret, HostCertificateSecrets.Read(secret, host));
+        }
+
+        _cache[key] = entry;
+        return entry.Validity;
+    }
+}

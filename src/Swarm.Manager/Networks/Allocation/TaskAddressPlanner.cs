@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.Collections;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Scheduler;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Gives new tasks their networks and addresses: NEW → PENDING. Stores them in the same form as SwarmKit.</summary>
+internal sealed class TaskAddressPlanner(NetworkIndex networks, AddressPlanner addresses, WaitingList waiting)
+{
+    // New attachments share the collections that most of them do not use. Nobody modifies them, because stored objects are immutable.
+    private static readonly NetworkAttachment Empty = new();
+
+    /// <summary>Whether a task must get networks, addresses and ports. A task that must be stopped or removed does not need them.</summary>
+    public static bool IsNew(ClusterTask task) => task.ObservedState() == TaskState.New && task.DesiredState <= TaskState.Complete;
+
+    /// <summary>Decides the next step for a task.</summary>
+    public AllocationStep Plan(string id, IStoreReader head)
+    {
+        if (head.Get<ClusterTask>(id) is not { } task)
+        {
+            return default;
+        }
+
+        if (!IsNew(task))
+        {
+            return PlanConflict(task, head);
+        }
+
+        Service? service = task.ServiceId.Length > 0 ? head.Get<Service>(task.ServiceId) : null;
+        bool needsIngress = NetworkUsers.NeedsIngress(task.Endpoint?.Spec);
+        RepeatedField<NetworkAttachmentConfig> requested = NetworkUsers.GetNetworks(task.Spec, service?.Spec);
+        if (requested.Count == 0 && !needsIngress)
+        {
+            return Complete(task, NetworkAllocator.WithHostPorts(task).Endpoint, []);
+        }
+
+        if (task.ServiceId.Length > 0)
+        {
+            if (service is null)
+            {
+                return default; // The task will be removed.
+            }
+
+            if (waiting.Find(new NumberOwner(ObjectKind.Service, service.Id)) is { } reason)
+            {
+                return Wait(task, new Shortage(service.Id, reason.Message));
+            }
+        }
+
+        var attachments = new List<NetworkAttachment>();
+        return PlanNetworks(task, needsIngress, requested, head, attachments) is { } shortage
+            ? Wait(task, shortage)
+            : Complete(task, GetEndpoint(task, service), attachments);
+    }
+
+    // All tasks of a service share its endpoint. A task with an older spec keeps this spec, so that an update replaces the task.
+    private static Endpoint? GetEndpoint(ClusterTask task, Service? service)
+    {
+        if (service?.Endpoint is not { } endpoint)
+        {
+            return task.Endpoint;
+        }
+
+        if (ReferenceEquals(endpoint.Spec, task.Endpoint?.Spec) || Equals(endpoint.Spec, task.Endpoint?.Spec))
+        {
+            return endpoint;
+        }
+
+        return endpoint.WithSpec(task.Endpoint?.Spec);
+    }
+
+    private static AllocationStep Complete(ClusterTask task, Endpoint? endpoint, List<NetworkAttachment> attachments) => new(task, tx =>
+        {
+            ClusterTask next = PendingReason
+                .With(task, "")
+                .WithStatus(
+                    new ClusterTaskStatus
+                    {
+                        State = TaskState.Pending,
+                        Message = NetworkAllocator.PendingMessage,
+                        Timestamp = tx.Now,
+                    }
+                );
+            next.Endpoint = GatewayPort.AddTo(endpoint, task);
+            tx.Update(attachments.Count > 0 ? next.WithNetworks(attachments) : next);
+        });
+
+    private static AllocationStep Wait(ClusterTask task, Shortage shortage)
+    {
+        string message = $"{NetworkAllocator.WaitingMessage}: {shortage.Message}";
+        bool isReported = task.Status?.Err == message && PendingReason.Of(task) == PendingReason.Networks;
+        return new AllocationStep(task, isReported ? null : Write, shortage);
+
+        // Docker's clients show only the error.
+        void Write(IStoreTransaction tx) =>
+            tx.Update(
+                PendingReason
+                    .With(task, PendingReason.Networks)
+                    .WithStatus(
+                        new ClusterTaskStatus
+                        {
+                            State = TaskState.New,
+                            Message = message,
+                            Err = message,
+                            Timestamp = tx.Now,
+                        }
+                    )
+            );
+    }
+
+    private Shortage? PlanNetworks(
+        ClusterTask task,
+        bool needsIngress,
+        RepeatedField<NetworkAttachmentConfig> requested,
+        IStoreReader head,
+        List<NetworkAttachment> attachments
+    )
+    {
+        var found = new List<(AllocatedNetwork Entry, NetworkAttachmentConfig? Config)>();
+        if (addresses.FindNetworks(head, needsIngress, requested, found) is { } missing)
+        {
+            return missing;
+        }
+
+        var owner = new NumberOwner(ObjectKind.Task, task.Id);
+        foreach ((AllocatedNetwork entry, NetworkAttachmentConfig? config) in found)
+        {
+            var chosen = new List<string>();
+            int reserve = entry.GetReserve(head.Count<Node>(), entry.IsAttached(task.NodeId) ? 0 : 1);
+
+            // A task on a fixed node can get the last address, which other tasks must leave for the balancer of their node.
+            string key = task.NodeId.Length > 0 ? NetworkIndex.NodesKey(entry.Id) : entry.Id;
+            if (addresses.Choose(entry, owner, config?.Addresses ?? [], reserve, key, chosen) is { } shortage)
+            {
+                return shortage;
+            }
+
+            NetworkAttachment attachment = Empty.WithNetwork(entry.Network);
+            attachment = chosen.Count > 0 ? attachment.WithAddresses(chosen) : attachment;
+            attachment = config is { Aliases.Count: > 0 } ? attachment.WithAliases(config.Aliases) : attachment;
+            attachments.Add(
+                config is { DriverAttachmentOpts.Count: > 0 }
+                    ? attachment.WithDriverAttachmentOpts(config.DriverAttachmentOpts)
+                    : attachment
+            );
+        }
+
+        return null;
+    }
+
+    // Another object has the same address. Only objects of an older state can cause this. The task gets a new address if no agent has it
+    // yet.
+    private AllocationStep PlanConflict(ClusterTask task, IStoreReader head)
+    {
+        if (!networks.HasTask(task.Id))
+        {
+            return default;
+        }
+
+        var owner = new NumberOwner(ObjectKind.Task, task.Id);
+        NetworkAttachment[] attachments = [.. task.Networks];
+        bool isChanged = false;
+        string? warning = null;
+        for (int i = 0; i < attachments.Length; i++)
+        {
+            if (
+                networks.Find(attachments[i].Network?.Id ?? "") is not { } entry
+                || attachments[i].Addresses.FirstOrDefault(a => entry.FindOwner(a) is { } other && other != owner) is not { } address
+            )
+            {
+                continue;
+            }
+
+            warning = $"task {task.Id} and {entry.FindOwner(address)} have the same address {address} in network {entry.Name}. ";
+            var chosen = new List<string>();
+            if (task.ObservedState() < TaskState.Assigned && addresses.Choose(entry, owner, [], 0, entry.Id, chosen) is null)
+            {
+                attachments[i] = attachments[i].WithAddresses(chosen);
+                isChanged = true;
+                warning += "The task gets a new address";
+            }
+            else
+            {
+                string? service = head.Get<Service>(task.ServiceId)?.Spec?.Annotations?.Name;
+                warning += $"Replace the tasks of service {service}: update the service with --force";
+            }
+        }
+
+        return new AllocationStep(task, isChanged ? tx => tx.Update(task.WithNetworks(attachments)) : null, Warning: warning);
+    }
+}

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core.Internal;
+
+namespace Swarm.Manager;
+
+/// <summary>Decides what the state of a node means for its tasks.</summary>
+internal static class NodeAvailabilityRules
+{
+    public static bool AcceptsTasks(Node node) =>
+        node.Status?.State == NodeStatus.Types.State.Ready
+        && (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active;
+
+    /// <summary>Whether a change of a node can affect its tasks, or allow new tasks.</summary>
+    public static bool CanAffectTasks(Node? before, Node? after) =>
+        before is null
+        || after is null
+        || before.Status?.State != after.Status?.State
+        || before.IsLeaving() != after.IsLeaving()
+        || before.HasEnded() != after.HasEnded()
+        || before.Status?.Addr != after.Status?.Addr
+        || before.Role != after.Role
+        || !Equals(before.Spec, after.Spec)
+        || !Equals(before.Description, after.Description);
+}

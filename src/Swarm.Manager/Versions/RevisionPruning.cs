@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Removes the oldest revisions of each service beyond the limit, and all revisions of removed services. Not thread-safe.
+/// </summary>
+internal sealed class RevisionPruning(OrchestrationOptions options) : IController
+{
+    private readonly WorkQueue<string> _services = new();
+
+    public string Name => "service-history";
+
+    public void Initialize(IControllerInitContext context) => context.ForEach<Resource>(Enqueue);
+
+    public void OnChanged(in StoreChange change, IStoreReader head)
+    {
+        if (change is { Action: ChangeAction.Create, New: Resource created })
+        {
+            Enqueue(created);
+        }
+        else if (change is { Action: ChangeAction.Remove, Old: Service removed })
+        {
+            _services.Add(removed.Id);
+        }
+    }
+
+    public bool Reconcile(IControllerContext context)
+    {
+        while (_services.TryPeek(out string? id))
+        {
+            foreach (Resource old in FindExcess(context.Head, id))
+            {
+                if (!context.TryUpdateOrSkip(old, tx => tx.Remove<Resource>(old.Id)))
+                {
+                    return true;
+                }
+            }
+
+            _services.TryTake(out _);
+        }
+
+        return false;
+    }
+
+    private List<Resource> FindExcess(IStoreReader head, string serviceId)
+    {
+        List<Resource> all =
+        [
+            .. head.ByNamePrefix<Resource>(ServiceRevisions.GetNamePrefix(serviceId))
+                .Where(static r => r.Kind == ServiceRevisions.Kind)
+                .OrderBy(static r => ServiceRevisions.Read(r)?.Number ?? 0),
+        ];
+        if (head.Get<Service>(serviceId) is not { } service)
+        {
+            return all;
+        }
+
+        int excess = all.Count - options.MaxServiceRevisions;
+        if (excess <= 0)
+        {
+            return [];
+        }
+
+        // After a rollback, the current or the previous spec can be an old revision. Both stay, so that their numbers do not change.
+        IReadOnlyList<ServiceRevision> history = RevisionHistory.Read(head, service);
+        ulong? current = ServiceRevisions.FindCurrent(service, history)?.Number;
+        ulong? previous = ServiceRevisions.FindPrevious(service, history)?.Number;
+        return
+        [
+            .. all.Where(r => ServiceRevisions.Read(r)?.Number is not { } number || (number != current && number != previous)).Take(excess),
+        ];
+    }
+
+    private void Enqueue(Resource resource)
+    {
+        if (resource.Kind == ServiceRevisions.Kind && ServiceRevisions.GetServiceId(resource) is { } serviceId)
+        {
+            _services.Add(serviceId);
+        }
+    }
+}

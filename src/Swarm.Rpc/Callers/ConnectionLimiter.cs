@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Rpc.Internal;
+
+/// <summary>
+/// Selects the connection to close when there are too many. It selects the oldest connection of the source with the most connections. So
+/// one source cannot exclude other sources, and a new connection always has time for a few calls. Not thread-safe.
+/// </summary>
+/// <param name="max">The maximum number of connections.</param>
+internal sealed class ConnectionLimiter(int max)
+{
+    private readonly Dictionary<long, (ulong Source, LinkedListNode<long> Node)> _connections = [];
+    private readonly Dictionary<ulong, LinkedList<long>> _sources = [];
+
+    /// <summary>Gets the number of connections.</summary>
+    public int Count => _connections.Count;
+
+    /// <summary>Adds a connection.</summary>
+    /// <param name="connection">The id of the connection. Later connections have higher ids.</param>
+    /// <param name="source">The source of the connection.</param>
+    /// <returns>The connection to close, which is already removed. Null if there are not too many.</returns>
+    public long? Add(long connection, ulong source)
+    {
+        if (!_sources.TryGetValue(source, out LinkedList<long>? ids))
+        {
+            ids = [];
+            _sources.Add(source, ids);
+        }
+
+        _connections.Add(connection, (source, ids.AddLast(connection)));
+        if (Count <= max)
+        {
+            return null;
+        }
+
+        long excess = _sources.Values.MaxBy(static s => (s.Count, -s.First!.Value))!.First!.Value;
+        Remove(excess);
+        return excess;
+    }
+
+    /// <summary>Removes a connection, if it is still present.</summary>
+    public void Remove(long connection)
+    {
+        if (_connections.Remove(connection, out (ulong Source, LinkedListNode<long> Node) found))
+        {
+            LinkedList<long> ids = _sources[found.Source];
+            ids.Remove(found.Node);
+            if (ids.Count == 0)
+            {
+                _sources.Remove(found.Source);
+            }
+        }
+    }
+}

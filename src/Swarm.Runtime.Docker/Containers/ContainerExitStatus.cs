@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Docker.DotNet.Models;
+using Swarm.Api.Objects;
+using Swarm.Core.Internal;
+using Swarm.Runtime.Docker.Containers;
+
+namespace Swarm.Runtime.Docker.Engine;
+
+/// <summary>Evaluates the state of a container for its task.</summary>
+internal static class ContainerExitStatus
+{
+    // The exit code after SIGKILL: 128 plus the signal number.
+    internal const int Killed = 137;
+    private const int MaxProbeText = 200;
+
+    /// <summary>Gets whether the labels of a container show that it belongs to a task.</summary>
+    public static bool BelongsTo(IDictionary<string, string>? labels, ClusterTask task) =>
+        labels is not null
+        && labels.TryGetValue(ContainerLabels.Owner, out string? owner)
+        && owner == task.NodeId
+        && labels.TryGetValue(ContainerLabels.TaskId, out string? id)
+        && id == task.Id;
+
+    /// <summary>True if the program was started. It may have ended already.</summary>
+    public static bool WasStarted(ContainerInspectResponse container) =>
+        container.State is { Running: true }
+        || (DateTimeOffset.TryParse(container.State?.StartedAt, CultureInfo.InvariantCulture, out DateTimeOffset at) && at.Year > 1);
+
+    public static bool HasEnded(ContainerInspectResponse container) =>
+        WasStarted(container) && container.State is not ({ Running: true } or { Restarting: true });
+
+    public static bool IsStartingHealth(ContainerInspectResponse container) => container.State?.Health?.Status == "starting";
+
+    public static bool IsUnhealthy(ContainerInspectResponse container) => container.State?.Health?.Status == "unhealthy";
+
+    public static string UnhealthyText(ContainerInspectResponse container)
+    {
+        HealthcheckResult? last = container.State?.Health?.Log?.LastOrDefault();
+        string output = (last?.Output ?? "").Trim().ReplaceLineEndings(" ");
+        output = output.Length > MaxProbeText ? output[..MaxProbeText] + "…" : output;
+        return last is null
+            ? StatusMarkers.ContainerUnhealthy
+            : string.Create(
+                CultureInfo.InvariantCulture,
+                $"{StatusMarkers.ContainerUnhealthy}: its check ended with exit code {last.ExitCode}{(output.Length > 0 ? ": " : "")}{output}"
+            );
+    }
+
+    /// <summary>
+    /// True if the container was removed or is being removed. During a forced removal, the engine kills the container and still shows it
+    /// with a special status.
+    /// </summary>
+    public static bool IsRemoved(ContainerInspectResponse? container) =>
+        container is null || container.State is { Dead: true } or { Status: "removing" or "dead" };
+
+    public static void ThrowIfGone(ContainerInspectResponse? container, string name)
+    {
+        if (container is null)
+        {
+            throw Removed(name);
+        }
+    }
+
+    /// <param name="container">The state of the ended container. Null if it was removed.</param>
+    /// <param name="name">The name of the container.</param>
+    /// <param name="outOfMemory">True if the engine reported that the container exceeded its memory limit.</param>
+    /// <param name="isStopped">True if this node has stopped or killed the container.</param>
+    public static void ThrowIfFailed(ContainerInspectResponse? container, string name, bool outOfMemory = false, bool isStopped = false)
+    {
+        ThrowIfGone(container, name);
+        State state = container!.State ?? new State();
+        int code = (int)state.ExitCode;
+        if (code == 0 && string.IsNullOrEmpty(state.Error))
+        {
+            return;
+        }
+
+        // A container that ended before its removal keeps its own exit code.
+        if (code == Killed && IsRemoved(container))
+        {
+            throw Removed(name);
+        }
+
+        string reason;
+        if (state.OOMKilled || outOfMemory)
+        {
+            reason = ": out of memory: it exceeded its limit";
+        }
+        else if (!string.IsNullOrEmpty(state.Error))
+        {
+            reason = $": {state.Error.Trim()}";
+        }
+        else if (code == Killed && !isStopped)
+        {
+            reason = $": killed from outside by SIGKILL{LimitText(container)}";
+        }
+        else
+        {
+            reason = "";
+        }
+
+        throw new TaskExitException(code, string.Create(CultureInfo.InvariantCulture, $"task: non-zero exit ({code}){reason}"));
+    }
+
+    // The kernel uses the same signal if memory is missing, and a busy engine may not notice the reason.
+    private static string LimitText(ContainerInspectResponse container) =>
+        container.HostConfig is { Memory: > 0 } host
+            ? string.Create(CultureInfo.InvariantCulture, $", or because it exceeded its memory limit of {host.Memory} bytes")
+            : "";
+
+    public static TaskExitException Removed(string name) =>
+        new(TaskExitException.UnknownExitCode, $"container {name} was removed from outside");
+}

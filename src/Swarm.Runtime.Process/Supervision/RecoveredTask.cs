@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Microsoft.Win32.SafeHandles;
+
+namespace Swarm.Runtime.Process;
+
+/// <summary>The state of a task when a new executor first reads it from disk and from the kernel.</summary>
+/// <param name="State">New, Prepared or Running.</param>
+/// <param name="Record">The stored record. Null for a new task.</param>
+/// <param name="Supervisor">The running supervisor. Null if the supervisor ended while no agent ran.</param>
+internal readonly record struct RecoveredTask(RunState State, TaskRecord? Record, SafeFileHandle? Supervisor)
+{
+    /// <exception cref="IOException">The disk cannot read the files of the task.</exception>
+    public static RecoveredTask Find(string taskId, TaskDirectory directory, ILogger logger)
+    {
+        TaskRecord? record = null;
+        try
+        {
+            record = TaskRecord.Load(directory.Record);
+        }
+        catch (InvalidDataException e)
+        {
+            ProcessLog.PreparedAgain(logger, taskId, e.Message);
+        }
+
+        if (record is null)
+        {
+            return new RecoveredTask(RunState.New, null, null);
+        }
+
+        SafeFileHandle? supervisor = TaskProcesses.OpenSupervisor(record);
+        int? command = SupervisorReport.Read(directory.Report).CommandPid;
+        if (supervisor is null && command is null)
+        {
+            // The command never started, or the agent crashed before it sent "go".
+            return new RecoveredTask(RunState.Prepared, record, null);
+        }
+
+        if (supervisor is not null)
+        {
+            ProcessLog.Adopted(logger, taskId, command);
+        }
+
+        return new RecoveredTask(RunState.Running, record, supervisor);
+    }
+}

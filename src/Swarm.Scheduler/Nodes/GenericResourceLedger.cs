@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+
+namespace Swarm.Scheduler;
+
+/// <summary>
+/// The generic resources that the tasks of one node use. If the node lists a kind by name, tasks get names. Otherwise they get a number.
+/// </summary>
+internal sealed class GenericResourceLedger
+{
+    private readonly Dictionary<(string Kind, string Value), int> _names = [];
+    private readonly Dictionary<string, Int128> _counts = new(StringComparer.Ordinal);
+
+    /// <summary>Adds the resources of a task (sign 1) or removes them (sign -1).</summary>
+    public void Book(IEnumerable<GenericResource> held, int sign)
+    {
+        foreach (GenericResource resource in held)
+        {
+            if (resource.NamedResourceSpec is { } name)
+            {
+                Tally.Add(_names, (name.Kind, name.Value), sign);
+            }
+            else if (resource.DiscreteResourceSpec is { } count)
+            {
+                Tally.Add(_counts, count.Kind, sign * (Int128)count.Value);
+            }
+        }
+    }
+
+    /// <summary>Whether a task uses the resource with this name.</summary>
+    public bool IsClaimed(string kind, string name) => _names.ContainsKey((kind, name));
+
+    /// <summary>Gets the free amount of a kind. Negative if the tasks use more than the node has.</summary>
+    public Int128 Free(Resources? capacity, string kind)
+    {
+        List<string> names = Names(capacity, kind);
+        if (names.Count > 0)
+        {
+            return names.Count(n => !_names.ContainsKey((kind, n)));
+        }
+
+        Int128 free = -_counts.GetValueOrDefault(kind);
+        foreach (GenericResource resource in Listed(capacity))
+        {
+            if (resource.DiscreteResourceSpec is { } count && count.Kind == kind)
+            {
+                free += count.Value;
+            }
+        }
+
+        return free;
+    }
+
+    /// <summary>Selects free resources for a task, in the order in which the node lists them.</summary>
+    public List<GenericResource> Choose(Resources? capacity, IReadOnlyList<(string Kind, Int128 Count)> demands)
+    {
+        var chosen = new List<GenericResource>();
+        foreach ((string kind, Int128 count) in demands)
+        {
+            List<string> names = Names(capacity, kind);
+            if (names.Count == 0)
+            {
+                // The filter accepted this number, so it fits into 64 bits: the node cannot list more.
+                long value = (long)Int128.Min(count, long.MaxValue);
+                chosen.Add(
+                    new GenericResource
+                    {
+                        DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = value },
+                    }
+                );
+                continue;
+            }
+
+            foreach (string name in names.Where(n => !_names.ContainsKey((kind, n))).Take((int)Int128.Min(count, names.Count)))
+            {
+                chosen.Add(
+                    new GenericResource
+                    {
+                        NamedResourceSpec = new NamedGenericResource { Kind = kind, Value = name },
+                    }
+                );
+            }
+        }
+
+        return chosen;
+    }
+
+    private static List<string> Names(Resources? capacity, string kind)
+    {
+        var names = new List<string>();
+        foreach (GenericResource resource in Listed(capacity))
+        {
+            if (resource.NamedResourceSpec is { } named && named.Kind == kind && !names.Contains(named.Value))
+            {
+                names.Add(named.Value);
+            }
+        }
+
+        return names;
+    }
+
+    private static IEnumerable<GenericResource> Listed(Resources? capacity) => capacity?.Generic ?? (IEnumerable<GenericResource>)[];
+}
