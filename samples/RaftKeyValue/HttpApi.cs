@@ -111,7 +111,7 @@ internal sealed class HttpApi
         if (member == _node.Id)
         {
             // First transfer the leadership. Otherwise the group has no leader until the next election.
-            RaftStatus status = await _node.GetStatusAsync();
+            RaftStatus status = await _node.GetStatusAsync(CancellationToken.None);
             ulong next = status
                 .Members.Where(m => m.Id != member && !m.IsLearner && m.RecentActive)
                 .OrderBy(m => m.Match)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using Swarm.Client;
+using Swarm.Client.Internal;
 
 namespace Swarmd;
 

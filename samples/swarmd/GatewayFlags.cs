@@ -3,6 +3,7 @@ using System.CommandLine;
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Gateway;
 
 namespace Swarmd;
@@ -91,30 +92,11 @@ internal static class GatewayFlags
 
         foreach (string range in parsed.GetValue(TrustedProxies)?.Split(',', StringSplitOptions.TrimEntries) ?? [])
         {
-            options.TrustedProxies.Add(ReadRange(range));
+            options.TrustedProxies.Add(IpRanges.Parse(range, TrustedProxies.Name).ToString());
         }
     }
 
-    private static IPNetwork ReadRange(string text)
-    {
-        // .NET reads "10" as 0.0.0.10, and 10.0.0.5/8 as 10.0.0.0/8. Both are probably mistakes.
-        string first = text.Split('/')[0];
-        if (!IPAddress.TryParse(first, out IPAddress? address) || (!first.Contains(':') && first.Split('.').Length != 4))
-        {
-            throw Invalid(TrustedProxies, text, "an IP address or a range, for example 10.0.0.0/8");
-        }
-
-        if (first == text)
-        {
-            return new IPNetwork(address, 8 * address.GetAddressBytes().Length);
-        }
-
-        return IPNetwork.TryParse(text, out IPNetwork range) && range.BaseAddress.Equals(address)
-            ? range
-            : throw Invalid(TrustedProxies, text, "a range that begins with its first address, for example 10.0.0.0/8");
-    }
-
-    private static IPEndPoint? ReadAddress(ParseResult parsed, Option<string?> option)
+    private static string? ReadAddress(ParseResult parsed, Option<string?> option)
     {
         if (parsed.GetValue(option) is not { } text)
         {
@@ -122,7 +104,7 @@ internal static class GatewayFlags
         }
 
         return IPEndPoint.TryParse(text, out IPEndPoint? address) && address.Port != 0
-            ? address
+            ? text
             : throw Invalid(option, text, "IP:PORT, for example 0.0.0.0:8080");
     }
 

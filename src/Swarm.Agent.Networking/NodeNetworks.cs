@@ -12,6 +12,7 @@ using Swarm.Core.Internal;
 using Swarm.Networking.Dns;
 using Swarm.Networking.Overlays;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Networking;
 
@@ -53,7 +54,7 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
                 Time = clock,
             },
             options.Owner,
-            options.Uplinks
+            options.ParseUplinks()
         );
         if (_support.Networking is not null)
         {

@@ -32,11 +32,11 @@ public sealed class NodeNetworksOptions
     /// network with a prefix length of 24 or less, and nothing else can use it. Two nodes on one machine need different ranges.
     /// </summary>
     /// <value>Default: 169.254.192.0/20.</value>
-    public IPNetwork Uplinks { get; set; } = IPNetwork.Parse("169.254.192.0/20");
+    public string Uplinks { get; set; } = "169.254.192.0/20";
 
-    /// <summary>The DNS servers for names that are not in the networks of a task.</summary>
+    /// <summary>The DNS servers for names that are not in the networks of a task, each as <c>IP:PORT</c>.</summary>
     /// <value>Default: null, which means the servers in <c>/etc/resolv.conf</c> of this machine.</value>
-    public IReadOnlyList<IPEndPoint>? DnsServers { get; set; }
+    public IReadOnlyList<string>? DnsServers { get; set; }
 
     /// <summary>Whether containers of a Docker Engine on this machine can join the networks.</summary>
     /// <value>Default: true.</value>
@@ -75,6 +75,10 @@ public sealed class NodeNetworksOptions
     /// <value>Default: 5 s. 0 stops tasks immediately.</value>
     public TimeSpan MaxDrainWait { get; set; } = TimeSpan.FromSeconds(5);
 
+    internal IPNetwork ParseUplinks() => IPNetwork.Parse(Uplinks);
+
+    internal IReadOnlyList<IPEndPoint>? ParseDnsServers() => DnsServers?.Select(IPEndPoint.Parse).ToArray();
+
     /// <summary>Validates all options.</summary>
     /// <exception cref="ArgumentException">An option is missing or out of range. The message contains its name.</exception>
     internal void Validate()
@@ -88,12 +92,14 @@ public sealed class NodeNetworksOptions
             $"is '{Owner}', but must have up to 8 lower-case letters and digits, and start with a letter"
         );
         Require(
-            Uplinks.BaseAddress.AddressFamily == AddressFamily.InterNetwork && Uplinks.PrefixLength <= 24,
+            IPNetwork.TryParse(Uplinks, out IPNetwork uplinks)
+                && uplinks.BaseAddress.AddressFamily == AddressFamily.InterNetwork
+                && uplinks.PrefixLength <= 24,
             nameof(Uplinks),
             "must be an IPv4 network with at least 256 addresses, for example 169.254.192.0/20"
         );
         Require(
-            DnsServers?.All(static s => s.Port > 0) != false,
+            DnsServers?.All(static text => IPEndPoint.TryParse(text, out IPEndPoint? server) && server.Port > 0) != false,
             nameof(DnsServers),
             "must contain addresses with ports, for example 10.0.0.1:53"
         );

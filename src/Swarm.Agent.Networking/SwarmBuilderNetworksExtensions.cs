@@ -15,17 +15,17 @@ public static class SwarmBuilderNetworksExtensions
 {
     /// <summary>
     /// Lets the tasks of the node join networks of the cluster, and publishes ports of services on this machine. Needs Linux and root. If
-    /// something is missing, the node logs it once (event 900), and runs all other tasks as before. The last call replaces earlier calls.
+    /// something is missing, the node logs it once (event 900), and runs all other tasks as before.
     /// The node also gets the executor for <c>swarmctl network doctor</c>.
     /// </summary>
     /// <param name="builder">The builder.</param>
-    /// <param name="configure">Sets the options. The state directory is required.</param>
+    /// <param name="configure">Sets the options. The state directory is required, here or from the configuration.</param>
     /// <returns>The builder.</returns>
-    public static ISwarmBuilder UseNetworks(this ISwarmBuilder builder, Action<NodeNetworksOptions> configure)
+    /// <remarks>Several calls configure the same networks, in the order of the calls.</remarks>
+    public static ISwarmBuilder UseNetworks(this ISwarmBuilder builder, Action<NodeNetworksOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        ArgumentNullException.ThrowIfNull(configure);
-        builder.Services.Configure(configure);
+        builder.Services.AddOptions<NodeNetworksOptions>().Configure(configure ?? (static _ => { }));
         builder.Services.Replace(
             ServiceDescriptor.Singleton<INodeNetworks>(services =>
             {

@@ -62,7 +62,10 @@ public sealed class SwarmAgentOptions
     /// The directory in which cluster volumes become available. The users of all tasks must be able to enter it. Two nodes on one machine
     /// need different directories.
     /// </summary>
-    /// <value>Default: empty. Must be an absolute path if there are <see cref="VolumePlugins"/>.</value>
+    /// <value>
+    /// Default: empty. <c>AddSwarmNode</c> then uses the folder <c>volumes</c> of the state directory. Must be an absolute path if there are
+    /// <see cref="VolumePlugins"/>.
+    /// </value>
     public string VolumeDirectory { get; set; } = "";
 
     /// <summary>The timeout for a call to a storage plugin. The agent repeats the call.</summary>

@@ -12,17 +12,18 @@ public sealed class SwarmGatewayOptions
     private const int MinHeaderSize = 1024;
     private const int LargestHeaderSize = 1024 * 1024;
 
-    /// <summary>Gets or sets the address for HTTP. Default: port 80 of all addresses.</summary>
-    public IPEndPoint Http { get; set; } = new(IPAddress.IPv6Any, 80);
+    /// <summary>Gets or sets the address for HTTP, as <c>IP:PORT</c>. Default: port 80 of all addresses.</summary>
+    public string Http { get; set; } = "[::]:80";
 
-    /// <summary>Gets or sets the address for HTTPS. Default: port 443 of all addresses.</summary>
-    public IPEndPoint Https { get; set; } = new(IPAddress.IPv6Any, 443);
+    /// <summary>Gets or sets the address for HTTPS, as <c>IP:PORT</c>. Default: port 443 of all addresses.</summary>
+    public string Https { get; set; } = "[::]:443";
 
     /// <summary>
     /// Gets the addresses of the load balancers and CDNs in front of the gateway. Their headers <c>X-Forwarded-For</c> and
-    /// <c>X-Forwarded-Proto</c> name the client and its protocol. Default: none.
+    /// <c>X-Forwarded-Proto</c> name the client and its protocol. An entry is an IP address or a range such as <c>10.0.0.0/8</c>.
+    /// Default: none.
     /// </summary>
-    public IList<IPNetwork> TrustedProxies { get; } = [];
+    public IList<string> TrustedProxies { get; } = [];
 
     /// <summary>Gets or sets whether the gateway logs each request, with the category <c>Swarm.Gateway.Access</c>. Default: false.</summary>
     public bool AccessLog { get; set; }
@@ -47,8 +48,18 @@ public sealed class SwarmGatewayOptions
 
     internal int PossibleConnections => Math.Min(MaxConnections, OpenFiles.ForGateway);
 
+    internal IPEndPoint HttpEndPoint => ParseAddress(Http, nameof(Http));
+
+    internal IPEndPoint HttpsEndPoint => ParseAddress(Https, nameof(Https));
+
+    internal IPNetwork[] ParseTrustedProxies() =>
+        [.. TrustedProxies.Select(static text => IpRanges.Parse(text, $"SwarmGatewayOptions.{nameof(TrustedProxies)}"))];
+
     internal void Validate()
     {
+        ParseAddress(Http, nameof(Http));
+        ParseAddress(Https, nameof(Https));
+        ParseTrustedProxies();
         LabelValues.Require(
             MaxConnections >= 1,
             $"--gateway-max-connections must be at least 1 (in C#: SwarmGatewayOptions.{nameof(MaxConnections)})"
@@ -61,5 +72,14 @@ public sealed class SwarmGatewayOptions
             IdleTimeout >= TimeSpan.FromSeconds(1) && IdleTimeout <= TimeSpan.FromDays(1),
             $"--gateway-idle-timeout must be from 1s to 24h (in C#: SwarmGatewayOptions.{nameof(IdleTimeout)})"
         );
+    }
+
+    private static IPEndPoint ParseAddress(string text, string name)
+    {
+        LabelValues.Require(
+            IPEndPoint.TryParse(text, out IPEndPoint? address) && address.Port != 0,
+            $"SwarmGatewayOptions.{name} '{text}' must be IP:PORT, for example 0.0.0.0:8080"
+        );
+        return address;
     }
 }

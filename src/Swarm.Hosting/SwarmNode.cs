@@ -336,8 +336,10 @@ public class SwarmNode : IAsyncDisposable
     /// Stops the node permanently. Also stops its tasks if <see cref="SwarmNodeOptions.StopTasksOnShutdown"/> is true. If the node is
     /// starting, the start is cancelled first. A second call waits for the first.
     /// </summary>
+    /// <param name="cancellationToken">Cancels the wait. The node still stops.</param>
     /// <returns>Completes when all parts of the node have stopped.</returns>
-    public virtual Task StopAsync() => _context.Mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(_context.StopsTasks));
+    public virtual Task StopAsync(CancellationToken cancellationToken = default) =>
+        _context.Mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(_context.StopsTasks)).WaitAsync(cancellationToken);
 
     /// <inheritdoc/>
     public virtual async ValueTask DisposeAsync()

@@ -40,7 +40,7 @@ internal sealed class SwarmNodeHostedService(
     public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     // Each task has its grace period, and the agent has a total limit. So the timeout of the host is not needed here.
-    public Task StopAsync(CancellationToken cancellationToken) => node.StopAsync();
+    public Task StopAsync(CancellationToken cancellationToken) => node.StopAsync(CancellationToken.None);
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

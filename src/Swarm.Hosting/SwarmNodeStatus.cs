@@ -27,45 +27,45 @@ public sealed record SwarmNodeStatus(
 )
 {
     /// <summary>Gets the relation between the node and its cluster.</summary>
-    public SwarmNodeState State { get; internal init; }
+    public SwarmNodeState State { get; init; }
 
     /// <summary>Gets the reason why the node is <see cref="SwarmNodeState.Locked"/> or <see cref="SwarmNodeState.Failed"/>, in one line.
     /// While a starting node waits for other machines, it says why, for example which peers are missing. Otherwise empty.</summary>
-    public string StateReason { get; internal init; } = "";
+    public string StateReason { get; init; } = "";
 
     /// <summary>
     /// Gets the time until the certificate of the node expires. Negative after it expired. Null if there is no certificate yet.
     /// </summary>
-    public TimeSpan? CertificateRemaining { get; internal init; }
+    public TimeSpan? CertificateRemaining { get; init; }
 
     /// <summary>Gets the complete validity period of the certificate. Zero if there is no certificate yet.</summary>
-    public TimeSpan CertificateLifetime { get; internal init; }
+    public TimeSpan CertificateLifetime { get; init; }
 
     /// <summary>Gets the reason why the last renewal of the certificate failed, in one line. Empty if it succeeded.</summary>
-    public string CertificateProblem { get; internal init; } = "";
+    public string CertificateProblem { get; init; } = "";
 
     /// <summary>
     /// Gets why the manager part is not running or accepts no requests, although the node must be a manager, in one line. Empty if it works or not
     /// needed.
     /// </summary>
-    public string ManagerProblem { get; internal init; } = "";
+    public string ManagerProblem { get; init; } = "";
 
     /// <summary>
     /// Gets the reason why the node cannot run new tasks, in one line, for example because its disk is full. Empty if there is no problem.
     /// <see cref="Executors"/> has the problems of executors.
     /// </summary>
-    public string AgentProblem { get; internal init; } = "";
+    public string AgentProblem { get; init; } = "";
 
     /// <summary>
     /// Gets the addresses of all managers as HOST:PORT, by the ids of their nodes. Empty until a manager has reported them.
     /// </summary>
-    public IReadOnlyDictionary<string, string> Managers { get; internal init; } = ImmutableSortedDictionary<string, string>.Empty;
+    public IReadOnlyDictionary<string, string> Managers { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>
     /// Gets the executors by name, each with a problem. An executor has a problem if it could not describe what it can run, for example
     /// because its engine does not respond. The problem is empty if the executor works.
     /// </summary>
-    public IReadOnlyDictionary<string, string> Executors { get; internal init; } = ImmutableSortedDictionary<string, string>.Empty;
+    public IReadOnlyDictionary<string, string> Executors { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>Gets the number of managers that the peers of the node can provide. 0 without peers.</summary>
     internal int ExpectedManagers { get; init; }

@@ -160,8 +160,11 @@ public static class SwarmServiceCollectionExtensions
         agent.Metrics = [.. services.GetServices<Swarm.Agent.Internal.ApplicationMetric>()];
         agent.VolumePlugins ??= services.GetService<IVolumePlugins>();
 
-        // Storage plugins have another working directory.
-        agent.VolumeDirectory = Path.Combine(Path.GetFullPath(node.StateDirectory), "volumes");
+        if (string.IsNullOrEmpty(agent.VolumeDirectory))
+        {
+            // Storage plugins have another working directory.
+            agent.VolumeDirectory = Path.Combine(Path.GetFullPath(node.StateDirectory), "volumes");
+        }
 
         // After the shutdown timeout of the host, the process ends and everything that still runs is killed. Stop the tasks after 90 % of
         // this time, so that the node can still report to the manager.

@@ -4,7 +4,7 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft.Hosting;
 
 /// <summary>Adds and removes members at run time.</summary>
-public sealed partial class RaftGroup
+public partial class RaftGroup
 {
     private int _publishing;
 
@@ -23,7 +23,7 @@ public sealed partial class RaftGroup
     /// <exception cref="FormatException">The address is not valid.</exception>
     /// <exception cref="InvalidOperationException">This member has no address, so other members cannot connect to it. Or another call
     /// removed the new member.</exception>
-    public async Task AddMemberAsync(ulong id, string address, CancellationToken cancellationToken = default)
+    public virtual async Task AddMemberAsync(ulong id, string address, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfZero(id);
         ConfChange learner = RaftAddresses.CreateChange(ConfChangeType.AddLearnerNode, id, address);
@@ -78,7 +78,7 @@ public sealed partial class RaftGroup
     /// <exception cref="ArgumentException">The group never had this member. Or the member lost its directory, and its program returned with
     /// another id: the message contains it.</exception>
     /// <exception cref="InvalidOperationException">It is the last member that can vote.</exception>
-    public async Task RemoveMemberAsync(ulong id, CancellationToken cancellationToken = default)
+    public virtual async Task RemoveMemberAsync(ulong id, CancellationToken cancellationToken = default)
     {
         await ReadBarrierAsync(cancellationToken);
         RaftAddresses addresses = _machine.Addresses;
@@ -145,7 +145,11 @@ public sealed partial class RaftGroup
         ulong[] voters = MembershipRules.VotersAfter(status, change.Type, change.NodeId);
         bool keepsQuorum =
             voters.Length == status.Configuration.Voters.Count
-            || await node.IsStoredByQuorumAsync(voters, ((AppliedEntry)(await node.ProposeAsync(default, stop))!).Index);
+            || await node.IsStoredByQuorumAsync(
+                voters,
+                ((AppliedEntry)(await node.ProposeAsync(default, stop))!).Index,
+                CancellationToken.None
+            );
         if (change.Type != ConfChangeType.RemoveNode && _machine.Addresses.IsRemoved(change.NodeId))
         {
             // Another call removed this member while it was being added. Without this check, the member could return, or AddMemberAsync
@@ -191,7 +195,7 @@ public sealed partial class RaftGroup
     {
         try
         {
-            if (StartTransfer(node, await node.GetStatusAsync()))
+            if (StartTransfer(node, await node.GetStatusAsync(CancellationToken.None)))
             {
                 using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
                 limit.CancelAfter(node.ElectionTimeout);

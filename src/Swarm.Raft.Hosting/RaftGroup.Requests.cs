@@ -2,7 +2,7 @@
 namespace Swarm.Raft.Hosting;
 
 /// <summary>Commands and reads. A member that is not the leader forwards commands to the leader.</summary>
-public sealed partial class RaftGroup
+public partial class RaftGroup
 {
     private const int MaxOverhead = 1024;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
@@ -17,7 +17,7 @@ public sealed partial class RaftGroup
     /// <exception cref="RaftException">The command was not executed, or the outcome is unknown: see <see cref="RaftException.Code"/>. With
     /// OutcomeUnknown, read the state before you try again.</exception>
     /// <exception cref="ArgumentException">The command is empty or too large.</exception>
-    public async Task<byte[]> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
+    public virtual async Task<byte[]> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
     {
         int max = _options.CreateTransport(Name).MaxMessageBytes - MaxOverhead;
         if (command.IsEmpty || command.Length > max)
@@ -34,7 +34,7 @@ public sealed partial class RaftGroup
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>A task that ends when the state can be read.</returns>
     /// <exception cref="RaftException">There is no leader, or the member has stopped.</exception>
-    public Task ReadBarrierAsync(CancellationToken cancellationToken = default) =>
+    public virtual Task ReadBarrierAsync(CancellationToken cancellationToken = default) =>
         RetryAsync(
             async node =>
             {
@@ -55,7 +55,7 @@ public sealed partial class RaftGroup
     /// <returns>The result of <paramref name="read"/>.</returns>
     /// <exception cref="RaftException">There is no leader, or the member has stopped.</exception>
     /// <exception cref="ArgumentException">The state machine has another type.</exception>
-    public async Task<TResult> ReadAsync<TState, TResult>(Func<TState, TResult> read, CancellationToken cancellationToken = default)
+    public virtual async Task<TResult> ReadAsync<TState, TResult>(Func<TState, TResult> read, CancellationToken cancellationToken = default)
         where TState : IRaftStateMachine
     {
         ArgumentNullException.ThrowIfNull(read);

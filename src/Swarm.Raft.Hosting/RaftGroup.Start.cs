@@ -12,7 +12,7 @@ namespace Swarm.Raft.Hosting;
 /// Starts this member. <see cref="MemberStart"/> decides how. This code only sends its questions, writes its record, and reports when a
 /// majority of the directories was lost.
 /// </summary>
-public sealed partial class RaftGroup
+public partial class RaftGroup
 {
     private const byte Ask = 0;
     private const byte Invite = 1;
@@ -247,7 +247,7 @@ public sealed partial class RaftGroup
         {
             if (node is not null)
             {
-                RaftStatus status = await node.GetStatusAsync().WaitAsync(stop);
+                RaftStatus status = await node.GetStatusAsync(stop);
                 last = (status.LastTerm, status.LastIndex);
             }
         }

@@ -11,7 +11,7 @@ namespace Swarm.Raft.Hosting;
 /// This program's member of a Raft group: it replicates a state machine to all members. Any minority of the members can fail, and no
 /// acknowledged command is lost. All calls work on every member: a member that is not the leader forwards them. Thread-safe.
 /// </summary>
-public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
+public partial class RaftGroup : IHostedService, IAsyncDisposable
 {
     private readonly RaftGroupOptions _options;
     private readonly ILogger _logger;
@@ -43,31 +43,36 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
         _machine = new GroupMachine(stateMachine, OnMembersChanged);
     }
 
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+#pragma warning disable CS8618 // The test overrides the members that use these fields.
+    protected RaftGroup() { }
+#pragma warning restore CS8618
+
     /// <summary>Gets the name of the group.</summary>
-    public string Name { get; }
+    public virtual string Name { get; }
 
     /// <summary>
     /// Gets the id of this member in the group. It is <see cref="RaftGroupOptions.Id"/>, unless the directory was lost: then this program
     /// returned as a new member with another id.
     /// </summary>
-    public ulong Id => _start is { IsDecided: true } start ? start.Record.Id : _options.Id;
+    public virtual ulong Id => _start is { IsDecided: true } start ? start.Record.Id : _options.Id;
 
     /// <summary>Gets the id of the leader; 0 if no leader is known now.</summary>
-    public ulong Leader => _node?.Leader ?? 0;
+    public virtual ulong Leader => _node?.Leader ?? 0;
 
     /// <summary>Gets whether this member is the leader. Another member may already have replaced it.</summary>
-    public bool IsLeader => _node is { LeadingTerm: not 0 };
+    public virtual bool IsLeader => _node is { LeadingTerm: not 0 };
 
     /// <summary>Gets the addresses of the members, by id. Empty text for a member without an address.</summary>
-    public IReadOnlyDictionary<ulong, string> Members => _machine.Addresses.Members;
+    public virtual IReadOnlyDictionary<ulong, string> Members => _machine.Addresses.Members;
 
     /// <summary>
     /// Gets the state machine. Other threads change it at any time, so use <see cref="ReadAsync{TState, TResult}"/> to read it.
     /// </summary>
-    public IRaftStateMachine StateMachine { get; }
+    public virtual IRaftStateMachine StateMachine { get; }
 
     /// <summary>Gets the error that stopped this member; null if there was none. All later calls fail.</summary>
-    public Exception? Failure => _failure ?? _machine.Failure;
+    public virtual Exception? Failure => _failure ?? _machine.Failure;
 
     /// <summary>
     /// Opens the directory, starts to listen and starts the member. Does not wait for a leader or for other members. If the directory is
@@ -78,7 +83,7 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
     /// <exception cref="IOException">The directory is damaged, in use, or belongs to another member. Or the port is in use. The message
     /// says what to do.</exception>
     /// <exception cref="InvalidOperationException">The member was already started.</exception>
-    public Task StartAsync(CancellationToken cancellationToken = default)
+    public virtual Task StartAsync(CancellationToken cancellationToken = default)
     {
         if (_disk is not null)
         {
@@ -129,7 +134,7 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
     /// </summary>
     /// <param name="cancellationToken">Ends the wait for the next leader. The member still stops.</param>
     /// <returns>A task that ends when the directory is closed.</returns>
-    public async Task StopAsync(CancellationToken cancellationToken = default)
+    public virtual async Task StopAsync(CancellationToken cancellationToken = default)
     {
         if (Volatile.Read(ref _stopped) == 0 && IsLeader)
         {
@@ -141,8 +146,9 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
 
     /// <summary>Stops the member without a leadership transfer. The other members then elect a new leader.</summary>
     /// <returns>A task that ends when the directory is closed.</returns>
-    public async ValueTask DisposeAsync()
+    public virtual async ValueTask DisposeAsync()
     {
+        GC.SuppressFinalize(this);
         if (Interlocked.Exchange(ref _stopped, 1) != 0)
         {
             return;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Options;
 
@@ -7,6 +8,9 @@ namespace Swarm.Raft.Hosting;
 /// <summary>Options for this member of a <see cref="RaftGroup"/>. They are read once, when the group is created.</summary>
 public sealed class RaftGroupOptions
 {
+    private X509Certificate2? _loadedCertificate;
+    private X509Certificate2? _loadedAuthority;
+
     /// <summary>
     /// Gets or sets the id of this member: 1 by default, never 0. Each member needs its own id, and the id of a removed member must not be
     /// used again.
@@ -62,6 +66,28 @@ public sealed class RaftGroupOptions
     public X509Certificate2? Authority { get; set; }
 
     /// <summary>
+    /// Gets or sets the path of a PEM or PFX file with the certificate of this member. Null by default. Use it instead of
+    /// <see cref="Certificate"/> in a configuration.
+    /// </summary>
+    public string? CertificatePath { get; set; }
+
+    /// <summary>
+    /// Gets or sets the path of the private key for a PEM certificate. Null by default: the key is in <see cref="CertificatePath"/>.
+    /// </summary>
+    public string? CertificateKeyPath { get; set; }
+
+    /// <summary>
+    /// Gets or sets the password of the PFX file or of the PEM key. Null by default: the key is not encrypted.
+    /// </summary>
+    public string? CertificatePassword { get; set; }
+
+    /// <summary>
+    /// Gets or sets the path of a PEM or DER file with the certificate of the authority. Null by default. Use it instead of
+    /// <see cref="Authority"/> in a configuration.
+    /// </summary>
+    public string? AuthorityPath { get; set; }
+
+    /// <summary>
     /// Gets or sets the time for which a call waits for a leader: 10 s by default, 0 to 1 h. A call that already reached the leader can
     /// take longer.
     /// </summary>
@@ -113,6 +139,8 @@ public sealed class RaftGroupOptions
             Try(errors, $"{nameof(Members)}[{id}]", () => RaftAddresses.CreateChange(ConfChangeType.AddNode, id, address));
         }
 
+        LoadFiles(errors);
+
         // A different seed for each member prevents repeated split votes.
         Node.Core.Id = Node.Core.Seed = Id;
         if (errors.Count == 0)
@@ -131,9 +159,55 @@ public sealed class RaftGroupOptions
             Id = Id,
             Listen = Listen ?? Members.GetValueOrDefault(Id),
             Address = Members.GetValueOrDefault(Id),
-            Certificate = Certificate,
-            Authority = Authority,
+            Certificate = Certificate ?? _loadedCertificate,
+            Authority = Authority ?? _loadedAuthority,
         };
+
+    private void LoadFiles(List<string> errors)
+    {
+        _loadedCertificate = null;
+        _loadedAuthority = null;
+
+        // An empty environment variable is an error, because it must not switch TLS off.
+        if (CertificatePath is { } certificate)
+        {
+            Check(errors, Certificate is null, nameof(CertificatePath), "and Certificate are both set. Remove one of them");
+            Try(errors, $"{nameof(CertificatePath)} '{certificate}'", () => _loadedCertificate = LoadCertificate(certificate));
+        }
+        else
+        {
+            Check(
+                errors,
+                CertificateKeyPath is null && CertificatePassword is null,
+                nameof(CertificatePath),
+                "is required with CertificateKeyPath or CertificatePassword"
+            );
+        }
+
+        if (AuthorityPath is { } authority)
+        {
+            Check(errors, Authority is null, nameof(AuthorityPath), "and Authority are both set. Remove one of them");
+            Try(errors, $"{nameof(AuthorityPath)} '{authority}'", () =>
+                _loadedAuthority = X509CertificateLoader.LoadCertificate(File.ReadAllBytes(authority))
+            );
+        }
+    }
+
+    private X509Certificate2 LoadCertificate(string path)
+    {
+        byte[] content = File.ReadAllBytes(path);
+        if (!PemEncoding.TryFindUtf8(content, out _))
+        {
+            return X509CertificateLoader.LoadPkcs12(content, CertificatePassword);
+        }
+
+        using X509Certificate2 certificate = string.IsNullOrEmpty(CertificatePassword)
+            ? X509Certificate2.CreateFromPemFile(path, CertificateKeyPath)
+            : X509Certificate2.CreateFromEncryptedPemFile(path, CertificatePassword, CertificateKeyPath);
+
+        // TLS on Windows cannot use a key that comes directly from PEM.
+        return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);
+    }
 
     private static void Check(List<string> errors, bool fine, string name, string rule)
     {
@@ -149,7 +223,8 @@ public sealed class RaftGroupOptions
         {
             check();
         }
-        catch (Exception e) when (e is ArgumentException or FormatException)
+        catch (Exception e)
+            when (e is ArgumentException or FormatException or IOException or UnauthorizedAccessException or CryptographicException)
         {
             errors.Add($"{nameof(RaftGroupOptions)}.{name}: {e.Message}");
         }

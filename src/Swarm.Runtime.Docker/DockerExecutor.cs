@@ -11,6 +11,7 @@ using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Docker.Networks;
+using Swarm.Runtime.Internal;
 using NodeDescription = Swarm.Api.NodeDescription;
 using TaskSpec = Swarm.Api.TaskSpec;
 

@@ -13,17 +13,26 @@ public static class SwarmBuilderProcessExtensions
     /// Lets the node run programs of its machine as tasks. Security: every user who can create services can then run programs on this node.
     /// </summary>
     /// <param name="builder">The builder.</param>
-    /// <param name="configure">Sets the options. The state directory is required.</param>
+    /// <param name="configure">Sets the options. The state directory is required, here or from the configuration.</param>
     /// <returns>The builder.</returns>
-    public static ISwarmBuilder UseProcessExecutor(this ISwarmBuilder builder, Action<ProcessExecutorOptions> configure)
+    /// <remarks>Several calls configure the same executor, in the order of the calls.</remarks>
+    public static ISwarmBuilder UseProcessExecutor(this ISwarmBuilder builder, Action<ProcessExecutorOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        ArgumentNullException.ThrowIfNull(configure);
-        builder.Services.Configure(configure);
+        builder.Services.AddOptions<ProcessExecutorOptions>().Configure(configure ?? (static _ => { }));
+        if (builder.Services.Any(static s => s.ServiceType == typeof(Registration)))
+        {
+            return builder;
+        }
+
+        builder.Services.AddSingleton(new Registration());
         return builder.UseExecutor(services =>
         {
             ProcessExecutorOptions options = services.GetRequiredService<IOptions<ProcessExecutorOptions>>().Value;
             return new ProcessExecutor(options, services.GetService<ILogger<ProcessExecutor>>(), services.GetService<TimeProvider>());
         });
     }
+
+    /// <summary>Marks services that already contain the executor.</summary>
+    private sealed class Registration;
 }

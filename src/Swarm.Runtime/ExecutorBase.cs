@@ -3,6 +3,7 @@ using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime;
 
@@ -25,9 +26,13 @@ public abstract class ExecutorBase : IExecutor
     public string RuntimeName { get; }
 
     /// <inheritdoc/>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual INodeImages? Images => null;
 
     /// <inheritdoc/>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual void UseNetworks(ITaskNetworks networks) { }
 
     /// <inheritdoc/>

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime;
 
@@ -21,6 +23,8 @@ public interface IExecutor
 
     /// <summary>Gets the images of the node that the tasks of this executor use.</summary>
     /// <value>Default: null. Then the tasks of this executor need no images.</value>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     INodeImages? Images => null;
 
     /// <summary>
@@ -28,6 +32,8 @@ public interface IExecutor
     /// need networks only for tasks can ignore it, because <see cref="ITaskDependencies.Networks"/> contains the same object.
     /// </summary>
     /// <param name="networks">The networks of the node.</param>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     void UseNetworks(ITaskNetworks networks) { }
 
     /// <summary>

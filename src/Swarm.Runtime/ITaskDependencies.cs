@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Internal;
@@ -28,5 +29,7 @@ public interface ITaskDependencies
 
     /// <summary>Gets the object that connects tasks to networks.</summary>
     /// <value>Default: <see cref="NoTaskNetworks"/>, which rejects tasks that need networks of the cluster.</value>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     ITaskNetworks Networks => NoTaskNetworks.Instance;
 }

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Scheduler.Internal;
+
 namespace Swarm.Scheduler;
 
 /// <summary>The placement plugins of this package.</summary>

@@ -4,6 +4,7 @@ using System.Runtime.ExceptionServices;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Scheduler.Internal;
 
 namespace Swarm.Scheduler;
 

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Store;
+using System.ComponentModel;
+
+namespace Swarm.Store.Internal;
 
 /// <summary>The data of the event that this manager started or stopped leading.</summary>
 /// <param name="term">The number of the leadership term.</param>
 /// <param name="isLeading">True if the manager started leading. False if it stopped.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeadershipChangedEventArgs(ulong term, bool isLeading) : EventArgs
 {
     /// <summary>Gets the number of the leadership term.</summary>

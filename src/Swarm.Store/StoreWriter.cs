@@ -86,7 +86,8 @@ public sealed class StoreWriter : IAsyncDisposable
     }
 
     /// <summary>Occurs when this manager started or stopped leading. At the start, Head and the controllers are ready.</summary>
-    /// <remarks>Handlers run in the writer's mailbox. They must return immediately and must not throw.</remarks>
+    /// <remarks>Handlers run in the writer's mailbox. They must return immediately and must not throw. Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public event EventHandler<LeadershipChangedEventArgs>? LeadershipChanged;
 
     /// <summary>Gets the latest committed state. Costs one pointer read.</summary>
@@ -185,6 +186,8 @@ public sealed class StoreWriter : IAsyncDisposable
     /// Rejects new commands in this leadership term and waits for the entries in flight. Use it before a transfer of leadership.
     /// </summary>
     /// <returns>A task that completes when nothing is in flight, or when the term has ended.</returns>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task DrainAsync()
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

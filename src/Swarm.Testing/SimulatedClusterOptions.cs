@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Store.Testing;
 
 namespace Swarm.Testing;
 

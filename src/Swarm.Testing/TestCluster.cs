@@ -88,16 +88,18 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Starts a cluster and waits until all its nodes are READY.</summary>
     /// <param name="managers">The number of managers, at least 1. They run tasks too.</param>
     /// <param name="workers">The number of workers.</param>
+    /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>The running cluster.</returns>
     /// <exception cref="TimeoutException">The nodes were not READY within 5 min.</exception>
-    public static Task<TestCluster> StartAsync(int managers, int workers) =>
-        StartAsync(new TestClusterOptions { Managers = managers, Workers = workers });
+    public static Task<TestCluster> StartAsync(int managers, int workers, CancellationToken cancellationToken = default) =>
+        StartAsync(new TestClusterOptions { Managers = managers, Workers = workers }, cancellationToken);
 
     /// <summary>Starts a cluster and waits until all its nodes are READY.</summary>
     /// <param name="options">The options; null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>The running cluster.</returns>
     /// <exception cref="TimeoutException">The nodes were not READY within <see cref="TestClusterOptions.StartTimeout"/>.</exception>
-    public static async Task<TestCluster> StartAsync(TestClusterOptions? options = null)
+    public static async Task<TestCluster> StartAsync(TestClusterOptions? options = null, CancellationToken cancellationToken = default)
     {
         options ??= new TestClusterOptions();
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Managers, 1);
@@ -105,19 +107,24 @@ public sealed class TestCluster : IAsyncDisposable
         var cluster = new TestCluster(options);
         try
         {
-            await cluster.StartAsync(cluster.CreateNode(), joinToken: "");
-            cluster._tokens = (await cluster.Client.Clusters.ResolveAsync(SwarmDefaults.ClusterName)).RootCa.JoinTokens;
+            await cluster.StartAsync(cluster.CreateNode(), joinToken: "", cancellationToken);
+            cluster._tokens = (await cluster.Client.Clusters.ResolveAsync(SwarmDefaults.ClusterName, cancellationToken)).RootCa.JoinTokens;
             while (cluster._nodes.Count < options.Managers)
             {
-                await cluster.AddManagerAsync();
+                await cluster.AddManagerAsync(cancellationToken);
             }
 
             while (cluster._nodes.Count < options.Managers + options.Workers)
             {
-                await cluster.AddWorkerAsync();
+                await cluster.AddWorkerAsync(cancellationToken);
             }
 
-            await cluster.WaitUntilAsync("all nodes are READY", s => CountReady(s) == cluster._nodes.Count, options.StartTimeout);
+            await cluster.WaitUntilAsync(
+                "all nodes are READY",
+                s => CountReady(s) == cluster._nodes.Count,
+                options.StartTimeout,
+                cancellationToken
+            );
             return cluster;
         }
         catch
@@ -128,20 +135,26 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Adds a worker and waits until it has joined. The worker becomes READY soon after that.</summary>
+    /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>The new node.</returns>
-    public Task<TestClusterNode> AddWorkerAsync() => AddAsync(_tokens.Worker);
+    public Task<TestClusterNode> AddWorkerAsync(CancellationToken cancellationToken = default) =>
+        AddAsync(_tokens.Worker, cancellationToken);
 
     /// <summary>Adds a manager and waits until it has joined. The manager becomes READY soon after that.</summary>
+    /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>The new node.</returns>
-    public Task<TestClusterNode> AddManagerAsync() => AddAsync(_tokens.Manager);
+    public Task<TestClusterNode> AddManagerAsync(CancellationToken cancellationToken = default) =>
+        AddAsync(_tokens.Manager, cancellationToken);
 
     /// <summary>Stops a node and its tasks, as when its program ends normally. The node tells the managers that it stops.</summary>
     /// <param name="node">A running node.</param>
+    /// <param name="cancellationToken">Cancels the call only before it begins, so that no node stops partly.</param>
     /// <returns>A task that completes when the node has stopped.</returns>
     /// <exception cref="InvalidOperationException">The node does not run, or belongs to another cluster.</exception>
-    public async Task StopAsync(TestClusterNode node)
+    public async Task StopAsync(TestClusterNode node, CancellationToken cancellationToken = default)
     {
         SwarmNode running = RequireRunning(node);
+        cancellationToken.ThrowIfCancellationRequested();
         IAsyncDisposable program = node.Program ?? (IAsyncDisposable)running;
         await _clock.RunAsync(() => program.DisposeAsync().AsTask());
         node.Stopped();
@@ -152,11 +165,13 @@ public sealed class TestCluster : IAsyncDisposable
     /// replace these tasks after about 1 s by the clock of the cluster. The node is DOWN after about 15 s.
     /// </summary>
     /// <param name="node">A running node, for example <see cref="Leader"/>.</param>
+    /// <param name="cancellationToken">Cancels the call only before it begins, so that no node stops partly.</param>
     /// <returns>A task that completes when no code of the node runs any longer.</returns>
     /// <exception cref="InvalidOperationException">The node does not run, or belongs to another cluster.</exception>
-    public async Task KillAsync(TestClusterNode node)
+    public async Task KillAsync(TestClusterNode node, CancellationToken cancellationToken = default)
     {
         RequireRunning(node);
+        cancellationToken.ThrowIfCancellationRequested();
         await node.Process!.KillAsync();
         node.Program?.Kill();
         _network.Crash(node.Name);
@@ -170,13 +185,14 @@ public sealed class TestCluster : IAsyncDisposable
 
     /// <summary>Starts a stopped or killed node again. The node keeps its identity and its role.</summary>
     /// <param name="node">A node that does not run.</param>
+    /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>A task that completes when the agent of the node runs.</returns>
     /// <exception cref="InvalidOperationException">The node runs already, or belongs to another cluster.</exception>
-    public Task StartAsync(TestClusterNode node)
+    public Task StartAsync(TestClusterNode node, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(node);
         return _nodes.Contains(node) && node.Node is null
-            ? StartAsync(node, joinToken: _tokens.Worker)
+            ? StartAsync(node, joinToken: _tokens.Worker, cancellationToken)
             : throw new InvalidOperationException($"{node.Name} is not a stopped node of this cluster.");
     }
 
@@ -197,14 +213,15 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Advances a fake clock in steps of 250 ms. After each step, it waits until the cluster is idle.</summary>
     /// <remarks>So each timer fires at its own time. The method does not wait for work that executors do outside of mailboxes.</remarks>
     /// <param name="duration">The time to advance. At least 0.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when the cluster is idle at the new time.</returns>
     /// <exception cref="InvalidOperationException">The cluster uses a real clock.</exception>
     /// <exception cref="TimeoutException">The cluster was not idle within 5 min of real time after a step.</exception>
-    public Task AdvanceAsync(TimeSpan duration)
+    public Task AdvanceAsync(TimeSpan duration, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(duration, TimeSpan.Zero);
         return _clock.IsFake
-            ? _clock.AdvanceAsync(duration)
+            ? _clock.AdvanceAsync(duration, cancellationToken)
             : throw new InvalidOperationException(
                 "The clock of this cluster is not a fake clock. Set TestClusterOptions.Time to a FakeTimeProvider, or set TestClusterOptions.Advance."
             );
@@ -214,8 +231,10 @@ public sealed class TestCluster : IAsyncDisposable
     /// Waits until no mailbox has work. Then the cluster only waits for timers. The method does not wait for work outside of mailboxes, for
     /// example of the tasks in <see cref="Workload"/>.
     /// </summary>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when the cluster is idle.</returns>
-    public Task WaitForIdleAsync() => _mailboxes.WaitForIdleAsync();
+    public Task WaitForIdleAsync(CancellationToken cancellationToken = default) =>
+        _mailboxes.WaitForIdleAsync().WaitAsync(cancellationToken);
 
     /// <summary>Waits until the committed state satisfies a condition. While the cluster has no leader, the condition is not true.</summary>
     /// <remarks>
@@ -225,15 +244,25 @@ public sealed class TestCluster : IAsyncDisposable
     /// <param name="what">The name of the condition for the error message.</param>
     /// <param name="condition">The condition.</param>
     /// <param name="timeout">The maximum time to wait by the clock of the cluster. Default: 5 min, or 10 min with a fake clock.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when the condition is true.</returns>
     /// <exception cref="TimeoutException">The condition was not true in time.</exception>
-    public async Task WaitUntilAsync(string what, Func<StoreView, bool> condition, TimeSpan? timeout = null)
+    public async Task WaitUntilAsync(
+        string what,
+        Func<StoreView, bool> condition,
+        TimeSpan? timeout = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(condition);
+        cancellationToken.ThrowIfCancellationRequested();
         TimeSpan defaultTimeout = _clock.IsFake ? TimeSpan.FromMinutes(10) : TimeSpan.FromMinutes(5);
         TimeSpan limit = timeout ?? defaultTimeout;
         bool Holds() => FindLeader() is { } leader && condition(leader.Node!.Manager!.Writer.Committed);
-        if (!await (_clock.IsFake ? _clock.WaitUntilAsync(Holds, limit) : _watch.WaitUntilAsync(Holds, limit)))
+        Task<bool> wait = _clock.IsFake
+            ? _clock.WaitUntilAsync(Holds, limit, cancellationToken)
+            : _watch.WaitUntilAsync(Holds, limit, cancellationToken);
+        if (!await wait)
         {
             string difference = "The cluster has no leader";
             if (FindLeader() is not null)
@@ -251,13 +280,15 @@ public sealed class TestCluster : IAsyncDisposable
     /// nodes do not count: the method waits until they are replaced. Advances a fake clock.
     /// </summary>
     /// <param name="timeout">The maximum time to wait by the clock of the cluster. Default: 5 min, or 10 min with a fake clock.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when the cluster is converged.</returns>
     /// <exception cref="TimeoutException">The cluster did not converge in time. The message names the first difference.</exception>
-    public Task ConvergeAsync(TimeSpan? timeout = null) =>
+    public Task ConvergeAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         WaitUntilAsync(
             "the cluster is converged",
             state => ClusterInvariants.FindDifference(state, Workload) is null && !HasLostTasks(state),
-            timeout
+            timeout,
+            cancellationToken
         );
 
     /// <summary>Stops all nodes.</summary>
@@ -301,10 +332,11 @@ public sealed class TestCluster : IAsyncDisposable
             : throw new InvalidOperationException($"{node.Name} is not a running node of this cluster.");
     }
 
-    private async Task<TestClusterNode> AddAsync(string joinToken)
+    private async Task<TestClusterNode> AddAsync(string joinToken, CancellationToken cancellationToken)
     {
+        cancellationToken.ThrowIfCancellationRequested();
         TestClusterNode node = CreateNode();
-        await StartAsync(node, joinToken);
+        await StartAsync(node, joinToken, cancellationToken);
         return node;
     }
 
@@ -323,8 +355,10 @@ public sealed class TestCluster : IAsyncDisposable
         return node;
     }
 
-    private async Task StartAsync(TestClusterNode node, string joinToken)
+    private async Task StartAsync(TestClusterNode node, string joinToken, CancellationToken cancellationToken)
     {
+        cancellationToken.ThrowIfCancellationRequested();
+
         // Any manager can accept the node. A node that has joined before finds the managers itself if none of them is known here.
         string join =
             joinToken.Length == 0 ? "" : (FindLeader() ?? _nodes.Find(n => n != node && n.Node?.Manager is not null))?.Address ?? "";
@@ -361,7 +395,7 @@ public sealed class TestCluster : IAsyncDisposable
         node.Started(started, process, program);
         try
         {
-            await _clock.RunAsync(() => program?.StartAsync() ?? started.StartAsync());
+            await _clock.RunAsync(() => program?.StartAsync(cancellationToken) ?? started.StartAsync(cancellationToken));
         }
         catch
         {

@@ -174,8 +174,10 @@ public sealed class DependencyTests
     public void TypesForOurOwnPackages_AreHiddenFromIntelliSense(string package) =>
         Assert.Empty(
             from type in Assembly.Load(package).GetExportedTypes()
-            where type.Namespace == $"{package}.Internal" && !type.IsNested
-            where type.GetCustomAttribute<EditorBrowsableAttribute>(inherit: false)?.State != EditorBrowsableState.Never
+            where !type.IsNested
+            let isInternal = type.Namespace == $"{package}.Internal"
+            let isHidden = type.GetCustomAttribute<EditorBrowsableAttribute>(inherit: false)?.State == EditorBrowsableState.Never
+            where isInternal != isHidden
             select type.Name
         );
 

@@ -91,7 +91,7 @@ public sealed class SwarmClientTests
         Service service = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
         int tries = 0;
 
-        Service updated = await manager.Client.Services.UpdateAsync(
+        Service updated = await manager.Client.Services.EditAsync(
             service.Id,
             spec =>
             {
@@ -271,7 +271,7 @@ public sealed class SwarmClientTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         Service service = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
-        await manager.Client.Services.UpdateAsync(service.Id, static s => s.Replicated.Replicas = 9, Cancellation);
+        await manager.Client.Services.EditAsync(service.Id, static s => s.Replicated.Replicas = 9, Cancellation);
 
         Assert.Equal(service.Spec, (await manager.Client.Services.RollBackAsync(service.Id, Cancellation)).Spec);
     }

@@ -128,7 +128,7 @@ public sealed class ClusterTests : IAsyncLifetime
     {
         string id = await _cluster.RunAsync("changed", 1);
         ApiResult preview = await App.PostAsync("api/actions/preview", $$"""{"kind":"restart","id":"{{id}}"}""");
-        await _cluster.Client.Services.UpdateAsync(id, static spec => spec.Annotations.Labels["by"] = "somebody else");
+        await _cluster.Client.Services.EditAsync(id, static spec => spec.Annotations.Labels["by"] = "somebody else");
 
         ApiResult result = await App.PostAsync(
             "api/actions",
@@ -144,8 +144,8 @@ public sealed class ClusterTests : IAsyncLifetime
     public async Task Rollback_ReturnsToARevisionOfTheHistory()
     {
         string id = await _cluster.RunAsync("revised", 1);
-        await _cluster.Client.Services.UpdateAsync(id, static spec => spec.Annotations.Labels["step"] = "2");
-        await _cluster.Client.Services.UpdateAsync(id, static spec => spec.Annotations.Labels["step"] = "3");
+        await _cluster.Client.Services.EditAsync(id, static spec => spec.Annotations.Labels["step"] = "2");
+        await _cluster.Client.Services.EditAsync(id, static spec => spec.Annotations.Labels["step"] = "3");
         ServiceDetails details = (await App.GetAsync($"api/services/{id}")).Json.Deserialize(DashboardJson.Default.ServiceDetails)!;
         Revision second = details.History[1];
         Assert.Equal(new SettingChange("annotations.labels[step]", null, "2"), Assert.Single(second.Changes));
@@ -166,7 +166,7 @@ public sealed class ClusterTests : IAsyncLifetime
         ApiResult preview = await App.PostAsync("api/actions/preview", $$"""{"kind":"scale","id":"{{id}}","replicas":2}""");
         await App.PostAsync("api/actions", $$"""{"kind":"scale","id":"{{id}}","replicas":2,"version":"{{preview.GetText("version")}}"}""");
         string other = (await _cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("variables", 0).Image("web:1"))).Id;
-        await _cluster.Client.Services.UpdateAsync(other, static spec => spec.Task.Container.Env.Add("KEY=hidden"));
+        await _cluster.Client.Services.EditAsync(other, static spec => spec.Task.Container.Env.Add("KEY=hidden"));
 
         ServiceDetails details = (await App.GetAsync($"api/services/{id}")).Json.Deserialize(DashboardJson.Default.ServiceDetails)!;
         ApiResult forReaders = await App.GetAsync("api/changes?count=3", "bob");

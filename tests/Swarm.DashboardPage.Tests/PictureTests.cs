@@ -49,7 +49,7 @@ public sealed class PictureTests(LargeCluster cluster)
     public async Task Update_InProgress_IsPictured()
     {
         string page = await cluster.FindServiceAsync("shop_api");
-        ServiceHandle api = await cluster.Client.Services.UpdateAsync(
+        ServiceHandle api = await cluster.Client.Services.EditAsync(
             page[(page.LastIndexOf('/') + 1)..],
             static spec => spec.Task.Container.Image = "shop/api:4.3",
             TestContext.Current.CancellationToken

@@ -140,7 +140,7 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
     }
 
     internal Task ScaleAsync(Service service, ulong replicas) =>
-        Client.Services.UpdateAsync(service.Id, s => s.Replicated.Replicas = replicas);
+        Client.Services.EditAsync(service.Id, s => s.Replicated.Replicas = replicas);
 
     /// <summary>Kills swarmd on a node with SIGKILL. Its containers continue.</summary>
     internal async Task KillNodeAsync(int node)

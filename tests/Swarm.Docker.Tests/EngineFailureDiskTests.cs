@@ -34,7 +34,7 @@ public sealed class EngineFailureDiskTests
         await on.Ctl.ShowsAsync("during", Full);
 
         // A rollout pauses at the first task that fails. The other tasks continue.
-        await on.Client.Services.UpdateAsync(before.Id, s => s.Task.Container.Env.Add("VERSION=2"), cancellationToken: Cancel);
+        await on.Client.Services.EditAsync(before.Id, s => s.Task.Container.Env.Add("VERSION=2"), cancellationToken: Cancel);
         await on.WaitUntilAsync("the rollout is paused", state => State(state) == UpdateState.Paused);
         Assert.Contains("paused", on.Cluster.State.Get<Service>(before.Id)!.UpdateStatus.Message, StringComparison.Ordinal);
         Assert.Contains(on.Cluster.State.TasksByService(before.Id), t => t.Status.Err.Contains(Full, StringComparison.OrdinalIgnoreCase));
@@ -44,7 +44,7 @@ public sealed class EngineFailureDiskTests
 
         await on.Engines[0].FreeDiskAsync(Cancel);
         await on.UntilRunningAsync(during, 2);
-        await on.Client.Services.UpdateAsync(before.Id, s => s.Task.Container.Env.Add("VERSION=3"), cancellationToken: Cancel);
+        await on.Client.Services.EditAsync(before.Id, s => s.Task.Container.Env.Add("VERSION=3"), cancellationToken: Cancel);
         await on.WaitUntilAsync("the next rollout has ended", state => State(state) == UpdateState.Completed);
         await on.UntilRunningAsync(before, 2);
         Assert.DoesNotContain(EngineFailureCluster.Running(on.Cluster.State, before), t => old.ContainsValue(t.Id));

@@ -29,7 +29,7 @@ public sealed class EngineFailureRolloutTests
         string keeps = NodeOf(on, 0),
             loses = NodeOf(on, 1);
 
-        await on.Client.Services.UpdateAsync(service.Id, s => s.Task.Container.Env.Add("VERSION=2"), cancellationToken: Cancel);
+        await on.Client.Services.EditAsync(service.Id, s => s.Task.Container.Env.Add("VERSION=2"), cancellationToken: Cancel);
         await on.WaitUntilAsync("half of the rollout is done", state => New(state).Length >= 2);
         await Task.WhenAll(on.Engines[0].StopAsync(Cancel), on.Engines[1].StopAsync(Cancel));
         var stopped = Stopwatch.StartNew();

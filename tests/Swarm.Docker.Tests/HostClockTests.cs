@@ -104,7 +104,7 @@ public sealed class HostClockTests : IAsyncLifetime
             // Running containers continue, and requests are executed. A killed container is replaced after the normal delay and not after
             // an hour.
             Assert.Equal(before.OrderBy(static c => c.Key), (await ContainersAsync()).OrderBy(static c => c.Key));
-            await Client.Services.UpdateAsync(web.Id, s => s.Replicated.Replicas = ++replicas, cancellationToken: Cancel);
+            await Client.Services.EditAsync(web.Id, s => s.Replicated.Replicas = ++replicas, cancellationToken: Cancel);
             await UntilRunningAsync(web, (int)replicas);
             await _docker!.Containers.KillContainerAsync(
                 before.Keys.First(),

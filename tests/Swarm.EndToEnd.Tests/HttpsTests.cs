@@ -171,10 +171,7 @@ public sealed class HttpsTests
                     "AddSwarmNode()",
                     $"AddSwarmNode(n => (n.StateDirectory, n.Listen) = (\"{home}\", \"127.0.0.1:{TestCluster.FreePort()}\"))"
                 ),
-                (
-                    "AddSwarmGateway()",
-                    $"AddSwarmGateway(g => (g.Http, g.Https) = (new(System.Net.IPAddress.Loopback, {_http}), new(System.Net.IPAddress.Loopback, {_https})))"
-                ),
+                ("AddSwarmGateway()", $"AddSwarmGateway(g => (g.Http, g.Https) = (\"127.0.0.1:{_http}\", \"127.0.0.1:{_https}\"))"),
                 (
                     "await builder.Build().RunAsync();",
                     $$"""

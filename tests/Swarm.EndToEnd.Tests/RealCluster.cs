@@ -73,7 +73,7 @@ internal sealed class RealCluster : IAsyncDisposable
         Nodes.Client.Nodes.UpdateAsync(Nodes.Nodes.Single(n => n.Name == node).Id, s => s.Availability = availability);
 
     public Task ScaleAsync(Service service, ulong replicas) =>
-        Nodes.Client.Services.UpdateAsync(service.Id, s => s.Replicated.Replicas = replicas);
+        Nodes.Client.Services.EditAsync(service.Id, s => s.Replicated.Replicas = replicas);
 
     /// <summary>Waits until the manager's state matches the running processes and both satisfy a condition.</summary>
     /// <returns>The tasks: id → node.</returns>

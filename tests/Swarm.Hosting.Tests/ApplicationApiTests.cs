@@ -20,7 +20,7 @@ public sealed class ApplicationApiTests : IDisposable
     public void InjectedTypes_CanBeReplacedInAUnitTest()
     {
         IEnumerable<Type> groups = typeof(SwarmClient).GetProperties().Select(static p => p.PropertyType).Where(static t => !t.IsAbstract);
-        foreach (Type type in groups.Concat([typeof(SwarmClient), typeof(SwarmNode), typeof(InProcessTaskContext)]))
+        foreach (Type type in groups.Concat([typeof(SwarmClient), typeof(SwarmNode), typeof(InProcessTaskContext), typeof(TaskExec)]))
         {
             ConstructorInfo? constructor = type.GetConstructor(BindingFlags.Instance | BindingFlags.NonPublic, []);
             Assert.True(constructor is { IsFamily: true }, $"{type} has no protected constructor");

@@ -172,7 +172,7 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
                 },
             };
             SwarmNode node = await _kit.StartAsync(place);
-            stop = node.StopAsync;
+            stop = () => node.StopAsync();
 
             Task forced = node.ForceNewClusterAsync(static o => o.Listen = "10.0.0.9:4242", Cancellation);
 

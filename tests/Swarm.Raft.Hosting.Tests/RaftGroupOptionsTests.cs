@@ -117,4 +117,19 @@ public sealed class RaftGroupOptionsTests : IDisposable
 
         Assert.Contains(address, error.Message, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public async Task Group_InAUnitTest_CanBeReplaced()
+    {
+        await using RaftGroup group = new EchoGroup();
+
+        Assert.Equal([7], await group.ProposeAsync(new byte[] { 7 }));
+        Assert.DoesNotContain(typeof(RaftGroup).GetMethods(), static m => (!m.IsVirtual || m.IsFinal) && m.DeclaringType != typeof(object));
+    }
+
+    private sealed class EchoGroup : RaftGroup
+    {
+        public override Task<byte[]> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
+            Task.FromResult(command.ToArray());
+    }
 }

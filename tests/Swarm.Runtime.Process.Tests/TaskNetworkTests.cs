@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Runtime.Internal;
 using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 
 namespace Swarm.Runtime.Process.Tests;

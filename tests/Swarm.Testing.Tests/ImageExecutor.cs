@@ -4,6 +4,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Testing.Tests;
 

@@ -89,7 +89,7 @@ public sealed class ScalingTests
         await cluster.Client.Services.UpdateAsync("web", static _ => Web().Build());
         Assert.Equal((8UL, true), Scaling(cluster));
 
-        await cluster.Client.Services.UpdateAsync("web", static spec =>
+        await cluster.Client.Services.EditAsync("web", static spec =>
         {
             spec.Replicated.Replicas = 1;
         });

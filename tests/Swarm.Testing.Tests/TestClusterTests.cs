@@ -57,7 +57,7 @@ public sealed class TestClusterTests
         );
         Assert.Equal(before, Placed(cluster));
 
-        await cluster.Client.Services.UpdateAsync(service.Id, s => s.Replicated.Replicas = 60);
+        await cluster.Client.Services.EditAsync(service.Id, s => s.Replicated.Replicas = 60);
         await cluster.ConvergeAsync();
         Assert.Subset(Placed(cluster).ToHashSet(), before.ToHashSet());
         Assert.All(cluster.Workload.Running.GroupBy(t => t.Node), g => Assert.Equal(6, g.Count()));
@@ -90,7 +90,7 @@ public sealed class TestClusterTests
         string[] onPaused = [.. cluster.Workload.Running.Where(t => t.Node == "node-2").Select(t => t.TaskId)];
 
         await SetAvailabilityAsync(cluster, "node-2", NodeSpec.Types.Availability.Pause);
-        await cluster.Client.Services.UpdateAsync(service.Id, s => s.Replicated.Replicas = 12);
+        await cluster.Client.Services.EditAsync(service.Id, s => s.Replicated.Replicas = 12);
         await cluster.ConvergeAsync();
 
         Assert.Equal(onPaused, cluster.Workload.Running.Where(t => t.Node == "node-2").Select(t => t.TaskId));

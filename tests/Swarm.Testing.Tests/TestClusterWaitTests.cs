@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Time.Testing;
 
 namespace Swarm.Testing.Tests;
 
@@ -18,5 +19,45 @@ public sealed class TestClusterWaitTests
         cluster.Workload.RaiseChanged();
 
         await waiting.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task WaitUntil_Cancelled_ThrowsAndKeepsTheCluster(bool isFake)
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            new TestClusterOptions { Workers = 0, Time = isFake ? new FakeTimeProvider() : TimeProvider.System }
+        );
+        using var stop = new CancellationTokenSource();
+        bool Cancel()
+        {
+            stop.Cancel();
+            return false;
+        }
+
+        OperationCanceledException error = await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+            cluster.WaitUntilAsync("never", _ => Cancel(), cancellationToken: stop.Token)
+        );
+
+        Assert.Equal(stop.Token, error.CancellationToken);
+        await cluster.ConvergeAsync();
+    }
+
+    [Fact]
+    public async Task Calls_AlreadyCancelled_ChangeNothing()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            new TestClusterOptions { Workers = 0, Time = new FakeTimeProvider() }
+        );
+        var cancelled = new CancellationToken(canceled: true);
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => TestCluster.StartAsync(1, 0, cancelled));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cluster.AddWorkerAsync(cancelled));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cluster.StopAsync(cluster.Leader, cancelled));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cluster.KillAsync(cluster.Leader, cancelled));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cluster.AdvanceAsync(TimeSpan.FromSeconds(1), cancelled));
+
+        Assert.NotNull(Assert.Single(cluster.Nodes).Node);
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Swarm.Client;
+using Swarm.Client.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 

@@ -2,7 +2,7 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Compose;
 using Swarm.Core;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;

@@ -2,7 +2,7 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;

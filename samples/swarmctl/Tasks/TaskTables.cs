@@ -3,6 +3,7 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;

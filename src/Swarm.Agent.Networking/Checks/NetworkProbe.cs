@@ -5,7 +5,7 @@ using System.Net.Sockets;
 using Swarm.Core.Internal;
 using Swarm.Networking;
 using Swarm.Networking.Netlink;
-using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Networking;
 

@@ -164,7 +164,7 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
     private void ReadMachine()
     {
         ResolverSettings resolver = ResolverSettings.ReadMachine();
-        state.SetMachine(state.Address is { } address ? _links.GetMtu(address) : UnknownMtu, options.DnsServers ?? resolver.Servers);
+        state.SetMachine(state.Address is { } address ? _links.GetMtu(address) : UnknownMtu, options.ParseDnsServers() ?? resolver.Servers);
         Files.SaveResolvConf(resolver.ToTaskFile());
     }
 

@@ -21,7 +21,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     private readonly SortedDictionary<string, LocalTask> _tasks = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, ContainerEndpoint> _containers = new(StringComparer.Ordinal);
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private NodeSettings _settings = new("", options.Owner, IPAddress.None, options.Uplinks);
+    private NodeSettings _settings = new("", options.Owner, IPAddress.None, options.ParseUplinks());
     private bool _hasKeys;
 
     // Whether the kernel can contain networks of this node.

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api.Objects;
 using Swarm.Networking.Overlays;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Networking;
 

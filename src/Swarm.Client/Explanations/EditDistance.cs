@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 
-namespace Swarm.Client;
+namespace Swarm.Client.Internal;
 
 /// <summary>Compares names, to suggest the right one after a spelling mistake. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -32,13 +32,13 @@ public sealed record ServiceStory(
     public IReadOnlyList<string> NodeProblems { get; init; } = [];
 
     /// <summary>Gets the last runs of a job in words, newest first: at most 20 texts without the last full stop. Default: empty.</summary>
-    public IReadOnlyList<string> Runs { get; internal init; } = [];
+    public IReadOnlyList<string> Runs { get; init; } = [];
 
     /// <summary>Gets the last decisions and the problem of automatic scaling. Only <see cref="ServiceOperations.ExplainAsync"/> reads them.</summary>
-    public Api.Ext.ScalingStatus Scaling { get; internal init; } = new();
+    public Api.Ext.ScalingStatus Scaling { get; init; } = new();
 
     /// <summary>Gets what became of the planned times of a job. Only <see cref="ServiceOperations.ExplainAsync"/> reads it.</summary>
-    public Api.Ext.ScheduleStatus Schedule { get; internal init; } = new();
+    public Api.Ext.ScheduleStatus Schedule { get; init; } = new();
 
     /// <summary>Creates the story of a service from the state of the cluster. Pure.</summary>
     /// <param name="service">The service.</param>

@@ -73,11 +73,13 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// 20 times in total.
     /// </summary>
     /// <param name="id">The id or the name of the service.</param>
-    /// <param name="change">Changes the spec in place. It can be called more than once.</param>
+    /// <param name="change">
+    /// Changes the spec in place. It can be called more than once. To return a new spec or a builder, use <see cref="UpdateAsync"/>.
+    /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A handle for the service with its new spec.</returns>
     /// <exception cref="SwarmException">The new spec is not valid, or the call failed.</exception>
-    public virtual Task<ServiceHandle> UpdateAsync(string id, Action<ServiceSpec> change, CancellationToken cancellationToken = default)
+    public virtual Task<ServiceHandle> EditAsync(string id, Action<ServiceSpec> change, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
         return UpdateAsync(
@@ -151,7 +153,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             return false;
         }
 
-        await UpdateAsync(service.Id, change, cancellationToken);
+        await EditAsync(service.Id, change, cancellationToken);
         return true;
     }
 

@@ -5,7 +5,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 
-namespace Swarm.Client;
+namespace Swarm.Client.Internal;
 
 /// <summary>Describes what a task runs, for tables.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

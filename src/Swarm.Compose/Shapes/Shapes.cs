@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Core;
 
 namespace Swarm.Compose;

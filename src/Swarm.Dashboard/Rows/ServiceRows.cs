@@ -3,6 +3,7 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;

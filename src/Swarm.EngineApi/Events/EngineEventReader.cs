@@ -8,7 +8,7 @@ using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Networks;
-using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.EngineApi.Events;
 

@@ -57,9 +57,9 @@ internal sealed partial class GatewayServer
         {
             // A client that uses the default port can be behind a router that translates both ports.
             HostString target =
-                request.Host.Port is null or 80 || options.Https.Port == 443
+                request.Host.Port is null or 80 || options.HttpsEndPoint.Port == 443
                     ? new(request.Host.Host)
-                    : new(request.Host.Host, options.Https.Port);
+                    : new(request.Host.Host, options.HttpsEndPoint.Port);
             context.Response.Redirect(
                 $"https://{target.ToUriComponent()}{RequestTarget.Get(context, request.Path)}",
                 permanent: true,

@@ -81,7 +81,7 @@ internal sealed partial class GatewayServer(
     {
         _following = _certificates.RunAsync(_stop.Token);
         _nodeStarted.TrySetResult();
-        GatewayLog.GatewayStarted(loggers.CreateLogger<GatewayServer>(), options.Http.ToString(), options.Https.ToString());
+        GatewayLog.GatewayStarted(loggers.CreateLogger<GatewayServer>(), options.HttpEndPoint.ToString(), options.HttpsEndPoint.ToString());
         return Task.CompletedTask;
     }
 
@@ -195,8 +195,8 @@ internal sealed partial class GatewayServer(
     // The errors of Kestrel do not say what to do.
     private void RequireFreePorts()
     {
-        using TcpListener first = Reserve(options.Http, "--gateway-http");
-        using TcpListener second = Reserve(options.Https, "--gateway-https");
+        using TcpListener first = Reserve(options.HttpEndPoint, "--gateway-http");
+        using TcpListener second = Reserve(options.HttpsEndPoint, "--gateway-https");
     }
 
     private WebApplication Build()
@@ -253,12 +253,12 @@ internal sealed partial class GatewayServer(
                 // Latin-1 has one character for each byte. So headers in any encoding pass unchanged.
                 kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;
                 kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
-                Listen(kestrel, options.Http, listen =>
+                Listen(kestrel, options.HttpEndPoint, listen =>
                 {
                     listen.Use(LimitConnections);
                     listen.Protocols = HttpProtocols.Http1;
                 });
-                Listen(kestrel, options.Https, listen =>
+                Listen(kestrel, options.HttpsEndPoint, listen =>
                 {
                     listen.Use(LimitConnections);
                     listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = SelectCertificateAsync });
@@ -269,7 +269,7 @@ internal sealed partial class GatewayServer(
         routes.NotBefore = _nodeStarted.Task;
         routes.Applied += traffic.Notify;
         _routesLoaded = routes.Loaded;
-        ClientHeaders.UseTrustedProxies(app, options.TrustedProxies);
+        ClientHeaders.UseTrustedProxies(app, options.ParseTrustedProxies());
         app.Use(_recorder.InvokeAsync);
         app.Use(RejectWrongRequestAsync);
         app.Use(ServeHttpAsync);

@@ -130,7 +130,7 @@ internal sealed class ServiceDeclarer(
         switch (declaration.GetStatus(stored.Spec))
         {
             case var _ when declaration.Replaces(stored.Spec, _start):
-                await services.UpdateAsync(stored.Id, spec => declaration.ApplyTo(spec, _start), cancellationToken);
+                await services.EditAsync(stored.Id, spec => declaration.ApplyTo(spec, _start), cancellationToken);
                 DeclarationLog.ServiceUpdated(logger, declaration.Name, declaration.Version);
                 break;
             case DeclarationStatus.Outdated:

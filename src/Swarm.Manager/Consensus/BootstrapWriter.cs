@@ -2,6 +2,7 @@
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
 using Swarm.Store;
+using Swarm.Store.Internal;
 
 namespace Swarm.Manager;
 

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
+using Swarm.Store.Internal;
 
 namespace Swarm.Manager;
 

@@ -4,6 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Scheduler;
+using Swarm.Scheduler.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Store;
+using Swarm.Store.Internal;
 
 namespace Swarm.Manager;
 

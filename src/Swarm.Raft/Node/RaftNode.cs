@@ -338,9 +338,10 @@ public sealed class RaftNode : IAsyncDisposable
     }
 
     /// <summary>Gets the complete status of the member at one moment.</summary>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A new object for each call.</returns>
     /// <exception cref="RaftException">The member has stopped.</exception>
-    public Task<RaftStatus> GetStatusAsync()
+    public Task<RaftStatus> GetStatusAsync(CancellationToken cancellationToken = default)
     {
         var done = new TaskCompletionSource<RaftStatus>(TaskCreationOptions.RunContinuationsAsynchronously);
         void Reject() => done.TrySetException(new RaftException(RaftErrorCode.Stopped));
@@ -349,7 +350,7 @@ public sealed class RaftNode : IAsyncDisposable
             Reject();
         }
 
-        return done.Task;
+        return done.Task.WaitAsync(cancellationToken);
     }
 
     /// <summary>
@@ -358,21 +359,26 @@ public sealed class RaftNode : IAsyncDisposable
     /// </summary>
     /// <param name="voters">The ids of the members. At least one.</param>
     /// <param name="index">The index of the entry.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>False if they do not store the entry within one election timeout, or if this member is not the leader.</returns>
     /// <exception cref="RaftException">The member has stopped.</exception>
-    public async Task<bool> IsStoredByQuorumAsync(IReadOnlyCollection<ulong> voters, ulong index)
+    public async Task<bool> IsStoredByQuorumAsync(
+        IReadOnlyCollection<ulong> voters,
+        ulong index,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(voters);
         var members = new ConfState(voters);
         for (int i = 0; i < StoreChecks; i++)
         {
-            RaftStatus status = await GetStatusAsync();
+            RaftStatus status = await GetStatusAsync(cancellationToken);
             if (Majority.Reached(members, id => status.Members.FirstOrDefault(m => m.Id == id).Match) >= index)
             {
                 return true;
             }
 
-            await Task.Delay(ElectionTimeout / StoreChecks, Time);
+            await Task.Delay(ElectionTimeout / StoreChecks, Time, cancellationToken);
         }
 
         return false;

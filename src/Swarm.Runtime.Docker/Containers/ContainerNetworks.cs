@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Networks;
+using Swarm.Runtime.Internal;
 using NetworkAttachment = Swarm.Api.Objects.NetworkAttachment;
 
 namespace Swarm.Runtime.Docker.Containers;

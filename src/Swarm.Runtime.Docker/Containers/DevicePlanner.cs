@@ -3,6 +3,7 @@
 using System.Text.RegularExpressions;
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Containers;
 

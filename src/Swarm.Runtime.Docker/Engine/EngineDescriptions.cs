@@ -2,6 +2,7 @@
 using Docker.DotNet.Models;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Runtime.Internal;
 using EngineDescription = Swarm.Api.EngineDescription;
 using GenericResource = Swarm.Api.GenericResource;
 using NodeDescription = Swarm.Api.NodeDescription;

@@ -7,6 +7,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Images;
 

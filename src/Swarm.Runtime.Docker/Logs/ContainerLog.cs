@@ -5,6 +5,7 @@ using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Api;
 using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Logs;
 

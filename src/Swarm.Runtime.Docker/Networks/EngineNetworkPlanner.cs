@@ -6,6 +6,7 @@ using System.Text;
 using Docker.DotNet.Models;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Containers;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Networks;
 

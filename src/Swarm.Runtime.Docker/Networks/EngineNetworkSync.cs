@@ -6,6 +6,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Attachments;
 using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Networks;
 

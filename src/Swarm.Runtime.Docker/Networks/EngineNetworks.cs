@@ -6,6 +6,7 @@ using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Networks;
 

@@ -3,6 +3,7 @@
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Runtime.Internal;
 using Network = Swarm.Api.Objects.Network;
 using NetworkSpec = Swarm.Api.NetworkSpec;
 

@@ -6,6 +6,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Logs;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker;
 

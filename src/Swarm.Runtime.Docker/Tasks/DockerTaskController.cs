@@ -6,6 +6,7 @@ using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Networks;
+using Swarm.Runtime.Internal;
 using Swarm.Unix;
 using ContainerStatus = Swarm.Api.ContainerStatus;
 using PortStatus = Swarm.Api.PortStatus;

@@ -2,6 +2,7 @@
 using Microsoft.Win32.SafeHandles;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Runtime.Internal;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;

@@ -2,6 +2,7 @@
 #pragma warning disable RS0030 // This I/O adapter starts processes. It needs a separate thread, because it changes the credentials of the thread.
 using System.Runtime.InteropServices;
 using System.Text;
+using Swarm.Runtime.Internal;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Win32.SafeHandles;
 using Swarm.Api.Objects;
+using Swarm.Runtime.Internal;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api.Ext;
 
-namespace Swarm.Runtime;
+namespace Swarm.Runtime.Internal;
 
 /// <summary>
 /// The images that a node has stored. So images can reach the node without a registry. Thread-safe. All methods throw
 /// <see cref="Swarm.Core.SwarmException"/> with a message of one line.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeImages
 {
     /// <summary>Lists the images.</summary>

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Runtime;
+namespace Swarm.Runtime.Internal;
 
 /// <summary>Evaluates the options of a log subscription.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LogSelection
 {
     /// <summary>Checks whether a line matches the requested streams and start time.</summary>

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Runtime;
+namespace Swarm.Runtime.Internal;
 
 /// <summary>A network that the container of a task joins. The container engine creates the network with these settings if it is missing.</summary>
 /// <param name="Id">The id of the network object.</param>
 /// <param name="Name">The name of the network in the engine.</param>
 /// <param name="Driver">The name of the network driver in the engine.</param>
 /// <param name="Subnets">The address ranges.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ContainerNetwork(string Id, string Name, string Driver, IReadOnlyList<IPNetwork> Subnets)
 {
     /// <summary>

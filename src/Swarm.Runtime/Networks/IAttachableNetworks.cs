@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime;
+using System.ComponentModel;
+
+namespace Swarm.Runtime.Internal;
 
 /// <summary>
 /// The networks that users can join with their own containers, for example with <c>docker run --network NAME</c>. The executor of containers
 /// creates these networks in its engine, also while the node has no tasks. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IAttachableNetworks
 {
     /// <summary>

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api.Objects;
 
-namespace Swarm.Runtime;
+namespace Swarm.Runtime.Internal;
 
 /// <summary>
 /// Connects the tasks of a node to their networks. Executors get it from <see cref="ITaskDependencies.Networks"/>. The agent calls
 /// <see cref="DrainAsync"/> and <see cref="ReleaseAsync"/> itself. An executor calls <see cref="DrainAsync"/> only before it stops a task
 /// that it was not requested to stop, for example an unhealthy container. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ITaskNetworks
 {
     /// <summary>Gets the networks that users can join with their own containers.</summary>

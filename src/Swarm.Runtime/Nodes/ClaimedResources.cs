@@ -4,7 +4,7 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Runtime;
+namespace Swarm.Runtime.Internal;
 
 /// <summary>The generic resources that the managers reserved for a task, for example its GPUs.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Scheduler;
+using System.ComponentModel;
+
+namespace Swarm.Scheduler.Internal;
 
 /// <summary>Accepts nodes that meet all placement constraints. No node meets an invalid constraint.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConstraintFilter : IFilterPlugin
 {
     private const string Reason = "scheduling constraints not satisfied";

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 
-namespace Swarm.Scheduler;
+namespace Swarm.Scheduler.Internal;
 
 /// <summary>Accepts nodes on which the host ports of the task are free.</summary>
 /// <remarks>The ports are part of the task's endpoint, so this filter does not claim them.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HostPortFilter : IFilterPlugin
 {
     /// <inheritdoc/>

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Scheduler;
+using System.ComponentModel;
+
+namespace Swarm.Scheduler.Internal;
 
 /// <summary>Accepts nodes that have fewer active tasks of the service than its limit for one node.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MaxReplicasFilter : IFilterPlugin
 {
     /// <inheritdoc/>

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Scheduler;
+using System.ComponentModel;
+
+namespace Swarm.Scheduler.Internal;
 
 /// <summary>
 /// Keeps the tasks of one overlay network on one kind of worker: on Docker Engines in swarm mode, or on nodes of this project. Their networks
@@ -8,6 +10,7 @@ namespace Swarm.Scheduler;
 /// <remarks>
 /// Published ports do not count: each kind of worker forwards connections to its own tasks. Networks of a single node do not count either.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NetworkReachFilter : IFilterPlugin
 {
     internal const string PluginName = "network-reach";

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 
-namespace Swarm.Scheduler;
+namespace Swarm.Scheduler.Internal;
 
 /// <summary>Accepts nodes that list the runtime and the volume, network and log drivers of the task as plugins.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PluginFilter : IFilterPlugin
 {
     /// <inheritdoc/>

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Scheduler;
+namespace Swarm.Scheduler.Internal;
 
 /// <summary>
 /// Accepts nodes with enough free CPU, memory and generic resources for the reservations of the task. Ignores limits. Claims the generic
 /// resources.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ResourceFilter : IFilterPlugin, IReservePlugin
 {
     /// <inheritdoc/>

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Scheduler.Internal;
+
 namespace Swarm.Scheduler;
 
 /// <summary>Prefers some of the nodes that can run a task.</summary>

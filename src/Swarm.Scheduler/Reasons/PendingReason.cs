@@ -29,6 +29,8 @@ public static class PendingReason
     /// <param name="task">The task.</param>
     /// <param name="reason">The value of the label. An empty value removes the label.</param>
     /// <returns>A copy of the task, or the task itself if nothing changes.</returns>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static ClusterTask With(ClusterTask task, string reason)
     {
         ArgumentNullException.ThrowIfNull(task);

@@ -3,7 +3,6 @@ using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Store.Testing;
 
 namespace Swarm.Store.Internal;
 

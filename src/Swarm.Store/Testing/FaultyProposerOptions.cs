@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using Swarm.Store.Internal;
 
-namespace Swarm.Store.Testing;
+namespace Swarm.Store.Internal;
 
 /// <summary>Options for <see cref="FaultyProposer"/>: the kinds and number of faults.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -16,20 +16,20 @@ internal sealed class TestClusterClock(TestClusterMailboxes mailboxes, Action<Ti
     /// <summary>Gets whether the cluster uses a fake clock.</summary>
     public bool IsFake => advance is not null;
 
-    public async Task AdvanceAsync(TimeSpan duration)
+    public async Task AdvanceAsync(TimeSpan duration, CancellationToken cancellationToken = default)
     {
-        await WaitForIdleAsync();
+        await WaitForIdleAsync(cancellationToken);
         for (TimeSpan remaining = duration; remaining > TimeSpan.Zero; remaining -= Step)
         {
-            await StepAsync(remaining < Step ? remaining : Step);
+            await StepAsync(remaining < Step ? remaining : Step, cancellationToken);
         }
     }
 
     /// <summary>Advances the clock until a condition is true.</summary>
     /// <returns>False if the condition was not true within the limit.</returns>
-    public async Task<bool> WaitUntilAsync(Func<bool> condition, TimeSpan limit)
+    public async Task<bool> WaitUntilAsync(Func<bool> condition, TimeSpan limit, CancellationToken cancellationToken = default)
     {
-        await WaitForIdleAsync();
+        await WaitForIdleAsync(cancellationToken);
         for (TimeSpan passed = TimeSpan.Zero; !condition(); passed += Step)
         {
             if (passed >= limit)
@@ -37,7 +37,7 @@ internal sealed class TestClusterClock(TestClusterMailboxes mailboxes, Action<Ti
                 return false;
             }
 
-            await StepAsync(Step);
+            await StepAsync(Step, cancellationToken);
         }
 
         return true;
@@ -59,21 +59,22 @@ internal sealed class TestClusterClock(TestClusterMailboxes mailboxes, Action<Ti
         await running;
     }
 
-    private Task StepAsync(TimeSpan duration)
+    private Task StepAsync(TimeSpan duration, CancellationToken cancellationToken)
     {
         advance!(duration);
-        return WaitForIdleAsync();
+        return WaitForIdleAsync(cancellationToken);
     }
 
-    private async Task WaitForIdleAsync()
+    private async Task WaitForIdleAsync(CancellationToken cancellationToken)
     {
+        cancellationToken.ThrowIfCancellationRequested();
         Task idle = mailboxes.WaitForIdleAsync();
         if (!idle.IsCompleted)
         {
             // The real clock limits how long a test can wait.
             try
             {
-                await idle.WaitAsync(IdleTimeout, TimeProvider.System);
+                await idle.WaitAsync(IdleTimeout, TimeProvider.System, cancellationToken);
             }
             catch (TimeoutException e)
             {

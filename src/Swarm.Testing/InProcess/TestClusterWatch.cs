@@ -17,9 +17,10 @@ internal sealed class TestClusterWatch(Func<StoreWriter?> leader, TestWorkload w
 
     /// <summary>Waits until a condition is true.</summary>
     /// <returns>False if the condition was not true within the limit.</returns>
-    public async Task<bool> WaitUntilAsync(Func<bool> condition, TimeSpan limit)
+    public async Task<bool> WaitUntilAsync(Func<bool> condition, TimeSpan limit, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(limit, TimeProvider.System);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
 
         // The workload can change after the last commit, because a task is reported as RUNNING before its code runs.
         Channel<bool> changes = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
@@ -47,11 +48,12 @@ internal sealed class TestClusterWatch(Func<StoreWriter?> leader, TestWorkload w
                     return true;
                 }
 
-                await changes.Reader.ReadAsync(timeout.Token);
+                await changes.Reader.ReadAsync(stop.Token);
             }
         }
-        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
+            cancellationToken.ThrowIfCancellationRequested();
             return false;
         }
         finally

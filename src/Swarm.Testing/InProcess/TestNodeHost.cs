@@ -60,11 +60,11 @@ internal sealed class TestNodeHost : IAsyncDisposable
     public SwarmNode Node { get; }
 
     /// <summary>Starts the node, then the other hosted services.</summary>
-    public async Task StartAsync()
+    public async Task StartAsync(CancellationToken cancellationToken = default)
     {
         try
         {
-            await StartServicesAsync();
+            await StartServicesAsync(cancellationToken);
         }
         catch
         {
@@ -74,11 +74,11 @@ internal sealed class TestNodeHost : IAsyncDisposable
     }
 
     /// <summary>Starts the program, and releases nothing after an error. The release would leave the thread of a simulation.</summary>
-    public async Task StartServicesAsync()
+    public async Task StartServicesAsync(CancellationToken cancellationToken = default)
     {
         foreach (IHostedService service in _services.GetServices<IHostedService>())
         {
-            await service.StartAsync(CancellationToken.None);
+            await service.StartAsync(cancellationToken);
         }
 
         _lifetime.NotifyStarted();

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store.Internal;
-using Swarm.Store.Testing;
 
 namespace Swarm.Testing;
 
@@ -332,7 +331,7 @@ public sealed class ClusterScenario
         bool update = _random.Next(3) == 0;
         _requests++;
         Count(update ? "service updated" : "service scaled");
-        _checker.CheckResponse(CallWithRetries(() => _cluster.Client.Services.UpdateAsync(id, spec =>
+        _checker.CheckResponse(CallWithRetries(() => _cluster.Client.Services.EditAsync(id, spec =>
                 {
                     if (spec.Replicated is { } replicated)
                     {

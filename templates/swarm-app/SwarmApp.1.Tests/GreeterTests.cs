@@ -10,21 +10,24 @@ public sealed class GreeterTests
     [Fact]
     public async Task Greeter_ANodeIsLost_AllCopiesRunOnOtherNodes()
     {
+        var cancellationToken = TestContext.Current.CancellationToken;
         await using var cluster = await TestCluster.StartAsync(
             new TestClusterOptions
             {
                 Managers = 3,
                 Time = new FakeTimeProvider(),
                 ConfigureNode = node => node.AddWork<Greeter>("greeter", replicas: 3),
-            }
+            },
+            cancellationToken
         );
-        await cluster.ConvergeAsync();
+        await cluster.ConvergeAsync(cancellationToken: cancellationToken);
 
         var lost = cluster.Leader;
-        await cluster.KillAsync(lost);
-        await cluster.ConvergeAsync();
+        await cluster.KillAsync(lost, cancellationToken);
+        await cluster.ConvergeAsync(cancellationToken: cancellationToken);
 
-        var copies = (await cluster.Client.Tasks.ListAsync()).Where(task => task.DesiredState == Swarm.Api.TaskState.Running).ToList();
+        var tasks = await cluster.Client.Tasks.ListAsync(cancellationToken: cancellationToken);
+        var copies = tasks.Where(task => task.DesiredState == Swarm.Api.TaskState.Running).ToList();
         Assert.Equal(3, copies.Count);
         Assert.DoesNotContain(copies, task => task.NodeId == lost.Id);
     }

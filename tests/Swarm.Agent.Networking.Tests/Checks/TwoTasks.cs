@@ -7,7 +7,7 @@ using Swarm.Networking;
 using Swarm.Networking.Dns;
 using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
-using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Networking.Tests.Checks;
 

@@ -8,6 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api.Objects;
 using Swarm.Networking;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Networking.Tests.Docker;
 

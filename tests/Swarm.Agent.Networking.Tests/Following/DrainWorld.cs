@@ -10,7 +10,6 @@ using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 using Swarm.Store;
 using Swarm.Store.Internal;
-using Swarm.Store.Testing;
 using Swarm.Testing;
 
 namespace Swarm.Agent.Networking.Tests.Following;

@@ -4,7 +4,7 @@ using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 using NetworkTaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Agent.Networking.Tests.Following;

@@ -8,7 +8,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Kernel.Tests.Overlays;
 using Swarm.Networking;
-using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 using static Swarm.Agent.Networking.Tests.Mapping.Cluster;
 using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 

@@ -206,8 +206,8 @@ public sealed class HostPartsTests
         {
             { "StateDirectory must be set", static o => o.StateDirectory = "" },
             { "Owner is 'Upper', but must have", static o => o.Owner = "Upper" },
-            { "Uplinks must be an IPv4 network", static o => o.Uplinks = IPNetwork.Parse("10.0.0.0/25") },
-            { "DnsServers must contain addresses with ports", static o => o.DnsServers = [new IPEndPoint(IPAddress.Loopback, 0)] },
+            { "Uplinks must be an IPv4 network", static o => o.Uplinks = "10.0.0.0/25" },
+            { "DnsServers must contain addresses with ports", static o => o.DnsServers = ["127.0.0.1"] },
             { "RepairInterval must be", static o => o.RepairInterval = TimeSpan.Zero },
             { "MaxNetworkWait must be", static o => o.MaxNetworkWait = TimeSpan.Zero },
             { "MaxDrainWait must not", static o => o.MaxDrainWait = TimeSpan.FromSeconds(-1) },

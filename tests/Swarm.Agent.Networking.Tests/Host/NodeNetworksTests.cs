@@ -14,6 +14,7 @@ using Swarm.Networking;
 using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 using static Swarm.Agent.Networking.Tests.Mapping.Cluster;
 using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 

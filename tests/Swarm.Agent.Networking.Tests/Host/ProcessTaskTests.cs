@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 using Swarm.Runtime.Process;
 using static Swarm.Agent.Networking.Tests.Mapping.Cluster;
 using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;

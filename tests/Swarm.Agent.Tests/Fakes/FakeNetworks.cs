@@ -3,7 +3,7 @@ using Grpc.Core;
 using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Tests.Fakes;
 

@@ -7,6 +7,7 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Aspire.Tests.Support;
 

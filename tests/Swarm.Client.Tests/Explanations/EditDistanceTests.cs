@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Client.Internal;
 
 namespace Swarm.Client.Tests.Explanations;
 

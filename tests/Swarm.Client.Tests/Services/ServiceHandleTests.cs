@@ -41,7 +41,7 @@ public sealed class ServiceHandleTests
         ServiceOperations services = manager.Client.Services;
         ServiceHandle web = await services.CreateAsync(TestObjects.Spec("web"), Cancellation);
 
-        await services.UpdateAsync("web", static spec => spec.Replicated.Replicas = 0, Cancellation);
+        await services.EditAsync("web", static spec => spec.Replicated.Replicas = 0, Cancellation);
         Assert.Equal(0UL, (await services.GetHandleAsync("web", Cancellation)).Spec.Replicated.Replicas);
         Assert.Equal(web.Id, (await services.WaitAsync("web", cancellationToken: Cancellation)).ServiceId);
         Assert.Equal(web.Spec, (await services.RollBackAsync("web", Cancellation)).Spec);
@@ -59,7 +59,7 @@ public sealed class ServiceHandleTests
         ServiceSpec spec = TestObjects.Spec("web");
         spec.Task.Container.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = "old" };
         await services.CreateAsync(spec, Cancellation);
-        await services.UpdateAsync(
+        await services.EditAsync(
             "web",
             static changed =>
             {

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 using Swarm.Core.Internal;
 
 namespace Swarm.Client.Tests.Swarmctl;

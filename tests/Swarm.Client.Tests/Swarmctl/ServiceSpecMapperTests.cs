@@ -3,6 +3,7 @@ using System.CommandLine;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Samples.Swarmctl;
 using static Swarm.Client.Tests.Swarmctl.TypedServices;

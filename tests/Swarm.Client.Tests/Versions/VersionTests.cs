@@ -96,7 +96,7 @@ public sealed class VersionTests
         ServiceHandle web = await manager.Client.Services.CreateAsync(
             ServiceBuilder.Replicated("web").Image("web:1").Container(static c => c.Security("credentialspec=config://account"))
         );
-        web = await manager.Client.Services.UpdateAsync(web.Id, static spec => spec.Task.ForceUpdate++);
+        web = await manager.Client.Services.EditAsync(web.Id, static spec => spec.Task.ForceUpdate++);
 
         ContainerSpec container = web.Spec.Task.Container;
         Assert.Equal(config.Id, container.Privileges.CredentialSpec.Config);

@@ -133,8 +133,8 @@ public sealed class WatchTests
         await using var changes = new ChangeList<Service>(client.Services.WatchAsync(cancellationToken: Cancellation));
         Assert.Equal(["Existing gone", "Existing kept"], new[] { await changes.NextAsync(), await changes.NextAsync() }.Order());
 
-        await manager.Client.Services.UpdateAsync(kept.Id, static s => s.Replicated.Replicas = 7, Cancellation);
-        await manager.Client.Services.UpdateAsync(kept.Id, static s => s.Replicated.Replicas = 8, Cancellation);
+        await manager.Client.Services.EditAsync(kept.Id, static s => s.Replicated.Replicas = 7, Cancellation);
+        await manager.Client.Services.EditAsync(kept.Id, static s => s.Replicated.Replicas = 8, Cancellation);
         await manager.Client.Services.RemoveAsync(gone.Id, Cancellation);
         await manager.Client.Services.CreateAsync(TestObjects.Spec("new"), Cancellation);
 

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.DashboardPage.Tests.Simulation;
 

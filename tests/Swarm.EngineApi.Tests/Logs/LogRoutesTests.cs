@@ -29,7 +29,7 @@ public sealed class LogRoutesTests : IAsyncDisposable
         Assert.Equal("application/vnd.docker.multiplexed-stream", response.Content.Headers.ContentType?.ToString());
         await using Stream logs = await response.Content.ReadAsStreamAsync(Cancellation);
         (int Stream, string Text)[] first = [await ReadFrameAsync(logs), await ReadFrameAsync(logs)];
-        await app.Node.Client.Services.UpdateAsync(service.Id, static spec => spec.Replicated.Replicas = 2, Cancellation);
+        await app.Node.Client.Services.EditAsync(service.Id, static spec => spec.Replicated.Replicas = 2, Cancellation);
         (int Stream, string Text)[] second = [await ReadFrameAsync(logs), await ReadFrameAsync(logs)];
 
         ClusterTask[] tasks = [.. app.Node.Manager!.Writer.Committed.TasksByService(service.Id)];

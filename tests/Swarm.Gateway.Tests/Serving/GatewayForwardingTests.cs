@@ -17,7 +17,7 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
     private const string Host = "shop.example";
     private const string Url = "https://shop.example/";
 
-    private static readonly System.Net.IPNetwork IPNetworkOfProxies = System.Net.IPNetwork.Parse("127.0.0.0/8");
+    private const string IPNetworkOfProxies = "127.0.0.0/8";
 
     private readonly HttpsGateway _gateway = new(static options =>
     {
@@ -164,9 +164,7 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
             "Proxy-Client-IP",
             "WL-Proxy-Client-IP",
         ];
-        await using var gateway = new HttpsGateway(options =>
-            options.TrustedProxies.Add(System.Net.IPNetwork.Parse(isTrusted ? "127.0.0.0/8" : "10.0.0.0/8"))
-        );
+        await using var gateway = new HttpsGateway(options => options.TrustedProxies.Add(isTrusted ? "127.0.0.0/8" : "10.0.0.0/8"));
         SwarmEndpoint task = await gateway.AddServerAsync(http =>
             http.Response.WriteAsync(string.Join(',', names.Where(http.Request.Headers.ContainsKey)))
         );

@@ -35,8 +35,8 @@ internal sealed class HttpsGateway : IAsyncDisposable
         builder.Services.AddSingleton<ISwarmEndpoints>(Cluster).AddSingleton(new SwarmClient(_manager));
         builder.Services.AddSwarmGateway(options =>
         {
-            options.Http = new IPEndPoint(IPAddress.Loopback, HttpPort);
-            options.Https = new IPEndPoint(IPAddress.Loopback, HttpsPort);
+            options.Http = $"127.0.0.1:{HttpPort}";
+            options.Https = $"127.0.0.1:{HttpsPort}";
             configure?.Invoke(options);
         });
         _hosts.Add(builder.Build());

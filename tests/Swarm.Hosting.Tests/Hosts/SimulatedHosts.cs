@@ -344,7 +344,7 @@ internal sealed class SimulatedHosts : IDisposable
         machine.Program = new TestNodeHost(new SwarmNodeOptions { Hostname = machine.Name }, dependencies, node =>
             Configure(node, machine)
         );
-        machine.Started = host.Create("start").RunAsync(machine.Program.StartServicesAsync);
+        machine.Started = host.Create("start").RunAsync(() => machine.Program.StartServicesAsync());
     }
 
     private void Configure(ISwarmBuilder node, SimulatedMachine machine)

@@ -95,7 +95,7 @@ internal sealed partial class SimulatedYear
     private void Update(string name, Action<ServiceSpec> change)
     {
         string id = GetService(name).Id;
-        _cluster.Operator.Write(client => client.Services.UpdateAsync(id, change), SwarmErrorCode.AlreadyExists);
+        _cluster.Operator.Write(client => client.Services.EditAsync(id, change), SwarmErrorCode.AlreadyExists);
     }
 
     private void UpdateCluster(Action<ClusterSpec> change)

@@ -148,7 +148,7 @@ public sealed class AddJobTests : IAsyncDisposable
         string version = "2.0.0";
         await StartAsync(managers: 1, workers: 0, node => node.AddJob<Attempt>(Name, version: version));
         Assert.False(JobRuns.HasStarted(GetJob()));
-        await Cluster.Client.Services.UpdateAsync(GetJob().Id, static spec => spec.Task.ForceUpdate++);
+        await Cluster.Client.Services.EditAsync(GetJob().Id, static spec => spec.Task.ForceUpdate++);
         await (await NextAsync()).EndAsync();
         await Cluster.ConvergeAsync();
 

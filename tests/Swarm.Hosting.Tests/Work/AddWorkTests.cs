@@ -202,7 +202,7 @@ public sealed class AddWorkTests : IDisposable
     private static async Task ScaleAsync(SwarmClient client, ulong replicas)
     {
         Service service = await client.Services.ResolveAsync("greeter", TestContext.Current.CancellationToken);
-        await client.Services.UpdateAsync(service.Id, spec => spec.Replicated.Replicas = replicas, TestContext.Current.CancellationToken);
+        await client.Services.EditAsync(service.Id, spec => spec.Replicated.Replicas = replicas, TestContext.Current.CancellationToken);
     }
 
     private static Task TasksWaitForTheirVersionAsync(SwarmClient client) =>

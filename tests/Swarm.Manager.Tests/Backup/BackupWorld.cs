@@ -10,7 +10,6 @@ using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 using Swarm.Store.Internal;
-using Swarm.Store.Testing;
 
 namespace Swarm.Manager.Tests.Backup;
 

@@ -7,7 +7,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Store.Internal;
-using Swarm.Store.Testing;
 using static Swarm.Api.NodeStatus.Types;
 
 namespace Swarm.Manager.Tests.EndToEnd;

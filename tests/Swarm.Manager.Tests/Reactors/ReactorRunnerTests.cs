@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Manager.Tests.EndToEnd;
 using Swarm.Store;
 using Swarm.Store.Internal;
-using Swarm.Store.Testing;
 
 namespace Swarm.Manager.Tests.Reactors;
 

@@ -20,7 +20,7 @@ public sealed class UnhandledExceptionTests : IRaftTransport, IRaftObserver
         queues[queue].Post(() => throw _bug);
 
         Assert.Same(_bug, await _failure.Task.WaitAsync(TestLimits.Hang));
-        RaftException error = await Assert.ThrowsAsync<RaftException>(node.GetStatusAsync);
+        RaftException error = await Assert.ThrowsAsync<RaftException>(() => node.GetStatusAsync());
         Assert.Equal(RaftErrorCode.Stopped, error.Code);
     }
 

@@ -2,6 +2,7 @@
 using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Tests.Networks;
 

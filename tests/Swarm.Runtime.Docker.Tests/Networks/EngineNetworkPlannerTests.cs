@@ -3,6 +3,7 @@
 using System.Net;
 using Docker.DotNet.Models;
 using Swarm.Runtime.Docker.Networks;
+using Swarm.Runtime.Internal;
 using NetworkSpec = Swarm.Api.NetworkSpec;
 
 namespace Swarm.Runtime.Docker.Tests.Networks;

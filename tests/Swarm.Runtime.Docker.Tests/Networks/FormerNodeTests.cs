@@ -5,6 +5,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Networks;
 using Swarm.Runtime.Docker.Tests.Engine;
+using Swarm.Runtime.Internal;
 using ApiNode = Swarm.Api.Objects.Node;
 
 namespace Swarm.Runtime.Docker.Tests.Networks;

@@ -120,7 +120,7 @@ internal static class DataSteps
             return false;
         }
 
-        history.TryCall(() => history.Client.Services.UpdateAsync(service.Id, spec =>
+        history.TryCall(() => history.Client.Services.EditAsync(service.Id, spec =>
                 {
                     spec.Annotations.Labels[LatestVersions.GetLabel(ResourceType.Secret, name)] = LatestVersions.Value;
                     spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = secret.Id, ResourceType = ResourceType.Secret });

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Store;
-using Swarm.Store.Testing;
 
 namespace Swarm.Testing.Tests.Histories;
 

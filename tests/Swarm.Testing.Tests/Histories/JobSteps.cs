@@ -88,7 +88,7 @@ internal static class JobSteps
         }
 
         history.TryCall(
-            () => history.Client.Services.UpdateAsync(job.Id, static spec => spec.Task.ForceUpdate++),
+            () => history.Client.Services.EditAsync(job.Id, static spec => spec.Task.ForceUpdate++),
             SwarmErrorCode.OutOfSequence
         );
         return true;

@@ -27,7 +27,7 @@ public sealed class LeaderFailureTests
         new LeaderFailures
         {
             Before = history => Create(history, 4, order),
-            Request = static client => client.Services.UpdateAsync(Web, static spec => spec.Task.ForceUpdate = 1),
+            Request = static client => client.Services.EditAsync(Web, static spec => spec.Task.ForceUpdate = 1),
             FindProblem = static history =>
             {
                 // A repeated request that finds only new tasks has no update status.

@@ -91,7 +91,7 @@ internal static class RandomHistory
             // While an update makes progress, the managers write the service often.
             while (
                 !history.TryCall(
-                    () => history.Client.Services.UpdateAsync(service.Id, spec => ServiceSteps.MakeRunnable(spec, history.State)),
+                    () => history.Client.Services.EditAsync(service.Id, spec => ServiceSteps.MakeRunnable(spec, history.State)),
                     SwarmErrorCode.OutOfSequence
                 )
             )

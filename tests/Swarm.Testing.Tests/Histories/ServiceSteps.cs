@@ -129,7 +129,7 @@ internal static class ServiceSteps
         }
 
         // The managers can write the service more often than the client repeats its update.
-        history.TryCall(() => history.Client.Services.UpdateAsync(service.Id, change), SwarmErrorCode.OutOfSequence);
+        history.TryCall(() => history.Client.Services.EditAsync(service.Id, change), SwarmErrorCode.OutOfSequence);
         return true;
     }
 

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Store.Testing;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 
 namespace Swarm.Testing.Tests;

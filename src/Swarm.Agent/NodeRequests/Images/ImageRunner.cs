@@ -7,6 +7,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Requests;
 

@@ -2,6 +2,7 @@
 using System.Collections.Immutable;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Assignments;
 

@@ -13,7 +13,7 @@ namespace Swarm.Client;
 /// A program that was started in a task with <see cref="TaskOperations.ExecAsync"/>. Disposing it ends the program. Thread-safe, but only one
 /// caller can read the output.
 /// </summary>
-public sealed class TaskExec : IAsyncDisposable
+public class TaskExec : IAsyncDisposable
 {
     private const int MaxInputBytes = 32 * 1024;
 
@@ -25,17 +25,22 @@ public sealed class TaskExec : IAsyncDisposable
 
     private TaskExec(AsyncDuplexStreamingCall<ExecRequest, ExecResponse> call) => _call = call;
 
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+#pragma warning disable CS8618 // The test overrides the members that use these fields.
+    protected TaskExec() { }
+#pragma warning restore CS8618
+
     /// <summary>
     /// Gets the exit code. If a signal ended the program, this is 128 plus the number of the signal. Null until
     /// <see cref="ReadOutputAsync"/> has ended.
     /// </summary>
-    public int? ExitCode { get; private set; }
+    public virtual int? ExitCode { get; private set; }
 
     /// <summary>Writes to the standard input or to the terminal.</summary>
     /// <param name="data">The bytes. They can have any length.</param>
     /// <param name="cancellationToken">Cancels the call. If this interrupts a message, the program ends.</param>
     /// <returns>Completes when the bytes are sent. Also completes if the program has ended in the meantime.</returns>
-    public async Task WriteInputAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
+    public virtual async Task WriteInputAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
         while (!data.IsEmpty)
         {
@@ -48,7 +53,7 @@ public sealed class TaskExec : IAsyncDisposable
     /// <summary>Ends the standard input. The program continues, and its output can still be read.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the request is sent.</returns>
-    public Task CloseInputAsync(CancellationToken cancellationToken = default)
+    public virtual Task CloseInputAsync(CancellationToken cancellationToken = default)
     {
         if (_inputEnded)
         {
@@ -63,7 +68,7 @@ public sealed class TaskExec : IAsyncDisposable
     /// <param name="size">The new size.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the request is sent.</returns>
-    public Task ResizeAsync(TerminalSize size, CancellationToken cancellationToken = default)
+    public virtual Task ResizeAsync(TerminalSize size, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(size);
         return SendAsync(new ExecRequest { TerminalSize = size }, cancellationToken);
@@ -75,7 +80,9 @@ public sealed class TaskExec : IAsyncDisposable
     /// <exception cref="SwarmException">
     /// The connection was lost, the node is not available any longer, or the managers have a new leader. The program was ended.
     /// </exception>
-    public async IAsyncEnumerable<ExecOutput> ReadOutputAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public virtual async IAsyncEnumerable<ExecOutput> ReadOutputAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         while (await ApiCalls.MoveNextAsync(_call.ResponseStream, cancellationToken))
         {
@@ -101,8 +108,9 @@ public sealed class TaskExec : IAsyncDisposable
 
     /// <summary>Ends the program if it still runs, and closes the connection.</summary>
     /// <returns>Completes immediately. The node can need some seconds to end the program.</returns>
-    public ValueTask DisposeAsync()
+    public virtual ValueTask DisposeAsync()
     {
+        GC.SuppressFinalize(this);
         _call.Dispose();
         return ValueTask.CompletedTask;
     }

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Json;
-using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 using Swarm.Scheduler;
 
 namespace Swarm.EngineApi.Standalone.Containers;

@@ -6,6 +6,7 @@ using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.Scheduler;
+using Swarm.Scheduler.Internal;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 

@@ -5,6 +5,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
+using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
 using Swarm.Store;

@@ -2,6 +2,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Swarm.Core;
+using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
 

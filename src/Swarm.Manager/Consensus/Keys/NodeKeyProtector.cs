@@ -2,7 +2,7 @@
 using System.Buffers.Binary;
 using Google.Protobuf;
 using Swarm.Core;
-using Swarm.Raft.Storage;
+using Swarm.Raft.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 

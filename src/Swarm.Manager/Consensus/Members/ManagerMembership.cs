@@ -8,6 +8,7 @@ using Swarm.Raft;
 using Swarm.Raft.Internal;
 using Swarm.Rpc;
 using Swarm.Store;
+using Swarm.Store.Internal;
 
 namespace Swarm.Manager;
 

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Raft.Storage;
+using System.ComponentModel;
+
+namespace Swarm.Raft.Internal;
 
 /// <summary>
 /// Generates random bytes for keys, salts and nonces. The default is the generator of the operating system. Tests can use bytes that
 /// are the same in each run. Implementations must be thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IRandomBytes
 {
     /// <summary>Fills a span with random bytes.</summary>

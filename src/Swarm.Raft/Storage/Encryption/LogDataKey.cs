@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography;
+using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Storage;
 

@@ -2,7 +2,6 @@
 #pragma warning disable RS0030 // This I/O adapter uses the random generator of the operating system, for keys, salts and nonces.
 using System.ComponentModel;
 using System.Security.Cryptography;
-using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Internal;
 

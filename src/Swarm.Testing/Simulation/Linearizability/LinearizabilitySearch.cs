@@ -222,7 +222,15 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput>
         In((2 * index) + 1);
     }
 
-    private void Out(int node){ _next[_previous[node]] = _next[node]; _previous[_next[node]] = _previous[node]; }
+    private void Out(int node)
+    {
+        _next[_previous[node]] = _next[node];
+        _previous[_next[node]] = _previous[node];
+    }
 
-    private void In(int node){ _next[_previous[node]] = node; _previous[_next[node]] = node; }
+    private void In(int node)
+    {
+        _next[_previous[node]] = node;
+        _previous[_next[node]] = node;
+    }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
-using Swarm.Raft.Storage;
+using Swarm.Raft.Internal;
 
 namespace Swarm.Manager.Tests.Keys;
 

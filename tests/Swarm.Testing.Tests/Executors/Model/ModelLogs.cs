@@ -2,6 +2,7 @@
 using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Testing.Tests.Executors;
 
