@@ -70,6 +70,14 @@ internal static class ServiceCommands
             Service service = await run.Client.Services.ResolveAsync(run.Get(id), run.Cancellation);
             if (run.Get(rollback))
             {
+                if (flags.ForUpdate.OfType<Option>().FirstOrDefault(option => run.Result.IsSet(option)) is { } other)
+                {
+                    throw new SwarmException(
+                        SwarmErrorCode.InvalidArgument,
+                        $"--rollback cannot be combined with {other.Name}: use two commands"
+                    );
+                }
+
                 service = await run.Client.Services.RollBackAsync(service.Id, run.Cancellation);
             }
             else

@@ -123,7 +123,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
         return DataVersion.Sort(versions);
     }
 
-    /// <summary>Removes the oldest versions of a secret or config, except versions that a service uses.</summary>
+    /// <summary>Removes the oldest versions of a secret or config, except versions that a service uses or needs for a rollback.</summary>
     /// <param name="reference">The id or name of any version.</param>
     /// <param name="keep">The number of versions to keep. At least 1.</param>
     /// <param name="cancellationToken">Cancels the calls. Some versions can be removed already.</param>
@@ -138,7 +138,9 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
         ArgumentNullException.ThrowIfNull(reference);
         ArgumentOutOfRangeException.ThrowIfLessThan(keep, 1);
         var removed = new List<string>();
-        foreach (T old in (await ListVersionsAsync(reference, cancellationToken)).SkipLast(keep))
+        T[] oldest = [.. (await ListVersionsAsync(reference, cancellationToken)).SkipLast(keep)];
+        HashSet<string> needed = oldest.Length == 0 ? [] : await GetNeededIdsAsync(cancellationToken);
+        foreach (T old in oldest.Where(version => !needed.Contains(version.Id)))
         {
             try
             {
@@ -246,5 +248,24 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
         {
             return null;
         }
+    }
+
+    // The managers protect only the current spec of a service. It can become the previous spec at any moment.
+    private async Task<HashSet<string>> GetNeededIdsAsync(CancellationToken cancellationToken)
+    {
+        var operations = new ServiceOperations(Calls, new TaskOperations(Calls), Calls.Time);
+        IReadOnlyList<Service> services = await operations.ListAsync(cancellationToken: cancellationToken);
+        var ids = new HashSet<string>(StringComparer.Ordinal);
+        foreach (TaskSpec task in services.SelectMany(static s => new[] { s.Spec?.Task, s.PreviousSpec?.Task }).OfType<TaskSpec>())
+        {
+            ids.UnionWith(task.ResourceReferences.Select(static r => r.ResourceId));
+            if (task.Container is { } container)
+            {
+                ids.UnionWith(container.Secrets.Select(static s => s.SecretId));
+                ids.UnionWith(container.Configs.Select(static c => c.ConfigId));
+            }
+        }
+
+        return ids;
     }
 }

@@ -93,6 +93,18 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         );
     }
 
+    /// <inheritdoc cref="UpdateAsync"/>
+    /// <remarks>A builder changes a copy of the spec. Without this overload, the compiler would discard that copy.</remarks>
+    public virtual Task<ServiceHandle> EditAsync(
+        string id,
+        Func<ServiceSpec, ServiceBuilder> change,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        return UpdateAsync(id, spec => change(spec), cancellationToken);
+    }
+
     /// <summary>
     /// Replaces the spec of a service. If another client changes the service at the same time, the method reads it again and retries, up to
     /// 20 times in total.
@@ -132,7 +144,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// change would replace it. Jobs and paused updates are always updated: as in Docker, this starts them again.
     /// </summary>
     /// <param name="service">The service as stored.</param>
-    /// <param name="change">Changes the spec in place. It can be called more than once.</param>
+    /// <param name="change">Changes the spec in place, which a <see cref="ServiceBuilder"/> does not. It can be called more than once.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>False if there was nothing to change.</returns>
     /// <exception cref="SwarmException">The new spec is not valid, or a call failed.</exception>

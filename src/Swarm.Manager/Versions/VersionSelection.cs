@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Store;
+using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Manager;
 
@@ -29,13 +31,26 @@ internal static class VersionSelection
             }
 
             IStoreObject newest = DataVersions.FindLatest(state, used);
-            if (newest.Id != used.Id && selected.GetValueOrDefault(key) != newest.Id)
+            if (newest.Id != used.Id && selected.GetValueOrDefault(key) != newest.Id && !WasRolledBackBeforeRestore(state, service, newest))
             {
                 latest[used.Id] = newest;
             }
         }
 
         return latest.Count == 0 ? null : service.Spec.WithTask(Replace(task, latest));
+    }
+
+    // A restored service has no history. Only the time of its rollback shows which versions it has tried.
+    private static bool WasRolledBackBeforeRestore(IStoreReader state, Service service, IStoreObject version)
+    {
+        UpdateStatus? status = service.UpdateStatus;
+        if (status?.State is not (State.RollbackStarted or State.RollbackPaused or State.RollbackCompleted) || status.StartedAt is null)
+        {
+            return false;
+        }
+
+        bool hasHistory = state.ByNamePrefix<Resource>(ServiceRevisions.GetNamePrefix(service.Id)).Any();
+        return !hasHistory && version.Meta?.CreatedAt is { } created && created <= status.StartedAt;
     }
 
     private static TaskSpec Replace(TaskSpec task, Dictionary<string, IStoreObject> latest)

@@ -75,6 +75,7 @@ public sealed class ServiceAndTaskOutputTests
 
         (await manager.CtlAsync("service", "update", "web", "--replicas", "3")).Succeeded();
         Assert.Equal(3UL, manager.Writer.Committed.Get<Service>(id)!.Spec.Replicated.Replicas);
+        (await manager.CtlAsync("service", "update", "web", "--rollback", "--replicas", "2")).FailedWith("combined with --replicas");
         (await manager.CtlAsync("service", "update", "web", "--rollback")).Succeeded();
         Assert.Equal(1UL, manager.Writer.Committed.Get<Service>(id)!.Spec.Replicated.Replicas);
         Assert.Equal("web\n", (await manager.CtlAsync("service", "rm", "web")).Succeeded().Output);

@@ -137,6 +137,31 @@ public sealed class VersionTests
         Assert.Equal("password.v5", (await secrets.CreateVersionAsync("password", Bytes("5"))).Spec.Annotations.Name);
     }
 
+    [Fact]
+    public async Task RemoveOldVersions_KeepsWhatARollbackNeeds()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        SecretOperations secrets = manager.Client.Secrets;
+        await secrets.CreateAsync(
+            new SecretSpec
+            {
+                Annotations = new Annotations { Name = "password" },
+                Data = Bytes("1"),
+            }
+        );
+        await manager.Client.Services.CreateAsync(
+            ServiceBuilder.Replicated("web").Image("web:1").Container(static c => c.Secret("password", "password"))
+        );
+        await secrets.CreateVersionAsync("password", Bytes("2"));
+        await manager.Client.Services.EditAsync("web", static spec => spec.Task.Container.Secrets.Clear());
+
+        Assert.Empty(await secrets.RemoveOldVersionsAsync("password", keep: 1));
+
+        await manager.Client.Services.EditAsync("web", static spec => ServiceBuilder.From(spec).Replicas(2));
+        Assert.Equal(2UL, (await manager.Client.Services.ResolveAsync("web")).Spec.Replicated.Replicas);
+        Assert.Equal(["password"], await secrets.RemoveOldVersionsAsync("password", keep: 1));
+    }
+
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 
     private static async Task<string[]> NamesAsync(TestManager manager, string reference) =>

@@ -94,6 +94,28 @@ public sealed class VersionUpdateTests : IAsyncDisposable
     }
 
     [Fact]
+    public void RolledBackVersion_HistoryIsLostAsInARestore_IsNotTriedAgain()
+    {
+        CreateSecret(_world, 1);
+        string id = CreateService(_world, "web", follows: true, static s =>
+            s.Update = new UpdateConfig { FailureAction = UpdateConfig.Types.FailureAction.Rollback }
+        );
+        _world.OnRun = static t => SecretOf(t) == "password-2" ? TaskState.Failed : TaskState.Running;
+        CreateSecret(_world, 2);
+        _world.Advance(120);
+
+        _world.OnRun = static _ => TaskState.Running;
+        _world.Do(static tx => tx.All<Resource>().ToList().ForEach(revision => tx.Remove<Resource>(revision.Id)));
+        _world.StartNewTerm();
+        _world.Advance(60);
+        Assert.Equal(["password-1", "password-1", "password-1"], _world.Running(id).Select(SecretOf));
+
+        CreateSecret(_world, 3);
+        _world.Advance(60);
+        Assert.Equal(["password-3", "password-3", "password-3"], _world.Running(id).Select(SecretOf));
+    }
+
+    [Fact]
     public void NewVersion_UpdateFails_IsRolledBackAndNotTriedAgain()
     {
         CreateSecret(_world, 1);
