@@ -4,6 +4,7 @@
 #
 #   calibrate [SECONDS]       this machine: CPU, durable writes of 4 KiB, TLS round trips (default: 2 s for each). Most benchmarks run this one first.
 #                             Publish its result with your figures, otherwise they cannot be compared
+#   claims [KEYS] [REQUESTS]  jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, and no test of waiting requests)
 #   costs [ROW...]            time and memory of the control plane for each task
 #   managers [SECONDS] [ROW[:CALLERS]...]
 #                             changes on complete managers with network and disk. ROW is three, control, bulk or one (default: all, 5 s for each)
@@ -44,6 +45,7 @@ with_engine() {
 }
 
 bench_calibrate() { calibrate "$@"; }
+bench_claims() { calibrate 1; exec "$scenarios" claims "$@"; }
 bench_costs() { build_and_run benchmarks/Swarm.Benchmarks costs "$@"; }
 bench_managers() { calibrate; build_and_run benchmarks/Swarm.Benchmarks managers "$@"; }
 bench_converge() { calibrate 1; exec "$scenarios" converge "$@"; }

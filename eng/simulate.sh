@@ -2,6 +2,7 @@
 # Runs a simulation with faults for more seeds than ./test.sh does, or repeats one seed. A simulation that fails prints its seed.
 # usage: eng/simulate.sh NAME [FIRST_SEED] [SEEDS] [ARGUMENT...]      the default of FIRST_SEED is 1
 #
+#   claims FIRST_SEED SEEDS [ACTIONS]    jobs, keys and locks under faults about as long as a lease (default: 1,000 seeds). ACTIONS: as for managers
 #   cluster FIRST_SEED SEEDS [NODES] [TASKS] [FAULTS] [LOSS]
 #                                        a cluster that must run all tasks in the end (default: 500 seeds)
 #   histories FIRST_SEED SEEDS [STEPS]   all operations in random order; checks the rules after each step (default: 1,000 seeds, 60 steps)
@@ -31,6 +32,13 @@ simulate_histories() {
   seeds "${1:-1}" "${2:-1000}"
   export SWARM_HISTORY_STEPS=${3:-60} "${large_generation[@]}"
   build_and_test tests/Swarm.Testing.Tests --filter-method '*RandomHistoryTests.AllOperations_*' --output Detailed
+}
+
+simulate_claims() {
+  seeds "${1:-1}" "${2:-1000}"
+  export "${large_generation[@]}"
+  [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
+  build_and_test tests/Swarm.Hosting.Tests --filter-method '*ClaimSimulationTests.RandomFaults_*'
 }
 
 simulate_hosts() {

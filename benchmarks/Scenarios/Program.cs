@@ -8,6 +8,10 @@ switch (args)
 {
     case ["calibrate", .. string[] rest]:
         return Calibrate.Calibration.Run(rest);
+    case ["claims", .. string[] rest]:
+        return await ClaimLoad.ClaimScenario.RunAsync(rest);
+    case ["claims-host", string directory, string address, string peers]:
+        return await ClaimLoad.ClaimHost.RunAsync(directory, address, peers);
     case ["converge", .. string[] rest]:
         return await Converge.ConvergeScenario.RunAsync(rest);
     case ["docker", .. string[] rest]:

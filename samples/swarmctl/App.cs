@@ -83,6 +83,7 @@ internal static class App
             ServiceCommands.Build(cli),
             StackCommands.Build(cli),
             TaskCommands.Build(cli),
+            WorkCommands.Build(cli),
             new SecretCommands(cli).Build(),
             new ConfigCommands(cli).Build(),
             NetworkCommands.Build(cli),

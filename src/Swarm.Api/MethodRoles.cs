@@ -104,6 +104,9 @@ public static class MethodRoles
         Add(table, Nodes, "/docker.swarmkit.v1.ResourceAllocator/", "AttachNetwork", "DetachNetwork");
         Add(table, Readers, "/docker.swarmkit.v1.Watch/", "Watch");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Backup/", "Save", "Restore");
+        Add(table, Nodes, "/swarm.ext.v1.Claims/", "Renew", "Follow");
+        Add(table, Nodes | Writers, "/swarm.ext.v1.Claims/", "Write");
+        Add(table, Nodes | Readers, "/swarm.ext.v1.Claims/", "List", "ListWork");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Clients/", "Create", "List", "Revoke");
         Add(table, Readers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.DashboardLinks/", "Create");
         Add(table, Nodes, "/swarm.ext.v1.Departure/", "Announce", "AnnounceRestart");
@@ -114,7 +117,6 @@ public static class MethodRoles
         Add(table, Readers, "/swarm.ext.v1.Images/", "List");
         Add(table, Writers, "/swarm.ext.v1.Images/", "Load", "Remove");
         Add(table, Nodes, "/swarm.ext.v1.Jobs/", "Start", "GetRun");
-        Add(table, Nodes, "/swarm.ext.v1.Leases/", "Renew");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ManagerLocator/", "Exchange");
         Add(table, Nodes, "/swarm.ext.v1.Networks/", "Follow");
         Add(table, Nodes, "/swarm.ext.v1.NodeRequests/", "Follow", "ServeExec", "ServeImages", "ReportUsage");

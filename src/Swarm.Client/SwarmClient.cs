@@ -62,6 +62,7 @@ public partial class SwarmClient : IAsyncDisposable
         Events = new EventOperations(calls, this);
         Images = new ImageOperations(calls);
         Jobs = new JobOperations(calls);
+        Work = new WorkOperations(calls);
     }
 
     /// <summary>Creates a client for the manager on this machine. The first call opens the connection.</summary>
@@ -129,6 +130,9 @@ public partial class SwarmClient : IAsyncDisposable
 
     /// <summary>Gets the operations that start the jobs of applications.</summary>
     public virtual JobOperations Jobs { get; }
+
+    /// <summary>Gets the operations for the queues, keyed work, leader-only work and locks of applications.</summary>
+    public virtual WorkOperations Work { get; }
 
     /// <summary>
     /// Creates a client whose reads also work while the managers have no leader, for example after the loss of their majority. Then nobody

@@ -38,6 +38,7 @@ internal static class NodeConfiguration
         [nameof(SwarmNodeOptions.ListenControlApi)] = static (options, key) => options.ListenControlApi = ReadText(key),
         [nameof(SwarmNodeOptions.Managers)] = static (options, key) =>
             options.Managers = ReadText(key).Length == 0 ? null : ReadNumber(key),
+        [nameof(SwarmNodeOptions.MinFencingToken)] = static (options, key) => options.MinFencingToken = ReadLargeNumber(key),
         [nameof(SwarmNodeOptions.Peers)] = static (options, key) => options.Peers = ReadPeers(key),
         [nameof(SwarmNodeOptions.Rebalance)] = static (options, key) => options.Rebalance = ReadWord<RebalanceMode>(key),
         [nameof(SwarmNodeOptions.Secret)] = static (options, key) => options.Secret = ReadText(key),
@@ -105,6 +106,9 @@ internal static class NodeConfiguration
 
     private static int ReadNumber(IConfigurationSection key) =>
         int.TryParse(ReadText(key), CultureInfo.InvariantCulture, out int value) ? value : throw Invalid(key, "must be a whole number");
+
+    private static long ReadLargeNumber(IConfigurationSection key) =>
+        long.TryParse(ReadText(key), CultureInfo.InvariantCulture, out long value) ? value : throw Invalid(key, "must be a whole number");
 
     // .NET would read a number without a colon as days.
     private static TimeSpan ReadTime(IConfigurationSection key)

@@ -89,6 +89,15 @@ public class SwarmNode : IAsyncDisposable
     /// <summary>Gets a task that completes when a start of the node depends on other machines. Such a start can take minutes.</summary>
     internal Task NeedsOthers => _context.NeedsOthers;
 
+    /// <inheritdoc cref="NodeLifeRunner.OwnManager"/>
+    internal Grpc.Core.CallInvoker? OwnManager => _life.OwnManager;
+
+    /// <summary>Sets what is wrong with the lease or the claims of this host, for the health check. Empty if all is well.</summary>
+    internal string ClaimProblem
+    {
+        set => _telemetry.ClaimProblem = value;
+    }
+
     /// <summary>Sets the reason why the declared services are not written yet, for the health check. Empty if there is none.</summary>
     internal string DeclarationProblem
     {

@@ -231,11 +231,18 @@ public sealed class SwarmNodeOptions
     public bool AllowExec { get; set; } = true;
 
     /// <summary>
-    /// Gets or sets the time after which another node can start the leader-only work of this node, if this node fails. If no manager
-    /// responds for two thirds of this time, the work gets a stop request. It then has one fifth of this time to end.
+    /// Gets or sets the time after which another node can get the keys, requests, locks and leader-only work of a failed node.
+    /// If no manager responds for two thirds of this time, the work gets a stop request. It then has one fifth of this time to end.
     /// </summary>
     /// <value>Default: 6 s. From 6 s to 15 s. The nodes of a cluster can have different values.</value>
     public TimeSpan LeaseDuration { get; set; } = LeaseTimes.Default.Duration;
+
+    /// <summary>
+    /// Gets or sets the lowest fencing token for keys, requests, locks and leader-only work of the whole cluster. After the loss of all state,
+    /// tokens start from the clock. Set this option if your database has a higher token, because a clock was ahead.
+    /// </summary>
+    /// <value>Default: 0. From 0 to 2^62. Tokens stay above it after you remove the option.</value>
+    public long MinFencingToken { get; set; }
 
     /// <summary>
     /// Gets or sets whether tasks are stopped when the node stops. If false, tasks that can run without the node continue, for example
@@ -355,9 +362,10 @@ public sealed class SwarmNodeOptions
                 + "Set a shorter path: --listen-control-api PATH (in C#: SwarmNodeOptions.ListenControlApi)."
         );
         Require(
-            LeaseDuration >= LeaseTimes.Default.Duration && LeaseDuration <= LeaseRules.Duration,
+            LeaseDuration >= LeaseTimes.Default.Duration && LeaseDuration <= ClaimLimits.MaxLeaseDuration,
             "SwarmNodeOptions.LeaseDuration must be from 6 s to 15 s"
         );
+        Require(MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken, "SwarmNodeOptions.MinFencingToken must be from 0 to 2^62");
         Require(StartTimeout > TimeSpan.Zero, "SwarmNodeOptions.StartTimeout must be greater than zero");
         Require(
             ClusterTimeout > TimeSpan.Zero || ClusterTimeout == Timeout.InfiniteTimeSpan,

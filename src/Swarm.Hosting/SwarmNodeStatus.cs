@@ -76,6 +76,9 @@ public sealed record SwarmNodeStatus(
     /// <summary>Gets the reason why the services that the program declares are not written yet. Empty if there is none.</summary>
     internal string DeclarationProblem { get; init; } = "";
 
+    /// <summary>Gets what is wrong with the lease or the claims of this host. Empty if all is well.</summary>
+    internal string ClaimProblem { get; init; } = "";
+
     /// <summary>Gets the first exception that a background part has not handled. Empty if there was none. It stays until the application ends.</summary>
     internal string UnhandledError { get; init; } = "";
 

@@ -17,8 +17,14 @@ internal abstract class ManagerFeature
     /// <summary>Gets the names by which other nodes recognize this feature in <c>Peer.Capabilities</c>.</summary>
     public virtual IReadOnlyList<string> Capabilities => [];
 
-    /// <summary>Gets the kinds of resources that only this feature writes. Users cannot change them, and backups omit them.</summary>
+    /// <summary>Gets the kinds of resources that only this feature writes. Users cannot change them.</summary>
     public virtual IReadOnlyList<string> ResourceKinds => [];
+
+    /// <summary>Gets those of the <see cref="ResourceKinds"/> that backups contain. A restore never replaces such a resource.</summary>
+    public virtual IReadOnlyList<string> BackupKinds => [];
+
+    /// <summary>Gets the form in which a backup contains a resource of the <see cref="BackupKinds"/>. Null omits the resource.</summary>
+    public virtual Resource? ToBackup(Resource resource) => resource;
 
     /// <summary>Gets a factory for each controller. These controllers run after <see cref="OrchestrationControllers"/>.</summary>
     /// <param name="admission">The only way for a controller to change the spec of a service.</param>

@@ -9,6 +9,19 @@ internal static class ReservedKinds
 {
     private static readonly string[] Kinds = [.. SwarmManager.AllFeatures.SelectMany(static feature => feature.ResourceKinds)];
 
+    private static readonly Dictionary<string, ManagerFeature> InBackups = SwarmManager
+        .AllFeatures.SelectMany(static feature => feature.BackupKinds, static (feature, kind) => (kind, feature))
+        .ToDictionary(StringComparer.Ordinal);
+
+    /// <summary>Gets the form in which a backup contains an extension or a resource. Null if the backup omits it.</summary>
+    public static IStoreObject? ToBackup(IStoreObject o) =>
+        o switch
+        {
+            _ when !Contains(o) => o,
+            Resource resource => InBackups.GetValueOrDefault(resource.Kind)?.ToBackup(resource),
+            _ => InBackups.ContainsKey(o.Name) ? o : null,
+        };
+
     /// <summary>Checks whether only the managers write the resources of a kind.</summary>
     /// <param name="kind">The kind. Upper and lower case do not matter.</param>
     public static bool Contains(string kind) => Kinds.Contains(kind, StringComparer.OrdinalIgnoreCase);

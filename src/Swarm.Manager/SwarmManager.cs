@@ -102,7 +102,7 @@ public sealed class SwarmManager : IAsyncDisposable
         new BackupFeature(),
         new JobFeature(),
         new RebalanceFeature(),
-        new LeaseFeature(),
+        new ClaimFeature(),
         new ScalingFeature(),
         new GatewayFeature(),
     ];

@@ -40,7 +40,9 @@ public sealed class MethodRolesTests
             ("NodeCA" or "Formation", _) => Joining,
             ("Gateways", "Follow") => Nodes,
             ("DashboardLinks", _) => Readers | AllowedCallers.ExceptWorkers,
-            ("Departure", _) or ("Leases", "Renew") or ("Networks", "Follow") => AllowedCallers.Worker | AllowedCallers.Manager,
+            ("Claims", "Write") => Nodes | Writers,
+            ("Claims", "List" or "ListWork") => Nodes | Readers,
+            ("Departure", _) or ("Claims", "Renew" or "Follow") or ("Networks", "Follow") => AllowedCallers.Worker | AllowedCallers.Manager,
             ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "Jobs" or "Scaling", _) => Nodes,
             ("Control", var name) => name.StartsWith("Get", StringComparison.Ordinal) || name.StartsWith("List", StringComparison.Ordinal)
                 ? Readers

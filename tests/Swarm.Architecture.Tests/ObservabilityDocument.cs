@@ -50,10 +50,10 @@ internal static partial class ObservabilityDocument
     private static partial Regex MeterHeading();
 
     // Name, type, unit, labels, meaning.
-    [GeneratedRegex(@"^\| `(swarm\.[a-z.]+)` \| ([a-z -]+) \| `([^`]+)` \|([^|]*)\| ([^|]+) \|$")]
+    [GeneratedRegex(@"^\| `((?:swarm|messaging)\.[a-z.]+)` \| ([a-z -]+) \| `([^`]+)` \|([^|]*)\| ([^|]+) \|$")]
     private static partial Regex MetricRow();
 
-    [GeneratedRegex(@"^\| `(swarm\.[a-z.]+)` \| `(Swarm\.[A-Za-z.]+)` \|", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^\| `([a-z.]+)` \| `(Swarm\.[A-Za-z.]+)` \|", RegexOptions.Multiline)]
     private static partial Regex ActivityRow();
 
     [GeneratedRegex("`([^`]+)`")]

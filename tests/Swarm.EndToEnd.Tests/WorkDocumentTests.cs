@@ -75,6 +75,76 @@ public sealed class WorkDocumentTests : IDisposable
         Assert.StartsWith("creates invoices with the number ", printed, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [Level(TestLevel.Smoke)]
+    [InlineData("AddJob<SendMail, MailHandler>", "sent the mail of order 7")]
+    [InlineData("AddLocks()", "imports with the fencing token ")]
+    public async Task QueueAndLock_DoWhatThePageSays(string words, string expected)
+    {
+        string printed = await DocumentedCode.RunAsync("docs/queues-keys-locks.md", words, ("/var/lib/app/node", $"{_home}/node"));
+
+        Assert.StartsWith(expected, printed, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task KeyedWork_AfterARestart_ContinuesAtItsCheckpoint()
+    {
+        Task<string> RunAsync(string until) =>
+            DocumentedCode.RunAsync(
+                "docs/queues-keys-locks.md",
+                "AddKeyedWork<TenantSync>",
+                ("/var/lib/app/node", $"{_home}/node"),
+                ("await host.WaitForShutdownAsync();", StopAfter(until))
+            );
+
+        Assert.StartsWith("acme.com imports page 1\n", await RunAsync("page 2"), StringComparison.Ordinal);
+        Assert.DoesNotContain("page 1\n", await RunAsync("page"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Outbox_RelayEndsBeforeItsDelete_EachCommittedOrderHasOneRequest()
+    {
+        string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs/queues-keys-locks.md"));
+        using SqliteConnection database = OpenDatabase();
+        Execute(database, page.Split("```sql")[1].Split("```")[0]);
+        Execute(database, "BEGIN; INSERT INTO outbox VALUES (1), (2); COMMIT; BEGIN; INSERT INTO outbox VALUES (3); ROLLBACK;");
+
+        // The first relay cannot write, so it ends after its first request.
+        string program = $$"""
+            var builder = Host.CreateApplicationBuilder();
+            builder.Services.AddSwarmNode(node => node.StateDirectory = "{{_home}}/node").AddJob<SendMail, Handler>();
+            using IHost host = builder.Build();
+            await host.StartAsync();
+            var queue = host.Services.GetRequiredService<IJobQueue>();
+            await queue.PauseAsync<SendMail>();
+            foreach (string mode in new[] { "ReadOnly", "ReadWrite" })
+            {
+                using var orders = new Microsoft.Data.Sqlite.SqliteConnection("{{database.ConnectionString}};Mode=" + mode);
+                orders.Open();
+                await RelayAsync(orders, queue, default).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                Console.WriteLine(string.Join(' ', (await queue.ListAsync<SendMail>(JobRequestState.Waiting)).Select(r => r.Id)));
+            }
+
+            await host.StopAsync();
+            """;
+        const string Handler =
+            "class Handler : IJobHandler<SendMail> { public async Task HandleAsync(SendMail m, JobAttempt a, CancellationToken c) { } }";
+
+        string printed = await DocumentedCode.RunAsync(
+            "docs/queues-keys-locks.md",
+            "FROM outbox",
+            (
+                "using Swarm.Hosting;",
+                "using Microsoft.Extensions.DependencyInjection; using Microsoft.Extensions.Hosting; using Swarm.Hosting;"
+            ),
+            ("SendMail(int Order);", "SendMail(int Order);" + Handler),
+            ("static async Task RelayAsync", program + "static async Task RelayAsync")
+        );
+
+        Assert.Equal("mail-1\nmail-1 mail-2", printed.Trim());
+        Assert.Equal(0, Execute(database, "DELETE FROM outbox"));
+    }
+
     [Fact]
     public async Task Job_OnRequest_GetsItsArgument()
     {
@@ -182,9 +252,10 @@ public sealed class WorkDocumentTests : IDisposable
 
     // The programs run until someone stops them.
     private static string RunUntil(params string[] outputs) =>
+        "using IHost host = builder.Build(); await host.StartAsync();" + StopAfter(outputs);
+
+    private static string StopAfter(params string[] outputs) =>
         $$"""
-            using IHost host = builder.Build();
-            await host.StartAsync();
             using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
             using var limit = new CancellationTokenSource({{TestLimits.HangSeconds}}000);
             while (!new[] { "{{string.Join("\", \"", outputs)}}" }.All(Console.Output.Contains))

@@ -43,6 +43,7 @@ internal static class ObjectNames
                 $"{s.Services} services"
             )),
             "client" => (await client.Clients.ListAsync(cancellationToken)).Select(static c => new CompletionWord(c.Name, c.Id)),
+            "work" => (await client.Work.ListAsync(cancellationToken)).Select(static w => new CompletionWord(w.Id, "")),
             "image" => (await client.Images.ListAsync(cancellationToken: cancellationToken).ToArrayAsync(cancellationToken))
                 .SelectMany(static r => r.Images)
                 .SelectMany(static i => i.Names)

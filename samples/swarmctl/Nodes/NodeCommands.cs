@@ -6,6 +6,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
+using Claim = Swarm.Api.Ext.Claim;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -84,30 +85,31 @@ internal static class NodeCommands
         }
     }
 
+    // Resources need only one call, and can also be read while the managers have no leader.
     private static async Task<string[]> ReadLeaderOnlyWorkAsync(Invocation run, Node node)
     {
-        const string Kind = "swarm.ext.v1.lease";
-        const string Prefix = Kind + ".";
+        const string Kind = "swarm.ext.v1.claim";
+        const string Prefix = "leader/";
         try
         {
-            ListResourcesResponse leases = await new Control.ControlClient(run.Client.Invoker).ListResourcesAsync(
-                new ListResourcesRequest
-                {
-                    Filters = new() { Kind = Kind, NamePrefixes = { Prefix } },
-                },
+            // With a filter for the kind, the manager would sort the requests of all jobs.
+            ListResourcesResponse claims = await new Control.ControlClient(run.Client.Invoker).ListResourcesAsync(
+                new ListResourcesRequest { Filters = new() { IdPrefixes = { Prefix } } },
                 cancellationToken: run.Cancellation
             );
             return
             [
-                .. leases
-                    .Resources.Where(r => r.Payload is { } payload && payload.TryUnpack(out Api.Ext.Lease lease) && lease.NodeId == node.Id)
-                    .Select(static r => r.Annotations.Name[Prefix.Length..])
+                .. claims
+                    .Resources.Where(static r => r.Kind == Kind && r.Payload?.Is(Claim.Descriptor) == true)
+                    .Select(static r => r.Payload.Unpack<Claim>())
+                    .Where(c => c.State == Claim.Types.State.Running && c.NodeId == node.Id)
+                    .Select(static c => c.Work[Prefix.Length..])
                     .Order(StringComparer.Ordinal),
             ];
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unimplemented or StatusCode.InvalidArgument or StatusCode.NotFound)
         {
-            // Managers of SwarmKit have no leases, and reject a kind that they do not know.
+            // Managers of SwarmKit have no claims.
             return [];
         }
         catch (RpcException e)

@@ -12,6 +12,7 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Http;
+using Claim = System.Security.Claims.Claim;
 
 namespace Swarm.Dashboard.Login;
 

@@ -11,7 +11,8 @@ namespace Swarm.Hosting;
 /// Degraded: the node cannot run new tasks, for example because its disk is full. Or an executor does not work. Or the
 /// certificate could not be renewed, and less than a quarter of its lifetime is left. Or a cluster with
 /// <see cref="SwarmNodeOptions.Peers"/> has fewer managers than it should have. Or a manager is not reachable, or the cluster has
-/// two managers. Or a service that the program declares cannot be written.
+/// two managers. Or a service that the program declares cannot be written. Or the host has no lease for its keys and requests, or
+/// such work ignores its stop request.
 /// Unhealthy: all other cases.
 /// The description lists each problem. The data contain the state of the session, the leader, the certificate and each executor.
 /// </remarks>
@@ -132,6 +133,11 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
         if (status.DeclarationProblem.Length > 0)
         {
             yield return status.DeclarationProblem;
+        }
+
+        if (status.ClaimProblem.Length > 0)
+        {
+            yield return status.ClaimProblem;
         }
 
         if (status.AgentProblem.Length > 0)

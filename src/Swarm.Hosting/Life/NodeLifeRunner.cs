@@ -79,6 +79,9 @@ internal sealed class NodeLifeRunner : IDisposable
     /// <summary>Gets the replicated log of the manager part, also while the manager part is starting. Null if there is none.</summary>
     public ManagerConsensus? Consensus => _manager.Consensus;
 
+    /// <summary>Gets the calls to the manager part, if it can forward them to the leader. Otherwise null. Thread-safe.</summary>
+    public Grpc.Core.CallInvoker? OwnManager => _manager.HasLeader ? _manager.ControlApi : null;
+
     /// <summary>Gets a client that calls the manager part, or another manager. Thread-safe.</summary>
     public SwarmClient Client { get; }
 

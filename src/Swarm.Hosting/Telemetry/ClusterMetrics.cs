@@ -9,6 +9,7 @@ using Swarm.Scheduler;
 using Swarm.Store;
 using HostStatus = Swarm.Api.Ext.HostStatus;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
+using WorkStatus = Swarm.Api.Ext.WorkStatus;
 
 namespace Swarm.Hosting;
 
@@ -114,6 +115,12 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             "{problem}",
             "Problems that an operator must solve, with the name of the node or the service"
         );
+        meter.CreateObservableGauge(
+            "swarm.cluster.work.claims",
+            ClaimsOfWork,
+            "{claim}",
+            "Requests, keys, leader-only work and locks that are waiting, running or failed"
+        );
         meter.CreateObservableGauge("swarm.cluster.objects", () => OfState("kind", CountObjects), "{object}", "Stored objects by kind");
     }
 
@@ -139,6 +146,26 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
                 yield return new Measurement<double>((end - time.GetUtcNow()).TotalSeconds, [.. node(), new("host", host.Host)]);
             }
         }
+    }
+
+    private IEnumerable<Measurement<long>> ClaimsOfWork()
+    {
+        if (manager() is not { Writer.IsLeading: true } leader)
+        {
+            yield break;
+        }
+
+        foreach (Resource resource in leader.Writer.Committed.ResourcesByKind(ClaimIds.WorkResourceKind))
+        {
+            if (resource.Payload is { } payload && payload.TryUnpack(out WorkStatus work) && !work.IsRemoved)
+            {
+                yield return Measure(work.Work, "waiting", work.Waiting);
+                yield return Measure(work.Work, "running", work.Running);
+                yield return Measure(work.Work, "failed", work.Failed);
+            }
+        }
+
+        Measurement<long> Measure(string id, string state, long count) => new(count, [.. node(), new("work", id), new("state", state)]);
     }
 
     private IEnumerable<Measurement<long>> Problems() =>

@@ -30,6 +30,9 @@ internal sealed class NodeTelemetry : IDisposable
     /// <summary>The reason why the declared services are not written yet. Otherwise empty.</summary>
     public volatile string DeclarationProblem = "";
 
+    /// <summary>What is wrong with the lease or the claims of this host. Otherwise empty.</summary>
+    public volatile string ClaimProblem = "";
+
     // The start of a task can include the download of an image.
     private static readonly InstrumentAdvice<double> StartDurations = new()
     {
@@ -161,6 +164,7 @@ internal sealed class NodeTelemetry : IDisposable
             ExpectedManagers = CountExpectedManagers(options),
             MissingManagers = MissingManagers(),
             DeclarationProblem = DeclarationProblem,
+            ClaimProblem = ClaimProblem,
             UnhandledError = Volatile.Read(ref _unhandledError) ?? "",
             OwnAddress = options.Advertise.Length > 0 ? options.Advertise : options.Listen,
         };

@@ -28,7 +28,7 @@ internal static class HostedWork
     {
         try
         {
-            await RunAsync<T>(context.Services, stop);
+            await RunAsync<T>(context.Services, onStarted: null, stop);
         }
         catch (Exception e) when (!(e is OperationCanceledException && stop.IsCancellationRequested))
         {
@@ -39,10 +39,12 @@ internal static class HostedWork
 
     /// <summary>Creates a hosted service and runs it. Does not log its exception.</summary>
     /// <param name="services">The services for the constructor.</param>
+    /// <param name="onStarted">Called after the start of the service. Can be null.</param>
     /// <param name="stop">Requests the service to stop.</param>
     /// <returns>Completes after the service has stopped. It has the exception of the service.</returns>
     public static async Task RunAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         IServiceProvider services,
+        Action? onStarted,
         CancellationToken stop
     )
         where T : class, IHostedService
@@ -56,7 +58,7 @@ internal static class HostedWork
         );
         try
         {
-            await RunAsync(service, stop, end.Token);
+            await RunAsync(service, onStarted, stop, end.Token);
         }
         finally
         {
@@ -72,12 +74,13 @@ internal static class HostedWork
         }
     }
 
-    private static async Task RunAsync(IHostedService service, CancellationToken stop, CancellationToken end)
+    private static async Task RunAsync(IHostedService service, Action? onStarted, CancellationToken stop, CancellationToken end)
     {
         var mustStop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using CancellationTokenRegistration registration = stop.Register(() => mustStop.TrySetResult());
 
         await service.StartAsync(end);
+        onStarted?.Invoke();
         Task ended = (service as BackgroundService)?.ExecuteTask ?? mustStop.Task;
 
         // Task.WhenAny would continue on the thread pool, where a simulation cannot follow.

@@ -112,7 +112,7 @@ public static class SwarmBuilderJobExtensions
 
             // Code cannot be killed. But work that ignores its token must not prevent all later runs.
             await HostedWork
-                .RunAsync<T>(task.Services, end.Token)
+                .RunAsync<T>(task.Services, onStarted: null, end.Token)
                 .WaitAsync(timeout + SwarmDefaults.StopGracePeriod ?? Timeout.InfiniteTimeSpan, task.Time, CancellationToken.None);
 
             // Work that returns because of its token has not completed.

@@ -21,8 +21,8 @@ internal static class BackupContent
             .Empty<IStoreObject>()
             .Concat(state.All<Cluster>().Select(GetClusterSettings))
             .Concat(state.All<Node>().Select(GetNodeSummary))
-            .Concat(state.All<Extension>().Where(IsFromUser))
-            .Concat(state.All<Resource>().Where(IsFromUser))
+            .Concat(state.All<Extension>().Select(ReservedKinds.ToBackup).OfType<IStoreObject>())
+            .Concat(state.All<Resource>().Select(ReservedKinds.ToBackup).OfType<IStoreObject>())
             .Concat(state.All<Network>())
             .Concat(state.All<Secret>())
             .Concat(state.All<Config>())
@@ -81,10 +81,6 @@ internal static class BackupContent
             Program = program,
         };
     }
-
-    // The certificates of clients belong to one cluster, so a restore must not list revoked clients again. Leases belong to running
-    // programs.
-    private static bool IsFromUser(IStoreObject o) => !ReservedKinds.Contains(o);
 
     private static void Add(StoreSnapshot chunk, IStoreObject o)
     {

@@ -26,6 +26,12 @@ internal static class RestoreObjects
             return true;
         }
 
+        // Running applications create the same kinds, work and keys. Their state is newer than that of the backup.
+        if (ReservedKinds.Contains(o))
+        {
+            return o is Extension ? state.GetByName<Extension>(o.Name) is not null : Find(state, o) is not null;
+        }
+
         if (Find(state, o) is not { } stored)
         {
             // A cluster has only one ingress network, and no service refers to its id. If this network is in use, it cannot be replaced.

@@ -59,6 +59,8 @@ internal sealed class TestNodeHost : IAsyncDisposable
 
     public SwarmNode Node { get; }
 
+    public IServiceProvider Services => _services;
+
     /// <summary>Starts the node, then the other hosted services.</summary>
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Grpc.Core;
+using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -21,6 +22,8 @@ internal sealed class TestManager : IAsyncDisposable
 
     private readonly LocalProposer _proposer;
     private readonly WatchService _watch;
+    private readonly LeaseRenewals _leases;
+    private readonly ClaimService _claims;
     private readonly IAsyncDisposable _listener;
     private readonly IRpcConnection _connection;
 
@@ -43,6 +46,10 @@ internal sealed class TestManager : IAsyncDisposable
         _proposer = new LocalProposer(mailbox);
         Writer = new StoreWriter(new StoreWriterOptions { DetectMutation = true }, _proposer, [], mailbox, seed: 1);
         _watch = new WatchService(Writer, new ThreadPoolMailboxFactory(TimeProvider.System).Create("watch"), watches);
+
+        // These two are not started, so the leases of a test never expire.
+        _leases = new LeaseRenewals(Writer, mailbox, _ => Task.FromResult(Writer.Committed), NullLogger.Instance);
+        _claims = new ClaimService(Writer, _leases, mailbox, _ => Task.FromResult(Writer.Committed), NullLogger.Instance);
         InMemoryHost host = new InMemoryNetwork().AddHost("host", new ThreadPoolMailboxFactory(TimeProvider.System).Create("host"));
         _listener = host.Listen(
             Socket,
@@ -55,6 +62,7 @@ internal sealed class TestManager : IAsyncDisposable
                 Api.Ext.Revisions.BindService(new RevisionService(Writer, Admission)),
                 Api.Ext.Rebalancing.BindService(new RebalanceService(Writer, Time)),
                 Api.Ext.Images.BindService(Images),
+                Api.Ext.Claims.BindService(_claims),
                 .. others ?? [],
             ],
             source,
@@ -158,6 +166,8 @@ internal sealed class TestManager : IAsyncDisposable
     {
         await _connection.DisposeAsync();
         await _watch.DisposeAsync();
+        await _claims.DisposeAsync();
+        await _leases.DisposeAsync();
         await _listener.DisposeAsync();
         _proposer.Dispose();
     }

@@ -130,33 +130,26 @@ public sealed class CommandTests
     }
 
     [Fact]
-    public async Task NodeInspect_NodeWithLeases_ShowsItsLeaderOnlyWork()
+    public async Task NodeInspect_NodeWithClaims_ShowsItsLeaderOnlyWork()
     {
         await using TestManager manager = await TestManager.StartAsync();
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         await manager.PutAsync(TestObjects.Node("n2", "node-2"));
-        await manager.PutAsync(
-            new Extension
-            {
-                Id = "leases",
-                Annotations = new Annotations { Name = "swarm.ext.v1.lease" },
-            }
-        );
-        foreach ((string work, string holder) in new[] { ("Shop.Reports", "n1"), ("Shop.Invoices", "n1"), ("Shop.Released", "") })
+        (string, bool)[] claims = [("leader/shop.reports", true), ("leader/shop.invoices", true), ("leader/lost", false), ("key/a", true)];
+        foreach ((string work, bool isRunning) in claims)
         {
-            await manager.PutAsync(
-                new Resource
-                {
-                    Id = work,
-                    Kind = "swarm.ext.v1.lease",
-                    Annotations = new Annotations { Name = $"swarm.ext.v1.lease.{work}" },
-                    Payload = Google.Protobuf.WellKnownTypes.Any.Pack(new Api.Ext.Lease { NodeId = holder }),
-                }
-            );
+            var claim = new Api.Ext.Claim
+            {
+                Work = work,
+                Key = "0",
+                NodeId = "n1",
+                State = isRunning ? Api.Ext.Claim.Types.State.Running : Api.Ext.Claim.Types.State.Waiting,
+            };
+            await manager.WriteAsync(tx => Swarm.Manager.ClaimRecords.Write(tx, claim));
         }
 
         Assert.Matches(
-            "Leader-only Work +: Shop.Invoices, Shop.Reports\n",
+            "Leader-only Work +: shop.invoices, shop.reports\n",
             (await manager.CtlAsync("node", "inspect", "n1")).Succeeded().Output
         );
         Assert.DoesNotContain(

@@ -46,7 +46,12 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             _voters = leader.Node.Consensus!.Node.Members.Voters;
         }
 
-        string? problem = FindFailedStart() ?? FindFalseHealth() ?? FindRepeatedToken() ?? ObserveSchedule() ?? FindStorageViolation();
+        string? problem = FindFailedStart()
+            ?? FindFalseHealth()
+            ?? FindRepeatedToken()
+            ?? ObserveSchedule()
+            ?? FindStorageViolation()
+            ?? hosts.Shop.Violation;
         if (problem is not null)
         {
             throw new BrokenRuleException(problem);
@@ -73,6 +78,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         StoreView state = leader.Writer.Committed;
         return FindWrongNodes(leader)
             ?? FindWrongTasks(state)
+            ?? hosts.Shop.FindProblem(state)
             ?? FindWrongCertificate(state)
             ?? (faultsEnded is { } end ? FindLostRun(end) : null)
             ?? FindOtherState(state);

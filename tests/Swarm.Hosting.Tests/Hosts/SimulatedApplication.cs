@@ -85,22 +85,6 @@ internal sealed class SimulatedApplication
         }
     }
 
-    // The base class would run the work on the thread pool.
-    private abstract class SimulatedService : BackgroundService
-    {
-        private Task? _work;
-
-        public override Task? ExecuteTask => _work;
-
-        public override Task StartAsync(CancellationToken cancellationToken)
-        {
-            _work = ExecuteAsync(cancellationToken);
-            return Task.CompletedTask;
-        }
-
-        public override Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-    }
-
     private sealed class Report(Place place, InProcessTaskContext task, TimeProvider time) : SimulatedService
     {
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)

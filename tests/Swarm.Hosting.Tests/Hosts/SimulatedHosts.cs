@@ -66,6 +66,7 @@ internal sealed class SimulatedHosts : IDisposable
         // With a short delay, managers are replaced during other faults.
         _replacementDelay = TimeSpan.FromSeconds(Pick(20, 20, 30, 30, 45, 60, 60, 300));
         Authority = new SimulatedAuthority(Loop);
+        Shop = new Claims.SimulatedShop(Loop);
         _rules = new HostRules(this, _managers);
     }
 
@@ -74,6 +75,8 @@ internal sealed class SimulatedHosts : IDisposable
     public IReadOnlyList<SimulatedMachine> Machines { get; }
 
     public SimulatedApplication Application { get; } = new();
+
+    public Claims.SimulatedShop Shop { get; }
 
     public SimulatedStorage Storage { get; } = new();
 
@@ -124,6 +127,7 @@ internal sealed class SimulatedHosts : IDisposable
 
         Note($"- {fault}");
         Effects[$"{fault.Kind}"] = Effects.GetValueOrDefault($"{fault.Kind}") + 1;
+        Shop.Open();
         Application.Load += _random.Next(SimulatedApplication.LoadPerReplica / 2);
         switch (fault.Kind)
         {
@@ -178,6 +182,7 @@ internal sealed class SimulatedHosts : IDisposable
     public void Settle(bool withSchedule)
     {
         Note("- all faults end");
+        Shop.Close();
         Heal();
         DateTimeOffset start = Loop.Now;
         string? problem;
@@ -377,6 +382,7 @@ internal sealed class SimulatedHosts : IDisposable
         node.Services.AddSingleton<INodeNetworks>(machine.Networks);
         node.Services.AddSingleton(Storage.CreatePlugins(machine.Name));
         Application.AddTo(node, machine.Name);
+        Shop.AddTo(node);
     }
 
     // Small limits let rare branches run, such as the split of a write or of a message.

@@ -70,7 +70,14 @@ internal sealed class FailoverWorld
     {
         foreach (SimulatedNode node in Nodes.OrderBy(n => n != holder))
         {
-            new LeaseRunner(["work"], node.Node.ConnectToManagerAsync, WorkAsync, _mailboxes[node], node.Name, NullLogger.Instance).Start();
+            Claims.LeaderOnlyRunner.Start(
+                ["work"],
+                node.Node.ConnectToManagerAsync,
+                WorkAsync,
+                _mailboxes[node],
+                node.Name,
+                NullLogger.Instance
+            );
             Measure(() => Terms == 1);
         }
 

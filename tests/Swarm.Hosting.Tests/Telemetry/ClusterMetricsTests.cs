@@ -62,6 +62,33 @@ public sealed class ClusterMetricsTests : IDisposable
         await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => Read("swarm.cluster.tasks.crashing", node) is [1]));
     }
 
+    [Fact]
+    public async Task Job_WithoutAHost_ReportsItsRequestsByState()
+    {
+        const string Metric = "swarm.cluster.work.claims";
+        const string Job = "job/mail";
+        await using SwarmNode node = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
+        await node.StartAsync(TestContext.Current.CancellationToken);
+        await node.Manager!.Writer.SubmitAsync(
+            "test",
+            static tx => Swarm.Manager.ClaimTransaction.Run(tx, AddJob),
+            TestContext.Current.CancellationToken
+        );
+
+        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => Read(Metric, node, ("work", Job), ("state", "waiting")) is [2]));
+
+        Assert.Equal([0], Read(Metric, node, ("work", Job), ("state", "running")));
+        Assert.Equal([1], Read(Metric, node, ("work", Job), ("state", "failed")));
+
+        static void AddJob(Swarm.Manager.ClaimTransaction claims)
+        {
+            Swarm.Manager.ClaimRecords.Write(claims.Store, new Api.Ext.WorkStatus { Work = Job });
+            claims.Enqueue(new Api.Ext.Claim { Work = Job, Key = "a" });
+            claims.Enqueue(new Api.Ext.Claim { Work = Job, Key = "b" });
+            claims.End(new Api.Ext.Claim { Work = Job, Key = "c" }, Api.Ext.Claim.Types.State.Failed);
+        }
+    }
+
     private static Task Fail(InProcessTaskContext context, CancellationToken stop) =>
         Task.FromException(new InvalidOperationException($"{context.TaskName} is broken"));
 

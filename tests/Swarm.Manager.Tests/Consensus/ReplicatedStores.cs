@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Grpc.Core;
+using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -199,7 +200,15 @@ internal sealed class ReplicatedStores
             Node = new RaftNode(options, disk.Recover(), disk, Proposer, transport, Proposer, MailboxWorkQueue.CreateAll(Host), Host.Time);
             transport.Attach(Node);
             Proposer.Attach(Node);
-            Writer = new StoreWriter(new StoreWriterOptions(), Proposer, [], Host.Create("store"), group.Loop.Seed);
+            Writer = new StoreWriter(
+                new StoreWriterOptions(),
+                Proposer,
+                [static () => new ClaimController()],
+                Host.Create("store"),
+                group.Loop.Seed
+            );
+            var leases = new LeaseRenewals(Writer, Host.Create("leases"), Proposer.ReadAsync, NullLogger.Instance);
+            var claims = new ClaimService(Writer, leases, Host.Create("claims"), Proposer.ReadAsync, NullLogger.Instance);
             Group = new ManagerMembership(
                 Writer,
                 Node,
@@ -223,13 +232,15 @@ internal sealed class ReplicatedStores
                     Forwarding.Wrap(RaftMembership.BindService(new RaftMembershipService(Group, Table))),
                     Forwarding.Wrap(Control.BindService(new ControlService(Writer, group._issuer, read: group._reads(this)))),
                     Api.Health.BindService(Health),
-                    Forwarding.Wrap(Api.Ext.Leases.BindService(new LeaseService(Writer, Host.Create("leases"), Proposer.ReadAsync))),
+                    Forwarding.Wrap(Api.Ext.Claims.BindService(claims)),
                     Api.Ext.Peer.BindService(new PeerService("", [RaftTransport.LinkFeature])),
                     .. group._services(this).Select(Forwarding.Wrap),
                 ],
                 credentials,
                 rpc
             );
+            leases.Start();
+            claims.Start();
             Writer.Start();
             Roles.Start();
         }

@@ -22,7 +22,7 @@ public sealed class MethodRoleTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
-    public void Table_HoldsEveryKindOfRule() => Assert.Equal(8, MethodRoles.All.Values.Distinct().Count());
+    public void Table_HoldsEveryKindOfRule() => Assert.Equal(10, MethodRoles.All.Values.Distinct().Count());
 
     [Fact]
     public Task NoCertificate_MayOnlyJoin() =>

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Swarm.Hosting;
+
+namespace ClaimLoad;
+
+/// <summary>One process of <see cref="ClaimScenario"/>. It reads a command and a number from each line, and responds with one number.</summary>
+internal sealed class ClaimHost(IJobQueue jobs, IKeySet<ClaimHost.Tenant> tenants, IClusterLocks locks, SwarmNode node)
+{
+    private static readonly ConcurrentQueue<double> Latencies = new();
+    private static int _handled;
+    private static int _starts;
+    private static int _stops;
+
+    public static async Task<int> RunAsync(string directory, string address, string peers)
+    {
+        HostApplicationBuilder builder = Host.CreateApplicationBuilder();
+        builder.Logging.AddFilter("", LogLevel.Error).AddConsole(static console => console.LogToStandardErrorThreshold = LogLevel.Trace);
+        builder.Services.AddSingleton<ClaimHost>();
+        builder
+            .Services.AddSwarmNode(options =>
+            {
+                options.Peers = peers.Split(',');
+                options.Secret = "0123456789abcdefghijklmnopqrstuvwxyz";
+                options.Hostname = Path.GetFileName(directory);
+                options.Listen = address;
+                options.StateDirectory = directory;
+            })
+            .AddJob<Mail, MailHandler>(static job => job.Concurrency = 100)
+            .AddKeyedWork<Tenant>("tenant")
+            .AddLocks();
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        ClaimHost commands = host.Services.GetRequiredService<ClaimHost>();
+
+        // The read blocks, so it must not use the thread pool.
+        while (await Task.Factory.StartNew(Console.ReadLine, default, TaskCreationOptions.LongRunning, TaskScheduler.Default) is { } line)
+        {
+            string[] words = line.Split(' ');
+            Console.WriteLine(await commands.ExecuteAsync(words[0], int.Parse(words[1], null)));
+        }
+
+        return 0;
+    }
+
+    public static double Median(IEnumerable<double> values)
+    {
+        double[] sorted = [.. values.Order()];
+        return sorted[sorted.Length / 2];
+    }
+
+    private async Task<double> ExecuteAsync(string command, int count)
+    {
+        switch (command)
+        {
+            case "enqueue":
+                await Task.WhenAll(Enumerable.Range(0, count).Select(_ => EnqueueAsync(ClaimScenario.RequestsOfCaller)));
+                return 0;
+            case "probe":
+                // All processes of a machine have the same monotonic clock.
+                await jobs.RunAsync(new Mail(Stopwatch.GetTimestamp()));
+                return 0;
+            case "pause":
+                await (count == 1 ? jobs.PauseAsync<Mail>() : jobs.ResumeAsync<Mail>());
+                return 0;
+            case "keys":
+                await tenants.SetAsync(Enumerable.Range(0, count).Select(static i => $"tenant-{i}.example.com"));
+                return 0;
+            case "lock":
+                long started = Stopwatch.GetTimestamp();
+                IClusterLock held = await locks.AcquireAsync("import");
+                await held.DisposeAsync();
+                return Stopwatch.GetElapsedTime(started).TotalMilliseconds;
+            default:
+                return Read(command);
+        }
+    }
+
+    private double Read(string name) =>
+        name switch
+        {
+            "manager" => node.Manager is null ? 0 : 1,
+            "leader" => node.Manager is { Writer.IsLeading: true } ? 1 : 0,
+            "handled" => _handled,
+            "running" => _starts - _stops,
+            "stops" => _stops,
+            "latency" => Median(Latencies),
+            "memory" => Environment.WorkingSet / 1024.0 / 1024,
+            _ => throw new ArgumentException(name),
+        };
+
+    private async Task EnqueueAsync(int requests)
+    {
+        for (int i = 0; i < requests; i++)
+        {
+            await jobs.EnqueueAsync(new Mail(Sent: 0));
+        }
+    }
+
+    internal sealed record Mail(long Sent);
+
+    internal sealed class MailHandler : IJobHandler<Mail>
+    {
+        public Task HandleAsync(Mail request, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            if (request.Sent > 0)
+            {
+                Latencies.Enqueue(Stopwatch.GetElapsedTime(request.Sent).TotalMilliseconds);
+            }
+
+            Interlocked.Increment(ref _handled);
+            return Task.CompletedTask;
+        }
+    }
+
+    internal sealed class Tenant : BackgroundService
+    {
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            Interlocked.Increment(ref _starts);
+            await Task.Delay(Timeout.Infinite, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Interlocked.Increment(ref _stops);
+        }
+    }
+}

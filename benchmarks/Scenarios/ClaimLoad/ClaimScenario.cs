@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+
+namespace ClaimLoad;
+
+/// <summary>Measures jobs, keys and locks on three processes, with disks and TLS.</summary>
+internal sealed class ClaimScenario(List<Process> hosts)
+{
+    public const int RequestsOfCaller = 500;
+
+    private const int Callers = 64;
+    private const int Probes = 600;
+
+    // The first rounds let the JIT compiler optimize the code.
+    private const int WarmUpRounds = 2;
+    private const int Rounds = 3;
+
+    public static async Task<int> RunAsync(string[] args)
+    {
+        int keys = args.Length > 0 ? int.Parse(args[0], null) : 10_000;
+        int waiting = args.Length > 1 ? int.Parse(args[1], null) : 0;
+        string parent = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
+        string directory = Path.Combine(parent, $"claims-{Environment.ProcessId}");
+        string[] peers = [FindAddress(), FindAddress(), FindAddress()];
+        List<Process> hosts = [.. peers.Select((address, i) => Start(Path.Combine(directory, $"host-{i}"), address, peers))];
+        try
+        {
+            await new ClaimScenario(hosts).MeasureAsync(keys, waiting);
+            return 0;
+        }
+        finally
+        {
+            hosts.ForEach(Kill);
+            Directory.Delete(directory, recursive: true);
+        }
+    }
+
+    private static string FindAddress()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        return $"{listener.LocalEndpoint}";
+    }
+
+    private static Process Start(string directory, string address, string[] peers) =>
+        Process.Start(
+            new ProcessStartInfo(Environment.ProcessPath!, ["claims-host", directory, address, string.Join(',', peers)])
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+            }
+        )!;
+
+    private static void Kill(Process host)
+    {
+        host.Kill();
+        host.WaitForExit();
+        host.Dispose();
+    }
+
+    private static async Task<double> CallAsync(Process host, string command, int count = 0)
+    {
+        await host.StandardInput.WriteLineAsync($"{command} {count}");
+        return double.Parse(await host.StandardOutput.ReadLineAsync() ?? throw new IOException("a host has ended"), null);
+    }
+
+    private async Task MeasureAsync(int keys, int waiting)
+    {
+        await WaitAsync("manager", hosts.Count);
+        await CallAllAsync("lock");
+        Console.WriteLine("| work | result |\n|---|---|");
+
+        var time = Stopwatch.StartNew();
+        await CallAsync(hosts[0], "keys", keys);
+        await WaitAsync("running", keys);
+        Console.WriteLine($"| {keys:N0} keys in new processes, until all run | {time.Elapsed.TotalSeconds:0.0} s |");
+        await PrintMemoryAsync("with a third of these keys");
+        await (waiting == 0 ? MeasureCallsAsync() : FillAsync(waiting));
+
+        // The longest wait includes an election. With a full queue, the new leader must also read it.
+        Process killed = hosts[Array.IndexOf(await CallAllAsync("leader"), 1)];
+        hosts.Remove(killed);
+        time.Restart();
+        Kill(killed);
+        await WaitAsync("running", keys);
+        Console.WriteLine($"| after kill -9 of the leader, until all keys run again | {time.Elapsed.TotalSeconds:0.0} s |");
+        if (waiting > 0)
+        {
+            time.Restart();
+            await CallAsync(hosts[0], "pause", 0);
+            await WaitAsync("handled", waiting / RequestsOfCaller * RequestsOfCaller);
+            Console.WriteLine($"| until two hosts have run the waiting requests | {time.Elapsed.TotalSeconds:0.0} s |");
+        }
+
+        Console.WriteLine($"| keys that have stopped on the other hosts | {(await CallAllAsync("stops")).Sum()} |");
+    }
+
+    private async Task MeasureCallsAsync()
+    {
+        var rates = new List<double>();
+        for (int round = 1; round <= WarmUpRounds + Rounds; round++)
+        {
+            var time = Stopwatch.StartNew();
+            await EnqueueAsync(Callers);
+            await WaitAsync("handled", round * Callers * RequestsOfCaller);
+            rates.Add(Callers * RequestsOfCaller / time.Elapsed.TotalSeconds);
+        }
+
+        Console.WriteLine(
+            $"| empty jobs per second, {Callers} callers | {ClaimHost.Median(rates[WarmUpRounds..]):N0} (first round: {rates[0]:N0}) |"
+        );
+        var locks = new List<double>();
+        for (int i = 0; i < Probes; i++)
+        {
+            await CallAsync(hosts[i % hosts.Count], "probe");
+            locks.Add(await CallAsync(hosts[i % hosts.Count], "lock"));
+        }
+
+        Console.WriteLine($"| from enqueue to start, idle | {ClaimHost.Median(await CallAllAsync("latency")):0.0} ms |");
+        Console.WriteLine($"| acquire and release a free lock | {ClaimHost.Median(locks):0.0} ms |");
+    }
+
+    private async Task FillAsync(int waiting)
+    {
+        await CallAsync(hosts[0], "pause", 1);
+        var time = Stopwatch.StartNew();
+        await EnqueueAsync(waiting / RequestsOfCaller);
+        Console.WriteLine($"| enqueue {waiting:N0} requests of a paused job | {time.Elapsed.TotalSeconds:0.0} s |");
+        await PrintMemoryAsync("with these requests");
+    }
+
+    private async Task PrintMemoryAsync(string state) =>
+        Console.WriteLine($"| memory of a host {state} | {ClaimHost.Median(await CallAllAsync("memory")):0} MiB |");
+
+    private Task<double[]> EnqueueAsync(int callers) =>
+        Task.WhenAll(hosts.Select((host, i) => CallAsync(host, "enqueue", (callers + i) / hosts.Count)));
+
+    private Task<double[]> CallAllAsync(string command) => Task.WhenAll(hosts.Select(host => CallAsync(host, command)));
+
+    private async Task WaitAsync(string counter, int sum)
+    {
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(5));
+        while ((await CallAllAsync(counter)).Sum() < sum)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(50), timeout.Token);
+        }
+    }
+}

@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using System.Globalization;
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api.Ext;
+using Swarm.Client;
+using Swarm.Core;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The commands <c>swarmctl work …</c>.</summary>
+internal static class WorkCommands
+{
+    private const int DefaultLimit = 100;
+    private const int MaxLimit = 1_000_000;
+
+    /// <summary>Creates the commands.</summary>
+    /// <param name="cli">The environment of the run.</param>
+    /// <returns>The group of commands.</returns>
+    public static Command Build(Cli cli) =>
+        Cli.CreateGroup(
+            "work",
+            "Manage the queues, keyed work, leader-only work and locks of applications",
+            ChangeKeys(cli, "cancel", "Cancel requests, or remove keys with their checkpoints", static (run, work, key) =>
+                run.Client.Work.CancelAsync(work, key, run.Cancellation)
+            ),
+            ChangeKeys(cli, "delete", "Delete requests that do not run", static (run, work, key) =>
+                run.Client.Work.DeleteAsync(work, key, run.Cancellation)
+            ),
+            List(cli),
+            ChangeWork(cli, "pause", "Pause a job: running requests continue, and no others start", static (run, work) =>
+                run.Client.Work.PauseAsync(work, run.Cancellation)
+            ),
+            Ps(cli),
+            Remove(cli),
+            ChangeWork(cli, "resume", "End the pause of a job", static (run, work) => run.Client.Work.ResumeAsync(work, run.Cancellation)),
+            Retry(cli),
+            Revoke(cli)
+        );
+
+    private static Argument<string> WorkArgument() =>
+        new("work name") { Description = "Name or ID of the work, for example sendmail, job/sendmail or locks" };
+
+    private static Command List(Cli cli)
+    {
+        var flags = new ListFlags();
+        return cli.CreateCommand("ls", "List all work", flags.Symbols, async run =>
+        {
+            WorkSummary[] all = Names.Sort(await run.Client.Work.ListAsync(run.Cancellation), static w => w.Id);
+            Struct[] messages = [.. all.Select(ToMessage)];
+            run.PrintList(flags, messages, static m => ForeignText.Clean(m.Fields["id"].StringValue), () => WorkTable(all));
+        });
+    }
+
+    private static Command Ps(Cli cli)
+    {
+        Argument<string> work = WorkArgument();
+        Option<string?> state = Flag.OneOf(
+            "--state",
+            "Only show this state: waiting, running, failed, succeeded or cancelled",
+            "waiting",
+            "running",
+            "failed",
+            "succeeded",
+            "cancelled"
+        );
+        Option<long?> limit = Flag.Value(
+            "--limit",
+            $"Maximum number of rows, or 0 for all (default: {DefaultLimit})",
+            "number",
+            static text => Parse.Number(text, 0, MaxLimit)
+        );
+        var flags = new ListFlags();
+        return cli.CreateCommand("ps", "List the requests, keys or locks of one work", [work, state, limit, .. flags.Symbols], async run =>
+        {
+            WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
+            int rows = (int)(run.Get(limit) ?? DefaultLimit);
+
+            // One more claim shows whether the list is complete.
+            int requested = rows == 0 ? 0 : rows + 1;
+            IReadOnlyList<Claim> claims = await run.Client.Work.ListClaimsAsync(
+                found.Id,
+                run.Result.GetWord<State>(state),
+                requested,
+                run.Cancellation
+            );
+            Claim[] shown = [.. claims.Take(rows == 0 ? claims.Count : rows)];
+            Names names = await run.ReadNamesAsync();
+            run.PrintList(flags, shown, c => ForeignText.Clean(GetKey(found, c)), () => ClaimTable(found, shown, names, run.Now));
+            if (shown.Length < claims.Count)
+            {
+                await cli.Error.WriteLineAsync(
+                    $"Warning: the list is cut after {Human.Count(rows, "row")}. Use --limit 0 to show all, or select a --state."
+                );
+            }
+        });
+    }
+
+    private static Command Retry(Cli cli)
+    {
+        Argument<string> work = WorkArgument();
+        Argument<string[]> keys = new("key") { Description = "IDs of requests, or keys", Arity = ArgumentArity.ZeroOrMore };
+        Option<bool> failed = new("--failed") { Description = "Retry all failed requests of the job" };
+        const string Description = "Start failed requests again, or end the delay of requests or keys";
+        return cli.CreateCommand("retry", Description, [work, keys, failed], async run =>
+        {
+            if (run.Get(failed))
+            {
+                Cli.Require(run.Result.GetValue(keys) is null or [], "use keys or --failed, not both");
+                int count = await run.Client.Work.RetryFailedAsync(run.Get(work), run.Cancellation);
+                run.Output.WriteLine($"Retried {Human.Count(count, "request")}.");
+                return;
+            }
+
+            await ForEachKeyAsync(run, work, keys, (id, key) => run.Client.Work.RetryAsync(id, key, run.Cancellation));
+        });
+    }
+
+    private static Command Revoke(Cli cli)
+    {
+        Argument<string> work = WorkArgument();
+        Argument<string[]> keys = new("key")
+        {
+            Description = "IDs of requests, keys, or names of locks. Leader-only work has none",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        return cli.CreateCommand("revoke", "Take work or a lock from its host. The code on this host can still run", [work, keys], run =>
+            ForEachKeyAsync(run, work, keys, (id, key) => run.Client.Work.RevokeAsync(id, key, run.Cancellation))
+        );
+    }
+
+    private static Command Remove(Cli cli)
+    {
+        Argument<string> work = WorkArgument();
+        Option<bool> force = new("--force", "-f") { Description = "Also delete its requests, keys and checkpoints" };
+        return cli.CreateCommand("remove", "Remove work that no host has", [work, force], async run =>
+        {
+            WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
+            if (!run.Get(force))
+            {
+                // The numbers of the work do not include retained requests.
+                IReadOnlyList<Claim> claims = await run.Client.Work.ListClaimsAsync(found.Id, null, 1, run.Cancellation);
+                Cli.Require(claims.Count == 0, $"{found.Id} is not empty. Use --force to delete what 'swarmctl work ps {found.Id}' shows");
+            }
+
+            await run.Client.Work.RemoveAsync(found.Id, run.Cancellation);
+            run.Output.WriteLine(run.Get(work));
+        });
+    }
+
+    private static Command ChangeWork(Cli cli, string name, string description, Func<Invocation, string, Task> change)
+    {
+        Argument<string> work = WorkArgument();
+        return cli.CreateCommand(name, description, [work], async run =>
+        {
+            await change(run, run.Get(work));
+            run.Output.WriteLine(run.Get(work));
+        });
+    }
+
+    private static Command ChangeKeys(Cli cli, string name, string description, Func<Invocation, string, string, Task> change)
+    {
+        Argument<string> work = WorkArgument();
+        Argument<string[]> keys = new("key") { Description = "Values of the column Key of 'work ps'", Arity = ArgumentArity.OneOrMore };
+        return cli.CreateCommand(name, description, [work, keys], run =>
+            ForEachKeyAsync(run, work, keys, (id, key) => change(run, id, key))
+        );
+    }
+
+    private static async Task ForEachKeyAsync(
+        Invocation run,
+        Argument<string> work,
+        Argument<string[]> keys,
+        Func<string, string, Task> change
+    )
+    {
+        WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
+        if (run.Result.GetValue(keys) is null or [])
+        {
+            Cli.Require(found.Kind == WorkKind.LeaderOnly, $"the key is missing. 'swarmctl work ps {found.Id}' lists the keys");
+            await change(found.Id, "");
+            run.Output.WriteLine(run.Get(work));
+            return;
+        }
+
+        await run.ForEachAsync(keys, async key =>
+        {
+            await change(found.Id, key);
+            run.Output.WriteLine(key);
+        });
+    }
+
+    private static TextTable WorkTable(WorkSummary[] all) =>
+        TextTable.Of(
+            all,
+            ("Kind", static w => GetKind(w)),
+            ("Name", static w => w.Name),
+            ("Hosts", static w => Format(w.Hosts)),
+            ("Waiting", static w => Format(w.Waiting)),
+            ("Running", static w => Format(w.Running)),
+            ("Failed", static w => Format(w.Failed)),
+            ("Paused", static w => w.IsPaused ? "yes" : "no")
+        );
+
+    private static TextTable ClaimTable(WorkSummary work, Claim[] claims, Names names, DateTimeOffset now) =>
+        TextTable.Of(
+            claims,
+            ("Key", c => GetKey(work, c)),
+            ("State", static c => Wire.Name(c.State)),
+            ("Host", c => GetHost(c, names)),
+            ("Since", c => Human.Ago(Timestamp.FromDateTimeOffset(DateTimeOffset.FromUnixTimeMilliseconds(c.SinceMs)), now)),
+            ("Failures", static c => Format(c.Failures)),
+            ("Error", static c => c.Error)
+        );
+
+    private static Struct ToMessage(WorkSummary work) =>
+        Structs.Of(
+            ("id", Structs.Text(work.Id)),
+            ("kind", Structs.Text(GetKind(work))),
+            ("name", Structs.Text(work.Name)),
+            ("hosts", Value.ForNumber(work.Hosts)),
+            ("waiting", Value.ForNumber(work.Waiting)),
+            ("running", Value.ForNumber(work.Running)),
+            ("failed", Value.ForNumber(work.Failed)),
+            ("paused", Value.ForBool(work.IsPaused))
+        );
+
+    private static string GetKind(WorkSummary work) => work.Id.Split('/')[0];
+
+    private static string GetKey(WorkSummary work, Claim claim) =>
+        work.Kind switch
+        {
+            WorkKind.Lock => claim.Group,
+            WorkKind.LeaderOnly => "",
+            _ => claim.Key,
+        };
+
+    private static string GetHost(Claim claim, Names names)
+    {
+        // The node of a lost host stays in the claim, but it is no longer the holder.
+        if (claim.LeaseId.Length > 0)
+        {
+            return names.Node(claim.NodeId);
+        }
+
+        return claim.State == State.Failed ? names.Node(claim.FailedNodeId) : "";
+    }
+
+    private static string Format(long number) => number.ToString(CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,332 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Client.Internal;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc;
+using Action = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Client;
+
+/// <summary>Shows and controls the queues, keyed work, leader-only work and locks of applications. Thread-safe.</summary>
+/// <remarks>
+/// A claim is one request, key or caller of a lock. Leader-only work has one claim. Methods with the parameter <c>work</c> also have the
+/// errors of <see cref="ResolveAsync"/>. They throw InvalidArgument if this kind of work does not have the action.
+/// </remarks>
+public class WorkOperations
+{
+    private const string Unimplemented = "the leader has no queues, keyed work or locks";
+
+    private readonly ApiCalls _calls;
+
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    protected WorkOperations()
+        : this(null!) { }
+
+    internal WorkOperations(ApiCalls calls) => _calls = calls;
+
+    /// <summary>Lists all work, with the numbers of its claims and hosts.</summary>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The work, in the order of its ids.</returns>
+    /// <exception cref="SwarmException">The call failed.</exception>
+    public virtual async Task<IReadOnlyList<WorkSummary>> ListAsync(CancellationToken cancellationToken = default)
+    {
+        ListWorkResponse response = await ApiCalls.CallAsync(
+            _calls.Claims.ListWorkAsync(new ListWorkRequest(), cancellationToken: cancellationToken),
+            Unimplemented
+        );
+        var all = new List<WorkSummary>();
+        foreach (WorkStatus status in response.Work.OrderBy(static w => w.Work, StringComparer.Ordinal))
+        {
+            // A later version can have more kinds.
+            if (ClaimIds.GetKind(status.Work) is not { } kind)
+            {
+                continue;
+            }
+
+            string name = kind == WorkKind.Lock ? "locks" : ClaimIds.GetName(status.Work);
+            all.Add(
+                new WorkSummary(status.Work, kind, name)
+                {
+                    Hosts = response.Hosts.TryGetValue(status.Work, out uint hosts) ? hosts : 0,
+                    Waiting = status.Waiting,
+                    Running = status.Running,
+                    Failed = status.Failed,
+                    IsPaused = status.IsPaused,
+                }
+            );
+        }
+
+        return all;
+    }
+
+    /// <summary>Finds work by its id or its name. Both ignore case.</summary>
+    /// <param name="work">An id such as <c>job/sendmail</c> or <c>lock/</c>, or a name such as <c>sendmail</c> or <c>locks</c>.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The work.</returns>
+    /// <exception cref="SwarmException">NotFound: the work does not exist. InvalidArgument: several kinds of work have this name.</exception>
+    public virtual async Task<WorkSummary> ResolveAsync(string work, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        string wanted = work.ToLowerInvariant();
+        IReadOnlyList<WorkSummary> all = await ListAsync(cancellationToken);
+        if (all.FirstOrDefault(w => w.Id == wanted) is { } exact)
+        {
+            return exact;
+        }
+
+        WorkSummary[] named = [.. all.Where(w => w.Name == wanted)];
+        if (named.Length == 0)
+        {
+            throw new SwarmException(SwarmErrorCode.NotFound, $"the work '{work}' does not exist. 'swarmctl work ls' lists all work");
+        }
+
+        if (named.Length > 1)
+        {
+            string ids = string.Join(" or ", named.Select(static w => w.Id));
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the name '{work}' is ambiguous. Use {ids}");
+        }
+
+        return named[0];
+    }
+
+    /// <summary>Lists the claims of one work, without their data.</summary>
+    /// <param name="work">The id or the name of the work.</param>
+    /// <param name="state">The state of the claims. Default: all states.</param>
+    /// <param name="limit">The maximum number of claims. Default: 0, which means all.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The claims, in the order of their keys. The name of a lock is in <see cref="Claim.Group"/>.</returns>
+    /// <exception cref="SwarmException">The call failed.</exception>
+    public virtual async Task<IReadOnlyList<Claim>> ListClaimsAsync(
+        string work,
+        State? state = null,
+        int limit = 0,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(limit);
+        WorkSummary found = await ResolveAsync(work, cancellationToken);
+        return await ReadClaimsAsync(found, state, limit, cancellationToken);
+    }
+
+    /// <summary>Starts a failed or cancelled request again, or ends the delay of a request or key. A running one does not change.</summary>
+    /// <param name="work">The id or the name of the work.</param>
+    /// <param name="key">The key, or the id of the request.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Completes when the change is stored.</returns>
+    /// <exception cref="SwarmException">NotFound: the key does not exist. FailedPrecondition: the request has succeeded.</exception>
+    public virtual async Task RetryAsync(string work, string key, CancellationToken cancellationToken = default)
+    {
+        Claim claim = await GetClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
+        await ExecuteAsync(Action.Retry, claim.Work, claim.Key, cancellationToken);
+    }
+
+    /// <summary>Starts all failed requests of a job again, in their original order.</summary>
+    /// <param name="work">The id or the name of the work.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The number of these requests.</returns>
+    /// <exception cref="SwarmException">A call failed. Some requests can already have started.</exception>
+    public virtual async Task<int> RetryFailedAsync(string work, CancellationToken cancellationToken = default)
+    {
+        WorkSummary found = await ResolveAsync(work, cancellationToken);
+        if (found.Kind != WorkKind.Job)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(found.Id)} has no requests. Select a job");
+        }
+
+        List<Claim> failed = await ReadClaimsAsync(found, State.Failed, limit: 0, cancellationToken);
+        failed.Sort(static (a, b) => a.Position.CompareTo(b.Position));
+        int done = 0;
+        int retried = 0;
+        while (done < failed.Count)
+        {
+            // The leader executes only the commands that fit into one transaction.
+            IEnumerable<string> keys = failed.Skip(done).Take(ClaimLimits.MaxBatch).Select(static c => c.Key);
+            ClaimResults response = await WriteAsync(Action.Retry, found.Id, keys, cancellationToken);
+            done += response.Results.Count;
+            foreach (ClaimResult result in response.Results)
+            {
+                // Another caller can have deleted or retried a request since the list was read.
+                if ((StatusCode)result.Code is not (StatusCode.NotFound or StatusCode.FailedPrecondition))
+                {
+                    RequireSuccess(result);
+                    retried++;
+                }
+            }
+        }
+
+        return retried;
+    }
+
+    /// <summary>Cancels a request, or removes a key with its checkpoint. The holder is requested to stop first.</summary>
+    /// <param name="work">The id or the name of the work.</param>
+    /// <param name="key">The key, or the id of the request.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Completes when the change is stored.</returns>
+    /// <exception cref="SwarmException">
+    /// NotFound: the key does not exist. FailedPrecondition: the request has failed or succeeded, or the work has fixed keys.
+    /// </exception>
+    public virtual async Task CancelAsync(string work, string key, CancellationToken cancellationToken = default)
+    {
+        Claim claim = await GetClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
+        if (claim.State is State.Failed or State.Succeeded)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{ClaimIds.Describe(claim)} has already ended. You can delete it");
+        }
+
+        await ExecuteAsync(Action.Cancel, claim.Work, claim.Key, cancellationToken);
+    }
+
+    /// <summary>Deletes a request that does not run.</summary>
+    /// <param name="work">The id or the name of the work.</param>
+    /// <param name="key">The id of the request.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Completes when the change is stored.</returns>
+    /// <exception cref="SwarmException">NotFound: the request does not exist. FailedPrecondition: it is running.</exception>
+    public virtual async Task DeleteAsync(string work, string key, CancellationToken cancellationToken = default)
+    {
+        Claim claim = await GetClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
+        await ExecuteAsync(Action.Delete, claim.Work, claim.Key, cancellationToken);
+    }
+
+    /// <summary>
+    /// Takes a claim from its holder, without a confirmation. A request fails, and other work gets its next holder. The code of the old holder
+    /// can still run, with a lower fencing token.
+    /// </summary>
+    /// <param name="work">The id or the name of the work.</param>
+    /// <param name="key">The key, the id of the request, or the name of the lock. Default: empty, for leader-only work.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Completes when the change is stored.</returns>
+    /// <exception cref="SwarmException">
+    /// NotFound: the key does not exist, or nobody holds the lock. FailedPrecondition: the claim has no holder. PermissionDenied: the caller is
+    /// a worker.
+    /// </exception>
+    public virtual async Task RevokeAsync(string work, string key = "", CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        WorkSummary found = await ResolveAsync(work, cancellationToken);
+        Claim claim =
+            found.Kind == WorkKind.Lock
+                ? await GetHeldLockAsync(found, key, cancellationToken)
+                : await GetClaimAsync(found, key, cancellationToken);
+
+        // With the token, the leader does not revoke a holder that has got the claim meanwhile.
+        var held = new Claim
+        {
+            Work = claim.Work,
+            Key = claim.Key,
+            FencingToken = claim.FencingToken,
+        };
+        var request = new ClaimCommands
+        {
+            Commands =
+            {
+                new ClaimCommand { Action = Action.Revoke, Claim = held },
+            },
+        };
+        ClaimResults response = await ApiCalls.CallAsync(_calls.Claims.WriteAsync(request, cancellationToken: cancellationToken));
+        RequireSuccess(response.Results[0]);
+    }
+
+    /// <summary>Pauses a job: no request starts. Running requests continue.</summary>
+    /// <param name="work">The id or the name of the work.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Completes when the change is stored.</returns>
+    /// <exception cref="SwarmException">The call failed.</exception>
+    public virtual Task PauseAsync(string work, CancellationToken cancellationToken = default) =>
+        ChangeWorkAsync(Action.Pause, work, cancellationToken);
+
+    /// <summary>Ends the pause of a job.</summary>
+    /// <param name="work">The id or the name of the work.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Completes when the change is stored.</returns>
+    /// <exception cref="SwarmException">The call failed.</exception>
+    public virtual Task ResumeAsync(string work, CancellationToken cancellationToken = default) =>
+        ChangeWorkAsync(Action.Resume, work, cancellationToken);
+
+    /// <summary>Removes work that no host has. This deletes all its requests, keys and checkpoints.</summary>
+    /// <param name="work">The id or the name of the work.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Completes when the change is stored.</returns>
+    /// <exception cref="SwarmException">FailedPrecondition: a running host has the work. PermissionDenied: the caller is a worker.</exception>
+    public virtual Task RemoveAsync(string work, CancellationToken cancellationToken = default) =>
+        ChangeWorkAsync(Action.RemoveWork, work, cancellationToken);
+
+    private static void RequireSuccess(ClaimResult result)
+    {
+        if (result.Code != 0)
+        {
+            throw new SwarmException(RpcErrors.ToErrorCode((StatusCode)result.Code), ForeignText.Clean(result.Error));
+        }
+    }
+
+    private static SwarmException NotFound(WorkSummary work, string problem) =>
+        new(SwarmErrorCode.NotFound, $"{problem}. Check it with 'swarmctl work ps {work.Id}'");
+
+    private async Task<List<Claim>> ReadClaimsAsync(WorkSummary work, State? state, int limit, CancellationToken cancellationToken)
+    {
+        var request = new ListClaimsRequest { Work = work.Id, Limit = (uint)limit };
+        if (state is { } selected)
+        {
+            request.States.Add(selected);
+        }
+
+        var claims = new List<Claim>();
+        using AsyncServerStreamingCall<ListClaimsResponse> call = _calls.Claims.List(request, cancellationToken: cancellationToken);
+        while (await ApiCalls.MoveNextAsync(call.ResponseStream, cancellationToken, Unimplemented))
+        {
+            claims.AddRange(call.ResponseStream.Current.Claims);
+        }
+
+        return claims;
+    }
+
+    private async Task<Claim> GetHeldLockAsync(WorkSummary locks, string name, CancellationToken cancellationToken)
+    {
+        List<Claim> held = await ReadClaimsAsync(locks, State.Running, limit: 0, cancellationToken);
+        return held.Find(c => c.Group == name) ?? throw NotFound(locks, $"nobody holds the lock '{name}'");
+    }
+
+    // The leader ignores some commands for an unknown key, so that they are idempotent. But an operator must notice a wrong key.
+    private async Task<Claim> GetClaimAsync(WorkSummary work, string key, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        if (work.Kind == WorkKind.Lock)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "locks do not have this action. You can revoke a lock that is held");
+        }
+
+        // Leader-only work is stored as one shard.
+        string storedKey = work.Kind == WorkKind.LeaderOnly && key.Length == 0 ? "0" : key;
+        ClaimResult result = await ExecuteAsync(Action.Get, work.Id, storedKey, cancellationToken);
+        string noun = work.Kind == WorkKind.Job ? "request" : "key";
+        return result.Claim ?? throw NotFound(work, $"{ClaimIds.Describe(work.Id)} has no {noun} '{key}'");
+    }
+
+    private async Task ChangeWorkAsync(Action action, string work, CancellationToken cancellationToken)
+    {
+        WorkSummary found = await ResolveAsync(work, cancellationToken);
+        await ExecuteAsync(action, found.Id, "", cancellationToken);
+    }
+
+    private async Task<ClaimResult> ExecuteAsync(Action action, string workId, string key, CancellationToken cancellationToken)
+    {
+        ClaimResults response = await WriteAsync(action, workId, [key], cancellationToken);
+        RequireSuccess(response.Results[0]);
+        return response.Results[0];
+    }
+
+    private Task<ClaimResults> WriteAsync(Action action, string workId, IEnumerable<string> keys, CancellationToken cancellationToken)
+    {
+        var request = new ClaimCommands();
+        foreach (string key in keys)
+        {
+            var claim = new Claim { Work = workId, Key = key };
+            request.Commands.Add(new ClaimCommand { Action = action, Claim = claim });
+        }
+
+        return ApiCalls.CallAsync(_calls.Claims.WriteAsync(request, cancellationToken: cancellationToken), Unimplemented);
+    }
+}

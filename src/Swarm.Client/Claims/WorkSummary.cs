@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+
+namespace Swarm.Client;
+
+/// <summary>One job, one kind of keyed or leader-only work, or all locks. Immutable.</summary>
+/// <param name="Id">The id, for example <c>job/sendmail</c>.</param>
+/// <param name="Kind">The kind of the work.</param>
+/// <param name="Name">The name, in lower case. The locks have the name <c>locks</c>.</param>
+public sealed record WorkSummary(string Id, WorkKind Kind, string Name)
+{
+    /// <summary>Gets the number of running hosts that have the code of the work.</summary>
+    public long Hosts { get; init; }
+
+    /// <summary>Gets the number of claims that wait.</summary>
+    public long Waiting { get; init; }
+
+    /// <summary>Gets the number of claims that run.</summary>
+    public long Running { get; init; }
+
+    /// <summary>Gets the number of claims whose last attempt has failed.</summary>
+    public long Failed { get; init; }
+
+    /// <summary>Gets whether the job is paused.</summary>
+    public bool IsPaused { get; init; }
+}

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Swarm.Api.Ext;
+
+namespace Swarm.Core.Internal;
+
+/// <summary>The ids of work and of claims, such as <c>job/mail</c> and <c>job/mail/order-7</c>. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ClaimIds
+{
+    /// <summary>The kind of the resources that contain a <see cref="WorkStatus"/>.</summary>
+    public const string WorkResourceKind = "swarm.ext.v1.work";
+
+    /// <summary>The id of the work that contains all locks.</summary>
+    public const string Locks = "lock/";
+
+    // In the order of WorkKind.
+    private static readonly string[] Prefixes = ["job/", "key/", "leader/", Locks];
+
+    /// <summary>Gets the id of work. Names ignore case.</summary>
+    public static string OfWork(WorkKind kind, string name) => Prefixes[(int)kind] + name.ToLowerInvariant();
+
+    /// <summary>Gets the id of a claim. Keys are case-sensitive.</summary>
+    public static string Of(string work, string key) => $"{work}/{key}";
+
+    /// <summary>Gets the id of a claim.</summary>
+    public static string Of(Claim claim) => Of(claim.Work, claim.Key);
+
+    /// <summary>Gets the kind of work from its id. Null if the id is not valid.</summary>
+    public static WorkKind? GetKind(string work)
+    {
+        for (int i = 0; i < Prefixes.Length; i++)
+        {
+            if (work.StartsWith(Prefixes[i], StringComparison.Ordinal))
+            {
+                return (WorkKind)i;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Gets the name of work from its id.</summary>
+    public static string GetName(string work) => work[(work.IndexOf('/', StringComparison.Ordinal) + 1)..];
+
+    /// <summary>Describes work for a message, for example "the job 'mail'".</summary>
+    public static string Describe(string work) =>
+        GetKind(work) switch
+        {
+            WorkKind.Job => $"the job '{GetName(work)}'",
+            WorkKind.Keyed => $"the keyed work '{GetName(work)}'",
+            WorkKind.LeaderOnly => $"the leader-only work '{GetName(work)}'",
+            _ => "the table of locks",
+        };
+
+    /// <summary>Describes a claim for a message, for example "the request 'order-7' of the job 'mail'".</summary>
+    public static string Describe(Claim claim) =>
+        GetKind(claim.Work) switch
+        {
+            WorkKind.Job => $"the request '{claim.Key}' of {Describe(claim.Work)}",
+            WorkKind.Keyed => $"the key '{claim.Key}' of {Describe(claim.Work)}",
+            WorkKind.Lock => $"the lock '{claim.Group}'",
+            _ => Describe(claim.Work),
+        };
+
+    /// <summary>Gets whether work can have a name. The names of jobs and keyed work have no slash, so the id of each claim is unique.</summary>
+    public static bool IsValidName(WorkKind kind, string name) =>
+        kind switch
+        {
+            WorkKind.Lock => name.Length == 0,
+            WorkKind.LeaderOnly => IsValidKey(name),
+            _ => name.Length is > 0 and <= ClaimLimits.MaxNameLength
+                && name.All(static c => char.IsLetterOrDigit(c) || c is '-' or '_' or '.'),
+        };
+
+    /// <summary>Gets whether a text is a result of <see cref="OfWork"/> for a valid name.</summary>
+    public static bool IsValidWork(string work)
+    {
+        string name = GetName(work);
+        return GetKind(work) is { } kind && IsValidName(kind, name) && OfWork(kind, name) == work;
+    }
+
+    /// <summary>Gets whether a text can be a key, the id of a request, a group or the name of a lock.</summary>
+    public static bool IsValidKey(string text)
+    {
+        for (int i = 0; i < text.Length; i++)
+        {
+            if (char.IsSurrogatePair(text, i))
+            {
+                i++;
+            }
+            else if (char.IsControl(text[i]) || char.IsSurrogate(text[i]))
+            {
+                // UTF-8 cannot contain half of a pair, so different keys would become equal.
+                return false;
+            }
+        }
+
+        return text.Length is > 0 and <= ClaimLimits.MaxKeyLength;
+    }
+}

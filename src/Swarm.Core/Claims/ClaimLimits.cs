@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
+namespace Swarm.Core.Internal;
+
+/// <summary>The limits of leases and claims. Hosts check them first, and the leader checks them again.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ClaimLimits
+{
+    /// <summary>The characters in the name of a job or of keyed work.</summary>
+    public const int MaxNameLength = 63;
+
+    /// <summary>The characters in a key, the id of a request, a group, or the name of a lock or of leader-only work.</summary>
+    public const int MaxKeyLength = 256;
+
+    /// <summary>The bytes in the argument of a request.</summary>
+    public const int MaxArgumentBytes = 32 * 1024;
+
+    /// <summary>The bytes in a checkpoint or a result.</summary>
+    public const int MaxResultBytes = 4 * 1024;
+
+    /// <summary>The characters in a stored error.</summary>
+    public const int MaxErrorLength = 1_000;
+
+    /// <summary>The kinds of work of one host.</summary>
+    public const int MaxOffers = 500;
+
+    /// <summary>The kinds of work of a cluster. One node can create half of them.</summary>
+    public const int MaxWork = 2_000;
+
+    /// <summary>The leases of one node. A host that restarts again and again has several, until they end.</summary>
+    public const int MaxLeasesOfNode = 16;
+
+    /// <summary>The requests of one job that a host runs at the same time.</summary>
+    public const int MaxConcurrency = 10_000;
+
+    /// <summary>The shards of keyed work.</summary>
+    public const int MaxShards = 10_000;
+
+    /// <summary>The waiting, running and failed claims of one work.</summary>
+    public const int MaxClaims = 1_000_000;
+
+    /// <summary>The holders and waiters of all locks.</summary>
+    public const int MaxLocks = 100_000;
+
+    /// <summary>The bytes in the claims of one work. So a full queue leaves room for other work.</summary>
+    public const long MaxWorkBytes = 160L * 1024 * 1024;
+
+    /// <summary>The bytes in all claims. A restore accepts 256 MiB.</summary>
+    public const long MaxClusterBytes = 192L * 1024 * 1024;
+
+    /// <summary>The commands in one call, and the claims in one transaction or message.</summary>
+    public const int MaxBatch = 1_000;
+
+    /// <summary>The bytes after which a call, a transaction or a message gets no more claims.</summary>
+    public const int MaxBatchBytes = 256 * 1024;
+
+    /// <summary>The highest value of the setting for the lowest fencing token. Enough tokens remain above it.</summary>
+    public const long MaxMinFencingToken = 1L << 62;
+
+    /// <summary>The longest lease.</summary>
+    public static readonly TimeSpan MaxLeaseDuration = TimeSpan.FromSeconds(15);
+
+    /// <summary>The longest delay of a request, and the longest time for which it stays after its end.</summary>
+    public static readonly TimeSpan MaxDelay = TimeSpan.FromDays(366);
+}

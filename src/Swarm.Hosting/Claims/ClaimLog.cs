@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>Log messages of leases and claims. Event ids and names are part of the public contract.</summary>
+internal static partial class ClaimLog
+{
+    /// <summary>Logs the stop of leader-only work. A host can have too many keys and requests for that.</summary>
+    public static void OnStop(ILogger logger, ClaimRun run)
+    {
+        if (run is { Work.Kind: WorkKind.LeaderOnly, Stop: StopReason.Shutdown })
+        {
+            WorkStops(logger, ClaimIds.GetName(run.Claim.Work));
+        }
+        else if (run is { Work.Kind: WorkKind.LeaderOnly, Stop: StopReason.Moved })
+        {
+            WorkMoves(logger, ClaimIds.GetName(run.Claim.Work));
+        }
+    }
+
+    [LoggerMessage(EventId = 40, Level = LogLevel.Information, Message = "starts the leader-only work {Work}, term {Term}")]
+    public static partial void WorkStarts(ILogger logger, string work, long term);
+
+    [LoggerMessage(EventId = 41, Level = LogLevel.Information, Message = "stops the leader-only work {Work}, because the host is stopping")]
+    public static partial void WorkStops(ILogger logger, string work);
+
+    [LoggerMessage(
+        EventId = 42,
+        Level = LogLevel.Warning,
+        Message = "stops its keys, requests, locks and leader-only work, because no manager renewed its lease ({Reason}). "
+            + "Other hosts can start this work"
+    )]
+    public static partial void LeaseLost(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 43,
+        Level = LogLevel.Critical,
+        Message = "{Work} ignores its stop request. Another host can now run the same work at the same time. "
+            + "The work must end within {Seconds} s after the cancellation of its token"
+    )]
+    public static partial void WorkOverdue(ILogger logger, string work, double seconds);
+
+    [LoggerMessage(
+        EventId = 44,
+        Level = LogLevel.Error,
+        Message = "{Work} failed. It starts again in {Delay}, on this host or on another one"
+    )]
+    public static partial void WorkFailed(ILogger logger, string work, string delay, Exception error);
+
+    [LoggerMessage(
+        EventId = 45,
+        Level = LogLevel.Error,
+        Message = "keys, requests, locks and leader-only work cannot run, because the leader of the cluster does not support leases "
+            + "of this version. Upgrade all managers. SwarmKit managers do not support them"
+    )]
+    public static partial void LeasesUnsupported(ILogger logger);
+
+    [LoggerMessage(EventId = 46, Level = LogLevel.Warning, Message = "the host stops, but this work ignores its stop request: {Work}")]
+    public static partial void WorkLeft(ILogger logger, string work);
+
+    [LoggerMessage(EventId = 47, Level = LogLevel.Error, Message = "some work of this host cannot run: {Reason}")]
+    public static partial void LeaseRejected(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 48,
+        Level = LogLevel.Warning,
+        Message = "{Work} ignores its stop request, so no other host can start it. Pass the cancellation token to all calls. "
+            + "To continue now, restart this host"
+    )]
+    public static partial void WorkHangs(ILogger logger, string work);
+
+    [LoggerMessage(
+        EventId = 49,
+        Level = LogLevel.Information,
+        Message = "stops the leader-only work {Work}, because it moves to another host"
+    )]
+    public static partial void WorkMoves(ILogger logger, string work);
+
+    [LoggerMessage(
+        EventId = 70,
+        Level = LogLevel.Warning,
+        Message = "attempt {Attempt} of {Request} failed. The next one starts in {Delay}"
+    )]
+    public static partial void AttemptFailed(ILogger logger, uint attempt, string request, string delay, Exception error);
+
+    [LoggerMessage(
+        EventId = 71,
+        Level = LogLevel.Error,
+        Message = "{Request} failed in its last attempt ({Attempt}). It stays until you retry or delete it"
+    )]
+    public static partial void RequestFailed(ILogger logger, string request, uint attempt, Exception error);
+}

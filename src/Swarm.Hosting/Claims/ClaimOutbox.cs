@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// Sends commands to the leader, in order. While one call is in flight, the next commands wait, and then share a call and a log entry. All
+/// commands are idempotent, so it repeats a failed call. Belongs to one mailbox.
+/// </summary>
+/// <param name="mailbox">Runs the work.</param>
+/// <param name="getRoute">Gets the way to the leader. Throws a <see cref="SwarmException"/> if there is none.</param>
+/// <param name="onEmpty">Called when no command waits any more.</param>
+internal sealed class ClaimOutbox(Mailbox mailbox, Func<ClaimRoute> getRoute, Action onEmpty)
+{
+    /// <summary>The time without a response after which a caller gets an error. It is longer than an election.</summary>
+    public static readonly TimeSpan MaxOutage = TimeSpan.FromSeconds(10);
+
+    private const int MaxWaiting = 100_000;
+
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMilliseconds(250);
+
+    private readonly LinkedList<Pending> _waiting = [];
+    private long _lastResponse = mailbox.Time.GetTimestamp();
+    private bool _isSending;
+    private bool _isClosed;
+
+    public bool IsEmpty => _waiting.Count == 0;
+
+    public static SwarmException Stopped() => new(SwarmErrorCode.Unavailable, "the host has stopped. Repeat the call on another host");
+
+    /// <summary>Adds a command of a caller.</summary>
+    /// <param name="command">The command.</param>
+    /// <param name="response">Receives the result. If the caller cancels it, the command is not sent again.</param>
+    public void Add(ClaimCommand command, TaskCompletionSource<Claim?> response)
+    {
+        if (_waiting.Count >= MaxWaiting)
+        {
+            string message = $"{MaxWaiting} calls of this host wait for the leader. Await earlier calls before you start more";
+            response.TrySetException(new SwarmException(SwarmErrorCode.ResourceExhausted, message));
+            return;
+        }
+
+        Add(new Pending(command, response, mailbox.Time.GetTimestamp(), IsReport: false));
+    }
+
+    /// <summary>Adds a command that is sent until the leader responds. The claims of the host limit their number.</summary>
+    public void Report(ClaimCommand command, TaskCompletionSource<Claim?>? response = null) =>
+        Add(new Pending(command, response, Added: 0, IsReport: true));
+
+    public void Close() => _isClosed = true;
+
+    private static void Complete(Pending pending, ClaimResult result)
+    {
+        if (result.Code == 0 || pending.IsReport)
+        {
+            pending.Response?.TrySetResult(result.Claim);
+        }
+        else
+        {
+            pending.Response?.TrySetException(new SwarmException(RpcErrors.ToErrorCode((StatusCode)result.Code), result.Error));
+        }
+    }
+
+    private void Add(Pending pending)
+    {
+        _waiting.AddLast(pending);
+        if (!_isSending)
+        {
+            // The call starts in a later turn, so that it contains all commands that are already in the mailbox.
+            _isSending = true;
+            mailbox.Post(SendAllAsync);
+        }
+    }
+
+    private async Task SendAllAsync()
+    {
+        int failures = 0;
+        while (!_isClosed && TakeBatch() is { Commands.Count: > 0 } batch)
+        {
+            try
+            {
+                await SendAsync(batch);
+                failures = 0;
+            }
+            catch (Exception e) when (ClaimConnection.IsCallError(e))
+            {
+                failures++;
+                FailOldCommands(ClaimConnection.ToError(e));
+                await Task.Delay(
+                    _isClosed ? TimeSpan.Zero : ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, failures),
+                    mailbox.Time
+                );
+            }
+        }
+
+        foreach (Pending unsent in _waiting.Where(static pending => !pending.IsReport))
+        {
+            unsent.Response?.TrySetException(Stopped());
+        }
+
+        _waiting.Clear();
+        _isSending = false;
+        onEmpty();
+    }
+
+    private ClaimCommands TakeBatch()
+    {
+        var batch = new ClaimCommands();
+        int bytes = 0;
+        LinkedListNode<Pending>? node = _waiting.First;
+        while (node is not null && batch.Commands.Count < ClaimLimits.MaxBatch && bytes < ClaimLimits.MaxBatchBytes)
+        {
+            LinkedListNode<Pending>? next = node.Next;
+            if (node.Value is { IsReport: false, Response.Task.IsCompleted: true })
+            {
+                _waiting.Remove(node);
+            }
+            else
+            {
+                batch.Commands.Add(node.Value.Command);
+                bytes += node.Value.Command.CalculateSize();
+            }
+
+            node = next;
+        }
+
+        return batch;
+    }
+
+    private async Task SendAsync(ClaimCommands batch)
+    {
+        ClaimRoute route = getRoute();
+        DateTime deadline = (mailbox.Time.GetUtcNow() + CallTimeout).UtcDateTime;
+        using AsyncUnaryCall<ClaimResults> call = route.Client.WriteAsync(
+            batch,
+            deadline: deadline,
+            cancellationToken: route.Closing.Token
+        );
+        ClaimResults response = await call;
+        _lastResponse = mailbox.Time.GetTimestamp();
+        foreach (ClaimResult result in response.Results.Take(batch.Commands.Count))
+        {
+            Complete(_waiting.First!.Value, result);
+            _waiting.RemoveFirst();
+        }
+    }
+
+    private void FailOldCommands(SwarmException cause)
+    {
+        if (mailbox.Time.GetElapsedTime(_lastResponse) < MaxOutage)
+        {
+            return;
+        }
+
+        string message =
+            $"no leader has responded for {MaxOutage.TotalSeconds:0} s ({cause.Message.TrimEnd('.')}). "
+            + "The change may or may not be stored. Repeat the call with the same id or key";
+        foreach (Pending old in _waiting.Where(pending => !pending.IsReport && mailbox.Time.GetElapsedTime(pending.Added) >= MaxOutage))
+        {
+            old.Response?.TrySetException(new SwarmException(SwarmErrorCode.Unavailable, message, cause));
+        }
+    }
+
+    private readonly record struct Pending(ClaimCommand Command, TaskCompletionSource<Claim?>? Response, long Added, bool IsReport);
+}

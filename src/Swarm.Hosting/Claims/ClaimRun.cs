@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core.Internal;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+
+namespace Swarm.Hosting;
+
+/// <summary>One execution of a claim on this host: one attempt of a request, one term of a key, or one hold of a lock. Belongs to one mailbox.</summary>
+#pragma warning disable CA1001 // A stop request can arrive after the work has ended. So the source of the token is never disposed.
+internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
+#pragma warning restore CA1001
+{
+    public string Id => id;
+
+    /// <summary>Gets the claim as the leader has granted it. Any thread can read it.</summary>
+    public Claim Claim => claim;
+
+    public ClaimWork Work => work;
+
+    public CancellationTokenSource Cancellation { get; } = new();
+
+    public RunStage Stage { get; set; }
+
+    /// <summary>Gets or sets why the work must stop. Null if it need not.</summary>
+    public StopReason? Stop { get; set; }
+
+    /// <summary>Gets or sets the time after which the work has ignored its stop request.</summary>
+    public DateTimeOffset OverdueAt { get; set; }
+
+    public bool IsOverdue { get; set; }
+
+    /// <summary>Gets or sets whether the current stream has sent the claim.</summary>
+    public bool IsConfirmed { get; set; }
+
+    /// <summary>Gets or sets the receiver of the response to the last report. Null if nobody waits for it.</summary>
+    public TaskCompletionSource<Claim?>? Reported { get; set; }
+
+    /// <summary>Creates a command that only this holder can send. Thread-safe.</summary>
+    public ClaimCommand CreateReport(ClaimAction action) =>
+        new()
+        {
+            Action = action,
+            Claim = new Claim
+            {
+                Work = claim.Work,
+                Key = claim.Key,
+                FencingToken = claim.FencingToken,
+                Failures = claim.Failures,
+                Error = claim.Error,
+            },
+        };
+
+    /// <summary>Creates the report of a failed attempt.</summary>
+    public ClaimCommand CreateFailure(Exception error, uint failures, TimeSpan delay)
+    {
+        string text = $"{error.GetType().Name}: {error.Message}";
+        ClaimCommand report = CreateReport(ClaimAction.Failed);
+        report.Claim.Error = text[..Math.Min(text.Length, ClaimLimits.MaxErrorLength)];
+        report.Claim.Failures = failures;
+        report.Claim.DelayMs = (long)delay.TotalMilliseconds;
+        return report;
+    }
+}
+
+internal enum RunStage
+{
+    /// <summary>Too many other keys are starting.</summary>
+    Queued,
+    Starting,
+    Running,
+
+    /// <summary>The work of a key has returned. It does not run again with the same token, so the host keeps the claim.</summary>
+    Returned,
+    Ended,
+}
+
+internal enum StopReason
+{
+    Moved,
+    Cancelled,
+    TimedOut,
+    Shutdown,
+
+    /// <summary>The claim no longer belongs to this host, or will not in a moment.</summary>
+    Lost,
+}

@@ -1,0 +1,331 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// The I/O adapter of <see cref="LeaseMachine"/> and <see cref="ClaimRunsMachine"/>. It renews the lease of this host, receives its claims, and
+/// runs them. It starts after the node, and stops before the node. Members belong to <see cref="Mailbox"/>, unless they are marked as thread-safe.
+/// </summary>
+#pragma warning disable CA1001 // Work can use the tokens after the end of the host. Their sources have no timers.
+internal sealed partial class ClaimRunner : IHostedService
+#pragma warning restore CA1001
+{
+    // A host that stops must not wait long for a cluster that has stopped, too. Its lease then ends by itself.
+    private const int MaxFailuresAtShutdown = 3;
+
+    private readonly IReadOnlyList<ClaimWork> _work;
+    private readonly ClaimConnection _connection;
+    private readonly IMailboxFactory _mailboxes;
+    private readonly LeaseTimes _times;
+    private readonly LeaseClock _clock;
+    private readonly LeaseMachine _lease;
+    private readonly ClaimRunsMachine _runs;
+    private readonly MailboxTimer _timer;
+    private readonly ClaimOutbox _calls;
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Phase _phase;
+    private bool _isStepPosted;
+
+    /// <summary>Creates a runner.</summary>
+    /// <param name="work">The work that this host has.</param>
+    /// <param name="connection">The way to the leader.</param>
+    /// <param name="mailboxes">Creates mailboxes. Also provides the clock.</param>
+    /// <param name="hostId">Identifies this start of the application: letters and digits.</param>
+    /// <param name="times">The times of the lease.</param>
+    /// <param name="logger">Receives events of the work.</param>
+    public ClaimRunner(
+        IReadOnlyList<ClaimWork> work,
+        ClaimConnection connection,
+        IMailboxFactory mailboxes,
+        string hostId,
+        LeaseTimes times,
+        ILogger logger
+    )
+    {
+        _work = work;
+        _connection = connection;
+        _mailboxes = mailboxes;
+        _times = times;
+        Logger = logger;
+        Mailbox = mailboxes.Create("claims");
+        _clock = new LeaseClock(Mailbox.Time);
+        _lease = new LeaseMachine(hostId, times);
+        _runs = new ClaimRunsMachine(work, times);
+        _timer = new MailboxTimer(Mailbox, () => _clock.Now, OnTimer);
+        _calls = new ClaimOutbox(Mailbox, GetRoute, PostStep);
+        Reports = new ClaimOutbox(Mailbox, GetRoute, PostStep);
+    }
+
+    private enum Phase
+    {
+        New,
+        Running,
+        Stopping,
+        Releasing,
+        Ended,
+    }
+
+    public Mailbox Mailbox { get; }
+
+    public ILogger Logger { get; }
+
+    /// <summary>Gets the outbox for reports and locks. They must not wait behind a flood of requests.</summary>
+    public ClaimOutbox Reports { get; }
+
+    /// <summary>Gets the owners of keys. Thread-safe.</summary>
+    public KeyOwners Owners { get; } = new();
+
+    public long MinFencingToken { get; init; }
+
+    /// <summary>Gets the receiver of the text for the health check. The text is empty if all is well.</summary>
+    public Action<string> OnProblem { get; init; } = static _ => { };
+
+    /// <summary>Starts to request a lease. Thread-safe.</summary>
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        Mailbox.Post(() =>
+        {
+            _phase = _phase == Phase.New ? Phase.Running : _phase;
+            _problem = "the node has not reached a leader yet";
+            Step();
+        });
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Stops all work, then releases the lease. Thread-safe.</summary>
+    /// <param name="cancellationToken">Ends the wait for work that ignores its stop request.</param>
+    public Task StopAsync(CancellationToken cancellationToken) => Mailbox.RunAsync(() => StopInMailboxAsync(cancellationToken));
+
+    /// <summary>Sends a command of the application. Thread-safe.</summary>
+    /// <returns>The claim, for the action GET.</returns>
+    /// <exception cref="SwarmException">The leader has rejected the command, or did not respond.</exception>
+    public async Task<Claim?> CallAsync(ClaimCommand command, CancellationToken cancellationToken)
+    {
+        var response = new TaskCompletionSource<Claim?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using CancellationTokenRegistration cancellation = cancellationToken.Register(() => response.TrySetCanceled(cancellationToken));
+        Mailbox.Post(() => _calls.Add(command, response));
+        return await response.Task;
+    }
+
+    /// <summary>Sends a command that needs only a key. Thread-safe.</summary>
+    public Task<Claim?> CallAsync(ClaimAction action, string work, string key, CancellationToken cancellationToken) =>
+        CallAsync(
+            new ClaimCommand
+            {
+                Action = action,
+                Claim = new Claim { Work = work, Key = key },
+            },
+            cancellationToken
+        );
+
+    /// <summary>Lists claims. Thread-safe.</summary>
+    /// <exception cref="SwarmException">No leader has responded.</exception>
+    public Task<List<Claim>> ListAsync(ListClaimsRequest request, CancellationToken cancellationToken) =>
+        Mailbox.RunAsync(() => RetryAsync(route => ReadListAsync(route, request, cancellationToken), cancellationToken));
+
+    /// <summary>Runs code of the application outside of this mailbox, because it can block.</summary>
+    public Task RunApplicationCodeAsync(ClaimRun run, Func<Task> code) =>
+        _mailboxes is ThreadPoolMailboxFactory ? Task.Run(code) : _mailboxes.Create(run.Claim.Work).RunAsync(code);
+
+    /// <summary>Reports that a key has started, so that the next one can start. Thread-safe.</summary>
+    public void OnStarted(ClaimRun run) =>
+        Mailbox.Post(() =>
+        {
+            _runs.OnStarted(run);
+            PostStep();
+        });
+
+    /// <summary>Stops an attempt that has exceeded its timeout. Thread-safe.</summary>
+    public void OnTimeout(ClaimRun run) =>
+        Mailbox.Post(() =>
+        {
+            _runs.Stop(run, StopReason.TimedOut, _clock.Now);
+            PostStep();
+        });
+
+    private static async Task<List<Claim>> ReadListAsync(ClaimRoute route, ListClaimsRequest request, CancellationToken cancellationToken)
+    {
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(route.Closing.Token, cancellationToken);
+        using AsyncServerStreamingCall<ListClaimsResponse> call = route.Client.List(request, cancellationToken: end.Token);
+        var claims = new List<Claim>();
+        while (await call.ResponseStream.MoveNext(end.Token))
+        {
+            claims.AddRange(call.ResponseStream.Current.Claims);
+        }
+
+        return claims;
+    }
+
+    private static Task CancelToken(ClaimRun run)
+    {
+        try
+        {
+            run.Cancellation.Cancel();
+        }
+        catch (AggregateException)
+        {
+            // A callback of the work failed. The work itself decides whether this is an error.
+        }
+
+        return Task.CompletedTask;
+    }
+
+    private async Task StopInMailboxAsync(CancellationToken cancellationToken)
+    {
+        if (_phase < Phase.Stopping)
+        {
+            _phase = Phase.Stopping;
+            _lease.Hurry();
+            _runs.OnShutdown(_clock.Now);
+            Step();
+        }
+
+        using (cancellationToken.Register(() => Mailbox.Post(End)))
+        {
+            await _ended.Task;
+        }
+
+        await _connection.CloseAsync();
+    }
+
+    private void End()
+    {
+        if (_phase == Phase.Ended)
+        {
+            return;
+        }
+
+        if (_runs.Executing.Count > 0)
+        {
+            ClaimLog.WorkLeft(Logger, Describe(_runs.Executing));
+        }
+
+        _phase = Phase.Ended;
+        _timer.Stop();
+        _calls.Close();
+        Reports.Close();
+        OnLeaseLost();
+        ExecuteOutputs();
+        _ended.SetResult();
+    }
+
+    private void OnTimer()
+    {
+        _runs.OnTimer(_clock.Now);
+        Step();
+    }
+
+    // One step serves all inputs that are in the mailbox.
+    private void PostStep()
+    {
+        if (!_isStepPosted)
+        {
+            _isStepPosted = true;
+            Mailbox.Post(Step);
+        }
+    }
+
+    private void Step()
+    {
+        _isStepPosted = false;
+        if (_phase is Phase.New or Phase.Ended)
+        {
+            return;
+        }
+
+        CheckLease();
+        ExecuteOutputs();
+        ContinueShutdown();
+        if (_phase == Phase.Ended)
+        {
+            return;
+        }
+
+        if (_lease.TryStartCall(_clock.Now))
+        {
+            RenewLeaseRequest request = CreateRenewal();
+            Mailbox.Post(() => RenewAsync(request));
+        }
+
+        // This clock can jump forward. So the delay is calculated again, also if the due time has not changed.
+        _timer.Set(null);
+        _timer.Set(_lease.NextTimer);
+    }
+
+    private void ContinueShutdown()
+    {
+        // A service that holds a lock can stop after this one.
+        if (_phase == Phase.Running || _runs.Executing.Any(static run => run is not { IsOverdue: true, Work.Kind: WorkKind.Lock }))
+        {
+            return;
+        }
+
+        if (!_lease.IsHeld || _lease.Failures >= MaxFailuresAtShutdown || _runs.Executing.Count > 0)
+        {
+            End();
+        }
+        else if (_phase == Phase.Stopping && Reports.IsEmpty)
+        {
+            // The release ends all claims at once. So no lock may start from now on.
+            _phase = Phase.Releasing;
+            CloseStream();
+            _lease.Hurry();
+        }
+    }
+
+    private void ExecuteOutputs()
+    {
+        var overdue = new List<ClaimRun>();
+        while (_runs.Outputs.TryDequeue(out RunOutput? output))
+        {
+            ClaimRun run = output.Run;
+            switch (output)
+            {
+                case RunOutput.Start:
+                    Mailbox.Observe(RunAsync(run));
+                    break;
+                case RunOutput.Cancel:
+                    ClaimLog.OnStop(Logger, run);
+                    Mailbox.Observe(RunApplicationCodeAsync(run, () => CancelToken(run)));
+                    break;
+                case RunOutput.Report report:
+                    Reports.Report(report.Command, run.Reported);
+                    break;
+                case RunOutput.Overdue:
+                    overdue.Add(run);
+                    break;
+            }
+        }
+
+        if (overdue.FindAll(static run => run.Stop == StopReason.Lost) is { Count: > 0 } lost)
+        {
+            ClaimLog.WorkOverdue(Logger, Describe(lost), (_times.EndAfter - _times.StopAfter).TotalSeconds);
+        }
+
+        if (overdue.FindAll(static run => run.Stop != StopReason.Lost) is { Count: > 0 } hanging)
+        {
+            ClaimLog.WorkHangs(Logger, Describe(hanging));
+        }
+    }
+
+    private async Task RunAsync(ClaimRun run)
+    {
+        // The lease can have expired since the decision to start.
+        ClaimCommand report = run.Stop is null ? await run.Work.RunAsync(run, this) : run.CreateReport(ClaimAction.Released);
+        _runs.OnEnded(run, report);
+        PostStep();
+    }
+
+    private static string Describe(IReadOnlyCollection<ClaimRun> runs)
+    {
+        string first = ClaimIds.Describe(runs.First().Claim);
+        return runs.Count == 1 ? first : $"{first} (and {runs.Count - 1} more)";
+    }
+}

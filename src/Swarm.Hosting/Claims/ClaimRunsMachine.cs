@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// Compares the claims of this host with what it runs, and starts and stops the difference. Deterministic state machine without clock or I/O.
+/// Not thread-safe.
+/// </summary>
+/// <remarks>An ended run stays until the stream has removed its claim. So a claim that is sent again does not run twice with the same token.</remarks>
+internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes times)
+{
+    private readonly Dictionary<string, StartQueue> _work = work.ToDictionary(static w => w.Offer.Work, static w => new StartQueue(w));
+    private readonly Dictionary<string, ClaimRun> _assigned = new(StringComparer.Ordinal);
+    private readonly HashSet<ClaimRun> _executing = [];
+    private readonly HashSet<ClaimRun> _stopping = [];
+    private DateTimeOffset? _shutdownAt;
+    private ulong _index;
+
+    /// <summary>Gets the actions for the adapter, in order.</summary>
+    public Queue<RunOutput> Outputs { get; } = new();
+
+    /// <summary>Gets the runs whose code has not ended.</summary>
+    public IReadOnlyCollection<ClaimRun> Executing => _executing;
+
+    /// <summary>Gets the runs that ignore their stop request.</summary>
+    public IEnumerable<ClaimRun> Overdue => _stopping.Where(static run => run.IsOverdue);
+
+    public void OnStreamOpened()
+    {
+        foreach (ClaimRun run in _assigned.Values)
+        {
+            run.IsConfirmed = false;
+        }
+    }
+
+    /// <summary>Processes a message of the stream. The lease must be valid.</summary>
+    /// <returns>False if the message is from a former leader. It could contain claims that this host has already released.</returns>
+    public bool TryApply(ClaimChanges changes, DateTimeOffset now)
+    {
+        if (changes.Index < _index)
+        {
+            return false;
+        }
+
+        _index = changes.Index;
+        foreach (string id in changes.Removed)
+        {
+            Remove(id, now);
+        }
+
+        foreach (Claim claim in changes.Claims)
+        {
+            Assign(claim, now);
+        }
+
+        if (changes.IsComplete)
+        {
+            _assigned.Values.Where(static run => !run.IsConfirmed).ToList().ForEach(run => Remove(run.Id, now));
+        }
+
+        return true;
+    }
+
+    public void OnLeaseLost(DateTimeOffset now)
+    {
+        _assigned.Keys.ToList().ForEach(id => Remove(id, now));
+
+        // The next lease can belong to a new cluster.
+        _index = 0;
+    }
+
+    public void OnShutdown(DateTimeOffset now)
+    {
+        _shutdownAt ??= now;
+        OnTimer(now);
+    }
+
+    /// <summary>Checks the grace periods. It reads all runs that stop, so call it a few times in each second, and not after each input.</summary>
+    public void OnTimer(DateTimeOffset now)
+    {
+        if (_shutdownAt is { } shutdown)
+        {
+            foreach (ClaimRun run in _assigned.Values.Where(run => now >= shutdown + run.Work.ShutdownGrace))
+            {
+                Stop(run, StopReason.Shutdown, now);
+            }
+        }
+
+        foreach (ClaimRun run in _stopping.Where(run => !run.IsOverdue && now >= run.OverdueAt))
+        {
+            run.IsOverdue = true;
+            Outputs.Enqueue(new RunOutput.Overdue(run));
+        }
+    }
+
+    public void OnStarted(ClaimRun run)
+    {
+        if (run.Stage == RunStage.Starting)
+        {
+            run.Stage = RunStage.Running;
+            StartQueue queue = _work[run.Claim.Work];
+            queue.Starting--;
+            StartNext(queue);
+        }
+    }
+
+    public void OnEnded(ClaimRun run, ClaimCommand report)
+    {
+        OnStarted(run);
+        _executing.Remove(run);
+        _stopping.Remove(run);
+        run.Stage = report.Action == ClaimAction.Returned ? RunStage.Returned : RunStage.Ended;
+        if (run.Stage == RunStage.Returned && run.Stop is not null)
+        {
+            Release(run);
+        }
+        else if (run.Stage == RunStage.Ended || run.Work.Kind == WorkKind.LeaderOnly)
+        {
+            // The leader need not know that a key has returned, because such keys must still spread.
+            Outputs.Enqueue(new RunOutput.Report(run, report));
+        }
+    }
+
+    public void Stop(ClaimRun run, StopReason reason, DateTimeOffset now)
+    {
+        if (run.Stage is RunStage.Queued or RunStage.Returned)
+        {
+            Release(run);
+        }
+        else if (run.Stage != RunStage.Ended && run.Stop is null)
+        {
+            run.Stop = reason;
+            run.OverdueAt = now + (reason == StopReason.Lost ? times.EndAfter - times.StopAfter : SwarmDefaults.StopGracePeriod);
+            _stopping.Add(run);
+            Outputs.Enqueue(new RunOutput.Cancel(run));
+        }
+    }
+
+    private void Assign(Claim claim, DateTimeOffset now)
+    {
+        if (!_work.TryGetValue(claim.Work, out StartQueue? queue))
+        {
+            return;
+        }
+
+        string id = ClaimIds.Of(claim);
+        if (!_assigned.TryGetValue(id, out ClaimRun? run) || run.Claim.FencingToken != claim.FencingToken)
+        {
+            Remove(id, now);
+            run = new ClaimRun(id, claim, queue.Work);
+            _assigned.Add(id, run);
+            queue.Waiting.Enqueue(run);
+        }
+
+        run.IsConfirmed = true;
+        if (claim.Stop != Claim.Types.Stop.None)
+        {
+            Stop(run, claim.Stop == Claim.Types.Stop.Move ? StopReason.Moved : StopReason.Cancelled, now);
+        }
+
+        StartNext(queue);
+    }
+
+    private void StartNext(StartQueue queue)
+    {
+        // A request that ends during the stop of the host can still need a lock.
+        bool isClosed = _shutdownAt is not null && queue.Work.Kind != WorkKind.Lock;
+        while ((isClosed || queue.Starting < queue.Work.MaxStarting) && queue.Waiting.TryDequeue(out ClaimRun? run))
+        {
+            if (run.Stage == RunStage.Queued && isClosed)
+            {
+                Release(run);
+            }
+            else if (run.Stage == RunStage.Queued)
+            {
+                run.Stage = RunStage.Starting;
+                queue.Starting++;
+                _executing.Add(run);
+                Outputs.Enqueue(new RunOutput.Start(run));
+            }
+        }
+    }
+
+    private void Remove(string id, DateTimeOffset now)
+    {
+        if (_assigned.Remove(id, out ClaimRun? run))
+        {
+            Stop(run, StopReason.Lost, now);
+        }
+    }
+
+    private void Release(ClaimRun run)
+    {
+        run.Stage = RunStage.Ended;
+        Outputs.Enqueue(new RunOutput.Report(run, run.CreateReport(ClaimAction.Released)));
+    }
+
+    private sealed class StartQueue(ClaimWork work)
+    {
+        public ClaimWork Work => work;
+
+        public Queue<ClaimRun> Waiting { get; } = new();
+
+        public int Starting { get; set; }
+    }
+}
+
+/// <summary>An output of <see cref="ClaimRunsMachine"/>.</summary>
+internal abstract record RunOutput(ClaimRun Run)
+{
+    /// <summary>Start the work.</summary>
+    internal sealed record Start(ClaimRun Run) : RunOutput(Run);
+
+    /// <summary>Cancel the token of the work.</summary>
+    internal sealed record Cancel(ClaimRun Run) : RunOutput(Run);
+
+    /// <summary>Send a report to the leader, until it has responded.</summary>
+    internal sealed record Report(ClaimRun Run, ClaimCommand Command) : RunOutput(Run);
+
+    /// <summary>Log that the work ignores its stop request.</summary>
+    internal sealed record Overdue(ClaimRun Run) : RunOutput(Run);
+}

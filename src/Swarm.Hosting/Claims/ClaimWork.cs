@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>The code that runs the claims of one work on this host.</summary>
+internal abstract class ClaimWork(WorkOffer offer)
+{
+    public WorkOffer Offer { get; } = offer;
+
+    public WorkKind Kind { get; } = ClaimIds.GetKind(offer.Work).GetValueOrDefault();
+
+    /// <summary>Gets the number of runs that can be starting. A run is starting until it calls <see cref="ClaimRunner.OnStarted"/>.</summary>
+    public virtual int MaxStarting => int.MaxValue;
+
+    /// <summary>Gets the time for which a run continues after the host has begun to stop.</summary>
+    public virtual TimeSpan ShutdownGrace => TimeSpan.Zero;
+
+    /// <summary>Runs a claim. Called in the mailbox of the runner, so it must not block. It handles the exceptions of the application.</summary>
+    /// <returns>The report for the leader.</returns>
+    public abstract Task<ClaimCommand> RunAsync(ClaimRun run, ClaimRunner runner);
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+
+namespace Swarm.Hosting;
+
+/// <summary>One attempt of a request. A unit test can create this object. Not thread-safe.</summary>
+public sealed class JobAttempt
+{
+    /// <summary>Gets the id of the request. It is the same in all attempts, so other systems can use it as an idempotency key.</summary>
+    public string Id { get; init; } = "";
+
+    /// <summary>Gets the number of failed attempts before this one, plus 1. The stop or loss of a host does not count.</summary>
+    public int Number { get; init; } = 1;
+
+    /// <summary>Gets the fencing token. Each later attempt has a higher token, and so has each later request of the same group.</summary>
+    public long FencingToken { get; init; } = 1;
+
+    /// <summary>Gets or sets the result for callers that wait.</summary>
+    /// <value>Default: empty. At most 4,096 bytes.</value>
+    /// <exception cref="ArgumentException">The text is too long.</exception>
+    public string Result
+    {
+        get => Data.ToStringUtf8();
+        set => Data = ClaimArguments.ToData(value);
+    }
+
+    internal ByteString Data { get; private set; } = ByteString.Empty;
+}

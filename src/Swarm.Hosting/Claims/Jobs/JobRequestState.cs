@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Hosting;
+
+/// <summary>The states of a request of a job.</summary>
+public enum JobRequestState
+{
+    /// <summary>It waits for a host, for its group, or for the end of a delay.</summary>
+    Waiting,
+
+    /// <summary>A host runs an attempt.</summary>
+    Running,
+
+    /// <summary>Its last attempt has failed. It stays until you retry or delete it.</summary>
+    Failed,
+
+    /// <summary>Its handler has returned.</summary>
+    Succeeded,
+
+    /// <summary>It was cancelled before its handler had returned.</summary>
+    Cancelled,
+}

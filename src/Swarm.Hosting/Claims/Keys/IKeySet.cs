@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Hosting;
+
+/// <summary>The keys of work that was added with <c>AddKeyedWork</c>. Dependency injection provides it. Thread-safe.</summary>
+/// <typeparam name="TWork">The class that runs for each key.</typeparam>
+/// <remarks>
+/// A key is a case-sensitive text of 1 to 256 characters, without control characters. Other texts cause an <see cref="ArgumentException"/>. All
+/// changes are idempotent. They throw a <see cref="Core.SwarmException"/> if no leader responds for 10 s (Unavailable), if the work is full
+/// (ResourceExhausted), or if it has fixed shards (FailedPrecondition).
+/// </remarks>
+public interface IKeySet<TWork>
+{
+    /// <summary>Adds a key, unless it exists. Does not wait until it runs.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
+    /// <returns>Completes when a quorum has stored the change.</returns>
+    Task AddAsync(string key, CancellationToken cancellationToken = default);
+
+    /// <summary>Removes a key and its checkpoint. Does not wait until its owner has stopped.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
+    /// <returns>Completes when a quorum has stored the change.</returns>
+    Task RemoveAsync(string key, CancellationToken cancellationToken = default);
+
+    /// <summary>Adds the missing keys, and removes all others. The keys that stay do not restart. This is not one transaction.</summary>
+    /// <param name="keys">All keys, at most 1,000,000.</param>
+    /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
+    /// <returns>Completes when a quorum has stored the change.</returns>
+    Task SetAsync(IEnumerable<string> keys, CancellationToken cancellationToken = default);
+
+    /// <summary>Lists the keys.</summary>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <returns>All keys, in ordinal order.</returns>
+    Task<IReadOnlyList<string>> ListAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Finds the owner of a key in a local copy, without a call. The copy can be old, so the receiver must check that it has the key.</summary>
+    /// <param name="key">The key.</param>
+    /// <returns>The owner. Null if the key does not exist or has no owner now, or if this host has lost its lease.</returns>
+    KeyOwner? FindOwner(string key);
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+
+namespace Swarm.Hosting;
+
+/// <inheritdoc/>
+internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : IClusterLocks
+{
+    // A free lock is granted with its request, but arrives a moment later. So a shorter wait first asks whether the lock is free.
+    private static readonly TimeSpan MinReliableWait = TimeSpan.FromSeconds(1);
+
+    private long _lastNumber;
+
+    private TimeProvider Time => runner.Mailbox.Time;
+
+    public async Task<IClusterLock> AcquireAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ClaimArguments.CheckKey(name);
+        return (await runner.Mailbox.RunAsync(() => WaitAsync(name, timeout: null, cancellationToken)))!;
+    }
+
+    public async Task<IClusterLock?> TryAcquireAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default)
+    {
+        ClaimArguments.CheckKey(name);
+        ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, ClaimArguments.MaxTimeout);
+        if (
+            timeout > TimeSpan.Zero
+            && timeout < MinReliableWait
+            && await TryAcquireAsync(name, TimeSpan.Zero, cancellationToken) is { } free
+        )
+        {
+            return free;
+        }
+
+        return await runner.Mailbox.RunAsync(() => WaitAsync(name, timeout, cancellationToken));
+    }
+
+    // A place in the queue belongs to a lease. After its loss, the caller waits again with the next lease.
+    private async Task<IClusterLock?> WaitAsync(string name, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        long started = Time.GetTimestamp();
+        TimeSpan? left = timeout;
+        while (true)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            (string leaseId, CancellationToken lost) = await runner.GetLeaseAsync(cancellationToken);
+            _lastNumber++;
+            var claim = new Claim
+            {
+                Work = ClaimIds.Locks,
+                Key = $"{leaseId}/{_lastNumber:x8}",
+                Group = name,
+                LeaseId = leaseId,
+                OnlyIfFree = left <= TimeSpan.Zero,
+            };
+            IClusterLock? held = await WaitInQueueAsync(claim, new LockWaiter(lost), left, cancellationToken);
+            if (held is not null || (timeout is not null && !lost.IsCancellationRequested))
+            {
+                return held;
+            }
+
+            left = timeout - Time.GetElapsedTime(started);
+        }
+    }
+
+    private async Task<IClusterLock?> WaitInQueueAsync(
+        Claim claim,
+        LockWaiter waiter,
+        TimeSpan? timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        var stored = new TaskCompletionSource<Claim?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using CancellationTokenRegistration onLoss = waiter.LeaseLost.Register(GiveUp);
+        using CancellationTokenRegistration onCancellation = cancellationToken.Register(GiveUp);
+        work.Waiters.Add(claim.Key, waiter);
+        runner.Reports.Add(new ClaimCommand { Action = ClaimAction.Add, Claim = claim }, stored);
+        try
+        {
+            await stored.Task;
+        }
+        catch (SwarmException e)
+        {
+            // If the lock has arrived although the call failed, the caller must get it. Otherwise nobody would release it.
+            waiter.Result.TrySetException(e);
+        }
+
+        using ITimer? timer =
+            timeout > TimeSpan.Zero ? Time.CreateTimer(_ => GiveUp(), null, timeout.Value, Timeout.InfiniteTimeSpan) : null;
+        try
+        {
+            IClusterLock? held = await waiter.Result.Task;
+            if (held is null)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+
+            return held;
+        }
+        finally
+        {
+            if (work.Waiters.Remove(claim.Key))
+            {
+                runner.Reports.Report(new ClaimCommand { Action = ClaimAction.Cancel, Claim = claim });
+            }
+        }
+
+        void GiveUp()
+        {
+            waiter.Result.TrySetResult(null);
+            stored.TrySetResult(null);
+        }
+    }
+}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Hosting;
+
+/// <summary>A lock that this caller holds. Dispose it to release it. Thread-safe.</summary>
+/// <remarks>The disposal never throws. It completes when the release is stored, or when this host has lost its lease.</remarks>
+public interface IClusterLock : IAsyncDisposable
+{
+    /// <summary>Gets the fencing token. Each later holder of this lock has a higher token.</summary>
+    long FencingToken { get; }
+
+    /// <summary>
+    /// Gets a token that is cancelled when the work under this lock must stop: the host has lost its lease, or stops, or an operator has ended the
+    /// lock. With the default lease, the work then has 1.2 s until another caller can get the lock.
+    /// </summary>
+    CancellationToken Lost { get; }
+}

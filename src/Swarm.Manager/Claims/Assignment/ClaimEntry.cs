@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Manager;
+
+/// <summary>What the controller needs of a stored claim. A change of the claim replaces the entry. Immutable.</summary>
+internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int bytes, DateTimeOffset since)
+{
+    /// <summary>The order of a queue. A running claim is first, also if a restore has added an earlier one to its group.</summary>
+    public static readonly IComparer<ClaimEntry> InQueueOrder = Comparer<ClaimEntry>.Create(
+        static (a, b) =>
+        {
+            if (a.State != b.State)
+            {
+                return b.State - a.State;
+            }
+
+            return a._position != b._position ? a._position.CompareTo(b._position) : string.CompareOrdinal(a.Id, b.Id);
+        }
+    );
+
+    public static readonly IComparer<ClaimEntry> ByDue = Comparer<ClaimEntry>.Create(
+        static (a, b) => a.Due != b.Due ? Nullable.Compare(a.Due, b.Due) : string.CompareOrdinal(a.Id, b.Id)
+    );
+
+    private readonly long _position = claim.Position;
+
+    public string Id => id;
+
+    public WorkIndex Work => work;
+
+    public int Bytes => bytes;
+
+    public State State { get; } = claim.State;
+
+    public string LeaseId { get; } = claim.LeaseId;
+
+    public string Group { get; } = claim.Group;
+
+    public string FailedNodeId { get; } = claim.FailedNodeId;
+
+    public uint LostHosts { get; } = claim.LostHosts;
+
+    public bool IsStopping { get; } = claim.Stop != Claim.Types.Stop.None;
+
+    public bool HasReturned { get; } = claim.HasReturned;
+
+    public bool OnlyIfFree { get; } = claim.OnlyIfFree;
+
+    /// <summary>Gets the end of the delay of a waiting claim, or the time at which an ended request is deleted.</summary>
+    public DateTimeOffset? Due { get; } =
+        claim.State switch
+        {
+            State.Waiting when claim.DelayMs > 0 => since.After(TimeSpan.FromMilliseconds(claim.DelayMs)),
+            State.Succeeded or State.Cancelled => since.After(TimeSpan.FromMilliseconds(claim.KeepMs)),
+            _ => null,
+        };
+
+    public bool IsOpen => State is State.Waiting or State.Running;
+}

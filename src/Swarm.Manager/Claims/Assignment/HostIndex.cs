@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Manager;
+
+/// <summary>The claims of one lease, and what its host can do. Not thread-safe.</summary>
+internal sealed class HostIndex(HostLease lease)
+{
+    // The offers of a lease never change.
+    private readonly Dictionary<string, WorkOffer> _offers = lease.Offers.ToDictionary(static offer => offer.Work, StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _loads = new(StringComparer.Ordinal);
+
+    public HostLease Lease { get; set; } = lease;
+
+    public HostNode Node { get; set; }
+
+    public SortedSet<ClaimEntry> Claims { get; } = new(ClaimEntry.InQueueOrder);
+
+    /// <summary>Gets whether the host wants new claims.</summary>
+    public bool IsAccepting => Lease is { HasEnded: false, IsStopping: false, IsReplaced: false };
+
+    public bool Offers(WorkIndex work) => _offers.ContainsKey(work.Id);
+
+    public int GetLoad(string pool) => _loads.GetValueOrDefault(pool);
+
+    public int GetCapacity(WorkIndex work) => work.Kind == WorkKind.Job ? (int)_offers[work.Id].Concurrency : int.MaxValue;
+
+    public void Add(ClaimEntry entry)
+    {
+        Claims.Add(entry);
+        AddLoad(entry, 1);
+    }
+
+    public void Remove(ClaimEntry entry)
+    {
+        Claims.Remove(entry);
+        AddLoad(entry, -1);
+    }
+
+    // A cancelled request keeps its place until its handler has ended. A key that stops already counts as gone.
+    private void AddLoad(ClaimEntry entry, int sign)
+    {
+        if (!entry.IsStopping || entry.Work.Kind == WorkKind.Job)
+        {
+            _loads[entry.Work.Pool] = GetLoad(entry.Work.Pool) + sign;
+        }
+    }
+}
+
+/// <summary>The facts about the node of a host that the placement of claims uses.</summary>
+/// <param name="Availability">Whether an operator has paused or drained the node.</param>
+/// <param name="SeemsLost">Whether the managers have lost their connection to it.</param>
+/// <param name="AllowsMoves">Whether its work spreads by itself.</param>
+internal readonly record struct HostNode(NodeSpec.Types.Availability Availability, bool SeemsLost, bool AllowsMoves)
+{
+    public bool IsActive => Availability == NodeSpec.Types.Availability.Active;
+
+    public bool IsDrained => Availability == NodeSpec.Types.Availability.Drain;
+
+    public static HostNode Of(Node? node)
+    {
+        if (node is null)
+        {
+            return new HostNode(default, SeemsLost: true, AllowsMoves: true);
+        }
+
+        bool seemsLost = node.Status?.State == NodeStatus.Types.State.Down || node.HasEnded();
+        return new HostNode(node.Spec?.Availability ?? default, seemsLost, RebalanceLabels.AllowsAutomaticMoves(node));
+    }
+}

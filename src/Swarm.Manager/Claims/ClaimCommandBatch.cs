@@ -1,0 +1,423 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using Google.Protobuf;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+using Action = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using State = Swarm.Api.Ext.Claim.Types.State;
+using Stop = Swarm.Api.Ext.Claim.Types.Stop;
+
+namespace Swarm.Manager;
+
+/// <summary>Executes the commands of one call. Each command checks everything before its first write, so it fails alone. Not thread-safe.</summary>
+internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity caller)
+{
+    private const int MaxTraceParentLength = 64;
+    private const int Mebibyte = 1024 * 1024;
+
+    private static readonly ClaimResult Success = new();
+
+    private readonly SortedDictionary<string, WorkStatus> _work = new(StringComparer.Ordinal);
+
+    /// <summary>Executes commands, until the transaction is full.</summary>
+    public ClaimResults Execute(IEnumerable<ClaimCommand> commands)
+    {
+        var results = new ClaimResults();
+        foreach (ClaimCommand command in commands.Take(ClaimLimits.MaxBatch).TakeWhile(_ => !claims.IsFull))
+        {
+            try
+            {
+                results.Results.Add(Execute(command));
+            }
+            catch (SwarmException e)
+            {
+                results.Results.Add(ToResult(e));
+            }
+        }
+
+        foreach (WorkStatus work in _work.Values.Where(work => !work.Equals(ClaimRecords.FindWork(claims.Store, work.Work))))
+        {
+            ClaimRecords.Write(claims.Store, work);
+        }
+
+        return results;
+    }
+
+    private static ClaimResult ToResult(SwarmException error) =>
+        new() { Code = (int)RpcErrors.ToStatusCode(error.Code), Error = error.Message };
+
+    private static WorkKind Validate(ClaimCommand command)
+    {
+        Claim? sent = command.Claim;
+        LabelValues.Require(sent is not null && ClaimIds.IsValidWork(sent.Work), "the name of the work is not valid");
+        LabelValues.Require(sent.Key.Length == 0 || ClaimIds.IsValidKey(sent.Key), "the key is too long, or has a control character");
+        LabelValues.Require(sent.Group.Length == 0 || ClaimIds.IsValidKey(sent.Group), "the group is too long, or has a control character");
+        LabelValues.Require(IsValidDelay(sent.DelayMs) && IsValidDelay(sent.KeepMs), "a time is negative, or longer than a year");
+        int maxBytes = command.Action == Action.Add ? ClaimLimits.MaxArgumentBytes : ClaimLimits.MaxResultBytes;
+        LabelValues.Require(sent.Data.Length <= maxBytes && sent.Error.Length <= ClaimLimits.MaxErrorLength, "the data is too large");
+        return ClaimIds.GetKind(sent.Work).GetValueOrDefault();
+    }
+
+    private static bool IsValidDelay(long milliseconds) => milliseconds >= 0 && milliseconds <= ClaimLimits.MaxDelay.TotalMilliseconds;
+
+    private static SwarmException WrongState(Claim claim, string problem) =>
+        new(SwarmErrorCode.FailedPrecondition, $"{ClaimIds.Describe(claim)} {problem}");
+
+    private static Claim Require(Claim? stored, Claim sent) =>
+        stored ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{ClaimIds.Describe(sent)} does not exist");
+
+    private ClaimResult Execute(ClaimCommand command)
+    {
+        WorkKind kind = Validate(command);
+        Claim sent = command.Claim;
+        Claim? stored = claims.Find(ClaimIds.Of(sent));
+        switch (command.Action)
+        {
+            case Action.Get:
+                return new ClaimResult { Claim = stored };
+            case Action.Add:
+                return Add(command, stored, kind);
+            case Action.Cancel:
+                Cancel(sent, stored, kind);
+                break;
+            case Action.Delete when kind == WorkKind.Job:
+                Delete(stored);
+                break;
+            case Action.Retry when kind != WorkKind.Lock:
+                Retry(Require(stored, sent));
+                break;
+            case Action.Revoke:
+                Revoke(sent, Require(stored, sent), kind);
+                break;
+            case Action.Pause or Action.Resume when kind == WorkKind.Job:
+                GetWork(sent.Work).IsPaused = command.Action == Action.Pause;
+                break;
+            case Action.RemoveWork:
+                RemoveWork(GetWork(sent.Work));
+                break;
+            case Action.Checkpoint when kind == WorkKind.Keyed:
+                SaveCheckpoint(sent, stored);
+                break;
+            case Action.Returned or Action.Succeeded or Action.Failed or Action.Released:
+                // A report can arrive twice, or after another host has got the claim.
+                if (IsLastHolder(stored, sent))
+                {
+                    Report(command, stored, kind);
+                }
+
+                break;
+            default:
+                throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(sent.Work)} has no action {command.Action}");
+        }
+
+        return Success;
+    }
+
+    private WorkStatus GetWork(string id)
+    {
+        if (_work.TryGetValue(id, out WorkStatus? known))
+        {
+            return known;
+        }
+
+        if (ClaimRecords.FindWork(claims.Store, id) is not { IsRemoved: false } work)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.NotFound,
+                $"no host has {ClaimIds.Describe(id)}. Check its name, and start a host with its code"
+            );
+        }
+
+        _work.Add(id, work);
+        return work;
+    }
+
+    private WorkStatus GetWorkWithFreeKeys(string id, WorkKind kind)
+    {
+        WorkStatus work = GetWork(id);
+        if (work.Shards > 0 || kind == WorkKind.LeaderOnly)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"{ClaimIds.Describe(id)} has fixed keys, so you cannot add or remove one"
+            );
+        }
+
+        return work;
+    }
+
+    private ClaimResult Add(ClaimCommand command, Claim? stored, WorkKind kind)
+    {
+        Claim sent = command.Claim;
+        LabelValues.Require(sent.Key.Length > 0, "the key is empty");
+        WorkStatus work = GetWorkWithFreeKeys(sent.Work, kind);
+        if (stored is { Stop: Stop.Cancel } && kind == WorkKind.Keyed)
+        {
+            // The owner of the removed key is still stopping. The new key starts after that, without its checkpoints.
+            stored.Stop = Stop.Move;
+            stored.Data = ByteString.Empty;
+            stored.CheckpointNumber = ulong.MaxValue;
+            claims.Write(stored);
+        }
+
+        if (stored is not null)
+        {
+            return Success;
+        }
+
+        // A flood can have thousands of rejections in each second. To throw them would keep the writer busy.
+        if (FindLimit(work, kind, command.Limit) is { } limit)
+        {
+            return ToResult(limit);
+        }
+
+        AddBytes(work, claims.Enqueue(CreateClaim(sent, kind)));
+        work.Waiting++;
+        return Success;
+    }
+
+    private Claim CreateClaim(Claim sent, WorkKind kind)
+    {
+        var claim = new Claim { Work = sent.Work, Key = sent.Key };
+        if (kind == WorkKind.Job)
+        {
+            claim.Group = sent.Group;
+            claim.Data = sent.Data;
+            claim.DelayMs = sent.DelayMs;
+            claim.KeepMs = sent.KeepMs;
+            claim.TraceParent = sent.TraceParent.Length <= MaxTraceParentLength ? sent.TraceParent : "";
+        }
+        else if (kind == WorkKind.Lock)
+        {
+            LabelValues.Require(sent.Group.Length > 0, "the name of the lock is empty");
+            LabelValues.Require(
+                sent.Key.StartsWith(sent.LeaseId + "/", StringComparison.Ordinal),
+                "the key of a lock begins with its lease"
+            );
+            if (ClaimRecords.FindLease(claims.Store, sent.LeaseId) is not { HasEnded: false } lease || lease.NodeId != caller.NodeId)
+            {
+                throw new SwarmException(SwarmErrorCode.Unavailable, "this host has lost its lease. Try again in a moment");
+            }
+
+            claim.Group = sent.Group;
+            claim.LeaseId = lease.Id;
+            claim.NodeId = lease.NodeId;
+            claim.OnlyIfFree = sent.OnlyIfFree;
+        }
+
+        return claim;
+    }
+
+    private SwarmException? FindLimit(WorkStatus work, WorkKind kind, uint requested)
+    {
+        long limit = kind == WorkKind.Lock ? ClaimLimits.MaxLocks : ClaimLimits.MaxClaims;
+        if (requested > 0)
+        {
+            limit = Math.Min(limit, requested);
+        }
+
+        if (work.Waiting + work.Running + work.Failed >= limit)
+        {
+            return new SwarmException(
+                SwarmErrorCode.ResourceExhausted,
+                $"{ClaimIds.Describe(work.Work)} is full: {work.Waiting} waiting, {work.Running} running and {work.Failed} failed. "
+                    + $"The limit is {limit}. Try again later, or remove some of them"
+            );
+        }
+
+        // A full queue must not prevent locks.
+        return kind == WorkKind.Lock ? null : FindByteLimit(work);
+    }
+
+    private SwarmException? FindByteLimit(WorkStatus work)
+    {
+        if (work.Bytes < ClaimLimits.MaxWorkBytes && claims.Counters.Bytes < ClaimLimits.MaxClusterBytes)
+        {
+            return null;
+        }
+
+        return new SwarmException(
+            SwarmErrorCode.ResourceExhausted,
+            $"{ClaimIds.Describe(work.Work)} is full: it uses {work.Bytes / Mebibyte} of {ClaimLimits.MaxWorkBytes / Mebibyte} MiB, and all work "
+                + $"uses {claims.Counters.Bytes / Mebibyte} of {ClaimLimits.MaxClusterBytes / Mebibyte} MiB. Try again later, or store less data"
+        );
+    }
+
+    // The controller writes the exact numbers, but only after the commands of a turn.
+    private void AddBytes(WorkStatus work, int bytes)
+    {
+        work.Bytes += bytes;
+        claims.Counters.Bytes += bytes;
+    }
+
+    private void Cancel(Claim sent, Claim? stored, WorkKind kind)
+    {
+        GetWorkWithFreeKeys(sent.Work, kind);
+        if (stored is not null && kind == WorkKind.Lock && stored.NodeId != caller.NodeId)
+        {
+            // Its caller would not be notified, and would wait for ever.
+            throw WrongState(stored, "belongs to another host. An operator can revoke a lock that is held");
+        }
+
+        if (stored is { State: State.Waiting })
+        {
+            claims.End(stored, State.Cancelled);
+        }
+        else if (stored is { State: State.Running, Stop: not Stop.Cancel })
+        {
+            stored.Stop = Stop.Cancel;
+            claims.Write(stored);
+        }
+    }
+
+    private void Delete(Claim? stored)
+    {
+        if (stored is { State: State.Running })
+        {
+            throw WrongState(stored, "is running. Cancel it first");
+        }
+
+        if (stored is not null)
+        {
+            claims.Remove(stored);
+        }
+    }
+
+    private void Retry(Claim stored)
+    {
+        if (stored.State == State.Succeeded)
+        {
+            throw WrongState(stored, "has succeeded. To run it again, delete it and enqueue it");
+        }
+
+        if (stored.State == State.Waiting)
+        {
+            claims.Release(stored);
+        }
+        else if (stored.State != State.Running)
+        {
+            stored.Failures = 0;
+            stored.LostHosts = 0;
+            stored.Error = "";
+            claims.Enqueue(stored);
+        }
+    }
+
+    private void Revoke(Claim sent, Claim stored, WorkKind kind)
+    {
+        RequireOperator();
+        if (stored.State != State.Running)
+        {
+            throw WrongState(stored, "has no holder");
+        }
+
+        if (stored.FencingToken != sent.FencingToken)
+        {
+            throw WrongState(stored, "has just got another holder. Check whether you still need to revoke it");
+        }
+
+        stored.FailedNodeId = stored.NodeId;
+        stored.NodeId = "";
+        if (kind == WorkKind.Job && stored.Stop != Stop.Cancel)
+        {
+            stored.Error = "an operator has taken the request from its host";
+            claims.End(stored, State.Failed);
+        }
+        else
+        {
+            claims.Release(stored);
+        }
+    }
+
+    private void RemoveWork(WorkStatus work)
+    {
+        RequireOperator();
+        if (ClaimRecords.GetAllLeases(claims.Store).Any(lease => lease.Offers.Any(offer => offer.Work == work.Work)))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"a host has {ClaimIds.Describe(work.Work)}. Remove it from the code, and wait until its lease has ended"
+            );
+        }
+
+        work.IsRemoved = true;
+    }
+
+    private void RequireOperator()
+    {
+        bool isWorker = caller.Role != CallerRole.Manager && claims.Store.Get<Node>(caller.NodeId) is not null;
+        if (isWorker || caller.Role == CallerRole.Worker)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.PermissionDenied,
+                "a worker cannot take work from other hosts. Use a manager or a client file"
+            );
+        }
+    }
+
+    private bool IsLastHolder([NotNullWhen(true)] Claim? stored, Claim sent) =>
+        stored is { NodeId.Length: > 0 } && stored.NodeId == caller.NodeId && stored.FencingToken == sent.FencingToken;
+
+    private void SaveCheckpoint(Claim sent, Claim? stored)
+    {
+        if (!IsLastHolder(stored, sent) || stored.State != State.Running)
+        {
+            throw WrongState(sent, "no longer belongs to this host, so its checkpoint was not saved. Stop the work");
+        }
+
+        // A call that has timed out can arrive after a later one.
+        if (sent.CheckpointNumber <= stored.CheckpointNumber)
+        {
+            return;
+        }
+
+        if (sent.Data.Length > stored.Data.Length && FindByteLimit(GetWork(sent.Work)) is { } limit)
+        {
+            throw limit;
+        }
+
+        AddBytes(GetWork(sent.Work), sent.Data.Length - stored.Data.Length);
+        stored.Data = sent.Data;
+        stored.CheckpointNumber = sent.CheckpointNumber;
+        claims.Write(stored);
+    }
+
+    private void Report(ClaimCommand command, Claim stored, WorkKind kind)
+    {
+        if (command.Action == Action.Returned)
+        {
+            stored.HasReturned = stored.State == State.Running;
+            claims.Write(stored);
+            return;
+        }
+
+        // The lease has ended, but the host lives. So this request has not ended its process.
+        if (stored.State == State.Waiting && stored.LostHosts > 0)
+        {
+            stored.LostHosts--;
+        }
+
+        Claim sent = command.Claim;
+        stored.FailedNodeId = command.Action == Action.Failed ? stored.NodeId : "";
+        stored.NodeId = "";
+        stored.Failures = sent.Failures;
+        stored.Error = ForeignText.Clean(sent.Error);
+        if (kind == WorkKind.Job && command.Action == Action.Succeeded)
+        {
+            stored.Data = sent.Data;
+            claims.End(stored, State.Succeeded);
+        }
+        else if (kind == WorkKind.Job && command.IsFinal && stored.Stop != Stop.Cancel)
+        {
+            claims.End(stored, State.Failed);
+        }
+        else
+        {
+            claims.Release(stored, sent.DelayMs);
+        }
+    }
+}

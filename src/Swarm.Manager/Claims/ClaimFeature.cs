@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.WellKnownTypes;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+using State = Swarm.Api.Ext.Claim.Types.State;
+using Stop = Swarm.Api.Ext.Claim.Types.Stop;
+
+namespace Swarm.Manager;
+
+/// <summary>Exclusive work inside applications: keys, requests of jobs, leader-only work and locks.</summary>
+internal sealed class ClaimFeature : ManagerFeature
+{
+    public override IReadOnlyList<string> ResourceKinds =>
+        [ClaimRecords.ClaimKind, ClaimRecords.WorkKind, ClaimRecords.LeaseKind, ClaimRecords.CountersKind, PreviousVersionLeases.Kind];
+
+    public override IReadOnlyList<string> BackupKinds => [ClaimRecords.ClaimKind, ClaimRecords.WorkKind];
+
+    public override IReadOnlyList<Func<IController>> GetControllers(ServiceAdmission admission) => [static () => new ClaimController()];
+
+    // Holders and locks belong to running hosts.
+    public override Resource? ToBackup(Resource resource)
+    {
+        if (ClaimRecords.ReadClaim(resource) is not { } claim)
+        {
+            return resource;
+        }
+
+        if (ClaimIds.GetKind(claim.Work) is not (WorkKind.Job or WorkKind.Keyed) || claim.Stop == Stop.Cancel)
+        {
+            return null;
+        }
+
+        if (claim.State != State.Running)
+        {
+            return resource;
+        }
+
+        claim.State = State.Waiting;
+        claim.LeaseId = "";
+        claim.Stop = Stop.None;
+        return resource.WithPayload(Any.Pack(claim));
+    }
+
+    public override void AddTo(FeatureContext manager)
+    {
+        ILogger logger = manager.CreateLogger<ClaimService>();
+
+        // A flood of claims must not delay a renewal, so the leases have their own mailbox.
+        var leases = new LeaseRenewals(manager.Writer, manager.CreateMailbox("leases"), manager.Group.ReadAsync, logger);
+        var service = new ClaimService(manager.Writer, leases, manager.CreateMailbox("claims"), manager.Group.ReadAsync, logger);
+        manager.Parts.Add(leases);
+        manager.Parts.Add(service);
+        manager.LeaderServices.Add(Api.Ext.Claims.BindService(service));
+    }
+}

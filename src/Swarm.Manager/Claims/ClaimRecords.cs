@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Stores leases, work and claims as resources. Their ids follow from their content, so a command needs no index.</summary>
+internal static class ClaimRecords
+{
+    public const string ClaimKind = "swarm.ext.v1.claim";
+    public const string WorkKind = ClaimIds.WorkResourceKind;
+    public const string LeaseKind = "swarm.ext.v1.host-lease";
+    public const string CountersKind = "swarm.ext.v1.claim-counters";
+
+    private const string CountersId = "claims/counters";
+
+    // The kind, the type of the payload, the version and the times.
+    private const int ResourceBytes = 100;
+
+    public static Claim? ReadClaim(Resource? resource) => Read<Claim>(resource, ClaimKind);
+
+    public static WorkStatus? ReadWork(Resource? resource) => Read<WorkStatus>(resource, WorkKind);
+
+    public static HostLease? ReadLease(Resource? resource) => Read<HostLease>(resource, LeaseKind);
+
+    public static Claim? FindClaim(IStoreReader state, string id) => ReadClaim(state.Get<Resource>(id));
+
+    public static WorkStatus? FindWork(IStoreReader state, string work) => ReadWork(state.Get<Resource>(GetWorkId(work)));
+
+    public static HostLease? FindLease(IStoreReader state, string leaseId) => ReadLease(state.Get<Resource>(GetLeaseId(leaseId)));
+
+    public static ClaimCounters GetCounters(IStoreReader state) =>
+        Read<ClaimCounters>(state.Get<Resource>(CountersId), CountersKind) ?? new();
+
+    public static IEnumerable<WorkStatus> GetAllWork(IStoreReader state) =>
+        state.ResourcesByKind(WorkKind).Select(ReadWork).OfType<WorkStatus>();
+
+    public static IEnumerable<HostLease> GetAllLeases(IStoreReader state) =>
+        state.ResourcesByKind(LeaseKind).Select(ReadLease).OfType<HostLease>();
+
+    /// <summary>Gets the approximate size of a resource in the log, in bytes.</summary>
+    public static int GetSize(Resource resource) => ResourceBytes + (2 * resource.Id.Length) + resource.Payload.Value.Length;
+
+    public static Resource Write(IStoreTransaction tx, Claim claim) => Write(tx, ClaimKind, ClaimIds.Of(claim), claim);
+
+    public static void Write(IStoreTransaction tx, WorkStatus work) => Write(tx, WorkKind, GetWorkId(work.Work), work);
+
+    public static void Write(IStoreTransaction tx, HostLease lease) => Write(tx, LeaseKind, GetLeaseId(lease.Id), lease);
+
+    public static void Write(IStoreTransaction tx, ClaimCounters counters) => Write(tx, CountersKind, CountersId, counters);
+
+    public static void RemoveWork(IStoreTransaction tx, string work) => tx.Remove<Resource>(GetWorkId(work));
+
+    public static void RemoveLease(IStoreTransaction tx, string leaseId) => tx.Remove<Resource>(GetLeaseId(leaseId));
+
+    private static string GetWorkId(string work) => "work/" + work;
+
+    private static string GetLeaseId(string leaseId) => "lease/" + leaseId;
+
+    private static T? Read<T>(Resource? resource, string kind)
+        where T : class, IMessage, new() => resource?.Kind == kind ? ManagedKinds.ReadPayload<T>(resource) : null;
+
+    private static Resource Write(IStoreTransaction tx, string kind, string id, IMessage payload)
+    {
+        if (tx.Get<Resource>(id) is { } stored)
+        {
+            Resource changed = stored.WithPayload(new Any { TypeUrl = stored.Payload.TypeUrl, Value = payload.ToByteString() });
+            tx.Update(changed);
+            return changed;
+        }
+
+        ManagedKinds.EnsureExists(tx, kind, "Exclusive work inside applications. The managers write these resources.");
+        var created = new Resource
+        {
+            Id = id,
+            Annotations = new Annotations { Name = GetName(id) },
+            Kind = kind,
+            Payload = Any.Pack(payload),
+        };
+        tx.Create(created);
+        return created;
+    }
+
+    // The store needs a name that is unique without regard to case, but keys are case-sensitive.
+    private static string GetName(string id)
+    {
+        bool isLowerCase = Ascii.IsValid(id) && !id.AsSpan().ContainsAnyInRange('A', 'Z');
+        return isLowerCase ? id : "claim/" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(id)), 0, 16);
+    }
+}

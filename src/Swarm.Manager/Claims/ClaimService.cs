@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>The gRPC service for leases and claims. Only the leader executes it. Thread-safe.</summary>
+internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
+{
+    // A host has two writes in flight. Without a limit, one caller could fill the queue of the writer.
+    private const int MaxCallsOfCaller = 16;
+
+    private readonly ClaimStreamsMachine _streams = new();
+    private readonly Dictionary<string, int> _calls = new(StringComparer.Ordinal);
+    private readonly LeaderMachineRunner _runner;
+    private readonly StoreWriter _writer;
+    private readonly LeaseRenewals _leases;
+    private readonly Func<CancellationToken, Task<StoreView>> _read;
+
+    public ClaimService(
+        StoreWriter writer,
+        LeaseRenewals leases,
+        Mailbox mailbox,
+        Func<CancellationToken, Task<StoreView>> read,
+        ILogger logger
+    )
+    {
+        _writer = writer;
+        _leases = leases;
+        _read = read;
+        _runner = new LeaderMachineRunner(writer, mailbox, _streams, logger);
+    }
+
+    public void Start() => _runner.Start();
+
+    public ValueTask DisposeAsync() => _runner.DisposeAsync();
+
+    public override Task<RenewLeaseResponse> Renew(RenewLeaseRequest request, ServerCallContext context) =>
+        _leases.RenewAsync(request, context.GetCaller().NodeId, context.CancellationToken);
+
+    public override Task Follow(FollowClaimsRequest request, IServerStreamWriter<ClaimChanges> responseStream, ServerCallContext context)
+    {
+        string nodeId = context.GetCaller().NodeId;
+        return _runner.ServeAsync(responseStream, (stream, _) => _streams.Open(stream, request.LeaseId, nodeId), context.CancellationToken);
+    }
+
+    public override async Task<ClaimResults> Write(ClaimCommands request, ServerCallContext context)
+    {
+        ICallerIdentity caller = context.GetCaller();
+        using CallSlot slot = Enter($"write {caller.NodeId}");
+        ulong term = _writer.LeadingTerm;
+        ClaimResults results = new();
+        bool hasWrites = false;
+        await _writer.SubmitAsync("claims", tx => ClaimTransaction.Run(tx, Execute), context.CancellationToken);
+        if (!hasWrites)
+        {
+            // No commit proves that this manager was still the leader. So "it already exists" could be out of date.
+            await _read(context.CancellationToken);
+            if (_writer.LeadingTerm != term)
+            {
+                throw LeaderErrors.NotLeader();
+            }
+        }
+
+        return results;
+
+        void Execute(ClaimTransaction claims)
+        {
+            results = new ClaimCommandBatch(claims, caller).Execute(request.Commands);
+            hasWrites = claims.HasWrites;
+        }
+    }
+
+    public override async Task List(
+        ListClaimsRequest request,
+        IServerStreamWriter<ListClaimsResponse> responseStream,
+        ServerCallContext context
+    )
+    {
+        using CallSlot slot = Enter($"list {context.GetCaller().NodeId}");
+        StoreView state = await _read(context.CancellationToken);
+        string prefix = ClaimIds.Of(request.Work, "");
+        IEnumerable<Claim> selected = state
+            .ResourcesByKind(ClaimRecords.ClaimKind)
+            .Where(resource => resource.Id.StartsWith(prefix, StringComparison.Ordinal))
+            .Select(ClaimRecords.ReadClaim)
+            .OfType<Claim>()
+            .Where(claim => claim.Work == request.Work && (request.States.Count == 0 || request.States.Contains(claim.State)))
+            .Take(request.Limit == 0 ? int.MaxValue : int.CreateSaturating(request.Limit))
+            .Select(static claim => claim.WithData(ByteString.Empty));
+        foreach (Claim[] chunk in selected.Chunk(ClaimLimits.MaxBatch / 2))
+        {
+            await responseStream.WriteAsync(new ListClaimsResponse { Claims = { chunk } });
+        }
+    }
+
+    public override async Task<ListWorkResponse> ListWork(ListWorkRequest request, ServerCallContext context)
+    {
+        StoreView state = await _read(context.CancellationToken);
+        var response = new ListWorkResponse { Work = { ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved) } };
+        IEnumerable<HostLease> leases = ClaimRecords.GetAllLeases(state).Where(static lease => !lease.HasEnded && !lease.IsReplaced);
+        foreach ((string work, int hosts) in leases.SelectMany(static lease => lease.Offers).CountBy(static offer => offer.Work))
+        {
+            response.Hosts.Add(work, (uint)hosts);
+        }
+
+        return response;
+    }
+
+    private CallSlot Enter(string caller)
+    {
+        lock (_calls)
+        {
+            int calls = _calls.GetValueOrDefault(caller);
+            if (calls == MaxCallsOfCaller)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.ResourceExhausted,
+                    $"this caller has {calls} calls in progress. Wait for their end"
+                );
+            }
+
+            _calls[caller] = calls + 1;
+            return new CallSlot(_calls, caller);
+        }
+    }
+
+    private readonly struct CallSlot(Dictionary<string, int> calls, string caller) : IDisposable
+    {
+        public void Dispose()
+        {
+            lock (calls)
+            {
+                calls[caller]--;
+                if (calls[caller] == 0)
+                {
+                    calls.Remove(caller);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Sends each host its committed claims, and the owners of its keyed work. Deterministic state machine without clock or I/O. Not thread-safe.
+/// </summary>
+/// <remarks>A stream remembers only which ids have changed, and has one message in flight. So a slow host gets fewer and larger messages.</remarks>
+internal sealed class ClaimStreamsMachine : ILeaderMachine
+{
+    private readonly Dictionary<string, Claim> _held = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, HostStream> _byLease = new(StringComparer.Ordinal);
+    private readonly Dictionary<long, HostStream> _byNumber = [];
+    private IStoreReader? _view;
+
+    public IReadOnlyCollection<ObjectKind> Kinds { get; } = [ObjectKind.Node, ObjectKind.Resource];
+
+    public DateTimeOffset? NextTimer => null;
+
+    public MachineOutputs Outputs { get; } = new();
+
+    public void StartLeading(IStoreReader view, DateTimeOffset now)
+    {
+        StopLeading();
+        _view = view;
+        foreach (Resource resource in view.ResourcesByKind(ClaimRecords.ClaimKind))
+        {
+            OnClaim(resource.Id, ClaimRecords.ReadClaim(resource));
+        }
+    }
+
+    public void StopLeading()
+    {
+        foreach (string leaseId in _byLease.Keys.ToArray())
+        {
+            Close(leaseId);
+        }
+
+        _held.Clear();
+        _view = null;
+    }
+
+    /// <summary>Opens the stream of a lease, and closes its earlier stream.</summary>
+    /// <exception cref="SwarmException">This manager is not the leader, or the node has no such lease.</exception>
+    public void Open(long number, string leaseId, string nodeId)
+    {
+        HostLease? lease = ClaimRecords.FindLease(_view ?? throw LeaderErrors.NotLeader(), leaseId);
+        if (lease is null || lease.NodeId != nodeId)
+        {
+            throw new SwarmException(SwarmErrorCode.NotFound, "this node has no such lease. Create a new lease");
+        }
+
+        Close(leaseId);
+        var stream = new HostStream(number, lease);
+        _byLease.Add(leaseId, stream);
+        _byNumber.Add(number, stream);
+        foreach ((string id, Claim claim) in _held)
+        {
+            if (claim.LeaseId == leaseId)
+            {
+                stream.Claims.Add(id);
+            }
+
+            if (stream.KeyedWork.Contains(claim.Work))
+            {
+                stream.Owners.Add(id);
+            }
+        }
+
+        Send(stream);
+    }
+
+    public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
+    {
+        if (_view is null)
+        {
+            return;
+        }
+
+        _view = view;
+        foreach (StoreChange change in changes)
+        {
+            if (change.Subject is Resource { Kind: ClaimRecords.ClaimKind })
+            {
+                OnClaim(change.Subject.Id, ClaimRecords.ReadClaim(change.New as Resource));
+            }
+            else if (change.Action == ChangeAction.Remove && ClaimRecords.ReadLease(change.Old as Resource) is { } ended)
+            {
+                Close(ended.Id);
+            }
+            else if (_byLease.Count > 0 && change is { Old: Node before, New: Node after } && !Describe(before).Equals(Describe(after)))
+            {
+                OnAddressChanged(after.Id);
+            }
+        }
+
+        foreach (HostStream stream in _byLease.Values)
+        {
+            Send(stream);
+        }
+    }
+
+    public void OnTimer(DateTimeOffset now) { }
+
+    public void OnDrained(long stream, DateTimeOffset now)
+    {
+        if (_byNumber.TryGetValue(stream, out HostStream? host))
+        {
+            host.IsSending = false;
+            Send(host);
+        }
+    }
+
+    public void OnStreamClosed(long stream, DateTimeOffset now)
+    {
+        if (_byNumber.Remove(stream, out HostStream? host))
+        {
+            _byLease.Remove(host.LeaseId);
+        }
+    }
+
+    private static ClaimChanges.Types.OwnerNode Describe(Node node) =>
+        new()
+        {
+            NodeId = node.Id,
+            Hostname = node.Description?.Hostname ?? "",
+            Address = AdvertisedAddress.Get(node),
+        };
+
+    private void Close(string leaseId)
+    {
+        if (_byLease.Remove(leaseId, out HostStream? stream))
+        {
+            _byNumber.Remove(stream.Number);
+            Outputs.Close(stream.Number, LeaderErrors.MustDisconnect());
+        }
+    }
+
+    private void OnAddressChanged(string nodeId)
+    {
+        foreach (HostStream stream in _byLease.Values.Where(static stream => stream.KeyedWork.Count > 0))
+        {
+            stream.Nodes.Add(nodeId);
+        }
+    }
+
+    private void OnClaim(string id, Claim? claim)
+    {
+        _held.Remove(id, out Claim? before);
+        Claim? after = claim is { LeaseId.Length: > 0, State: not State.Waiting } ? claim : null;
+        if (after is not null)
+        {
+            _held.Add(id, after);
+        }
+
+        // The holder need not receive its own checkpoints.
+        if (before?.FencingToken == after?.FencingToken && before?.Stop == after?.Stop)
+        {
+            return;
+        }
+
+        _byLease.GetValueOrDefault(before?.LeaseId ?? "")?.Claims.Add(id);
+        _byLease.GetValueOrDefault(after?.LeaseId ?? "")?.Claims.Add(id);
+        string work = (before ?? after)!.Work;
+        if (before?.NodeId == after?.NodeId || ClaimIds.GetKind(work) != WorkKind.Keyed)
+        {
+            return;
+        }
+
+        foreach (HostStream stream in _byLease.Values)
+        {
+            if (stream.KeyedWork.Contains(work))
+            {
+                stream.Owners.Add(id);
+            }
+        }
+    }
+
+    private void Send(HostStream stream)
+    {
+        if (stream.Changes > ClaimLimits.MaxClaims + (2 * _held.Count))
+        {
+            // The host does not read. A new stream is shorter than these changes.
+            Close(stream.LeaseId);
+            return;
+        }
+
+        if (stream.IsSending || (stream.IsComplete && stream.Changes == 0))
+        {
+            return;
+        }
+
+        var message = new ClaimChanges { Index = _view!.Index };
+        AddClaims(stream, message);
+        AddOwners(stream, message);
+        message.IsComplete = !stream.IsComplete && stream.Changes == 0;
+        stream.IsComplete |= message.IsComplete;
+        stream.IsSending = true;
+        Outputs.Send(stream.Number, message);
+    }
+
+    private void AddClaims(HostStream stream, ClaimChanges message)
+    {
+        int bytes = 0;
+        while (bytes < ClaimLimits.MaxBatchBytes && stream.Claims.TryTake(out string? id))
+        {
+            if (_held.TryGetValue(id, out Claim? claim) && claim.LeaseId == stream.LeaseId)
+            {
+                message.Claims.Add(claim);
+                bytes += claim.CalculateSize();
+            }
+            else
+            {
+                message.Removed.Add(id);
+                bytes += id.Length;
+            }
+        }
+    }
+
+    private void AddOwners(HostStream stream, ClaimChanges message)
+    {
+        while (message.Owners.Count < ClaimLimits.MaxBatch && stream.Owners.TryTake(out string? id))
+        {
+            string owner = _held.GetValueOrDefault(id)?.NodeId ?? "";
+            message.Owners.Add(new ClaimChanges.Types.Owner { ClaimId = id, NodeId = owner });
+            stream.Nodes.Add(owner);
+        }
+
+        while (stream.Nodes.TryTake(out string? nodeId))
+        {
+            if (_view!.Get<Node>(nodeId) is { } node)
+            {
+                message.Nodes.Add(Describe(node));
+            }
+        }
+    }
+
+    private sealed class HostStream(long number, HostLease lease)
+    {
+        public long Number => number;
+
+        public string LeaseId { get; } = lease.Id;
+
+        public HashSet<string> KeyedWork { get; } =
+        [.. lease.Offers.Select(static o => o.Work).Where(static w => ClaimIds.GetKind(w) == WorkKind.Keyed)];
+
+        public WorkQueue<string> Claims { get; } = new();
+
+        public WorkQueue<string> Owners { get; } = new();
+
+        public WorkQueue<string> Nodes { get; } = new();
+
+        public int Changes => Claims.Count + Owners.Count + Nodes.Count;
+
+        public bool IsSending { get; set; }
+
+        public bool IsComplete { get; set; }
+    }
+}

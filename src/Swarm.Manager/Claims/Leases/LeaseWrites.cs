@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Creates and changes the stored leases of hosts.</summary>
+internal static class LeaseWrites
+{
+    private const int MaxIdLength = 64;
+
+    /// <exception cref="SwarmException">The request is not valid.</exception>
+    public static void Validate(RenewLeaseRequest request)
+    {
+        bool isValidId = request.LeaseId.Length is > 0 and <= MaxIdLength && request.LeaseId.All(char.IsAsciiLetterOrDigit);
+        LabelValues.Require(isValidId, "the id of a lease must have 1 to 64 letters and digits");
+        if (request.Create is not { } lease)
+        {
+            return;
+        }
+
+        bool isValidDuration = lease.DurationMs > 0 && lease.DurationMs <= ClaimLimits.MaxLeaseDuration.TotalMilliseconds;
+        LabelValues.Require(isValidDuration, $"a lease can last at most {ClaimLimits.MaxLeaseDuration.TotalSeconds:0} s");
+        LabelValues.Require(
+            request.MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken,
+            "the lowest fencing token is out of range"
+        );
+        LabelValues.Require(lease.Offers.Count <= ClaimLimits.MaxOffers, $"a host can have at most {ClaimLimits.MaxOffers} kinds of work");
+        foreach (WorkOffer offer in lease.Offers)
+        {
+            int maxShards = ClaimIds.GetKind(offer.Work) == WorkKind.Keyed ? ClaimLimits.MaxShards : 0;
+            LabelValues.Require(ClaimIds.IsValidWork(offer.Work), "the name of the work is not valid");
+            LabelValues.Require(
+                offer.Concurrency <= ClaimLimits.MaxConcurrency && offer.Shards <= maxShards,
+                "a number of the work is too large"
+            );
+        }
+    }
+
+    /// <summary>Stores a new lease, and the work that the cluster does not know yet.</summary>
+    /// <exception cref="SwarmException">The node has too many leases, or must wait for the removal of its work.</exception>
+    public static void Create(IStoreTransaction tx, RenewLeaseRequest request, string nodeId)
+    {
+        if (ClaimRecords.FindLease(tx, request.LeaseId) is not null)
+        {
+            return;
+        }
+
+        List<HostLease> earlier = [.. ClaimRecords.GetAllLeases(tx).Where(lease => lease.NodeId == nodeId)];
+        if (earlier.Count >= ClaimLimits.MaxLeasesOfNode)
+        {
+            throw new SwarmException(SwarmErrorCode.ResourceExhausted, "this node has too many leases. Wait until some of them have ended");
+        }
+
+        // Their work can still run, so they do not end.
+        foreach (HostLease replaced in earlier.Where(static lease => !lease.IsReplaced))
+        {
+            ClaimRecords.Write(tx, replaced.WithIsReplaced(true));
+        }
+
+        var created = new HostLease
+        {
+            Id = request.LeaseId,
+            NodeId = nodeId,
+            DurationMs = request.Create.DurationMs,
+            IsStopping = request.IsStopping,
+        };
+        Dictionary<string, WorkStatus> known = ClaimRecords.GetAllWork(tx).ToDictionary(static work => work.Work, StringComparer.Ordinal);
+        foreach (WorkOffer offer in request.Create.Offers.DistinctBy(static offer => offer.Work))
+        {
+            AddOffer(tx, created, offer, known);
+        }
+
+        ClaimRecords.Write(tx, created);
+        ClaimTransaction.Run(tx, claims => claims.Counters.LastNumber = Math.Max(claims.Counters.LastNumber, request.MinFencingToken - 1));
+    }
+
+    /// <summary>Changes a lease, unless it has ended.</summary>
+    public static void Change(IStoreTransaction tx, string leaseId, Action<HostLease> change)
+    {
+        if (ClaimRecords.FindLease(tx, leaseId) is { HasEnded: false } lease)
+        {
+            change(lease);
+            ClaimRecords.Write(tx, lease);
+        }
+    }
+
+    private static void AddOffer(IStoreTransaction tx, HostLease lease, WorkOffer offer, Dictionary<string, WorkStatus> known)
+    {
+        if (known.GetValueOrDefault(offer.Work) is { IsRemoved: true })
+        {
+            // Otherwise some of the removed requests would run. The host repeats its call.
+            throw new SwarmException(SwarmErrorCode.Unavailable, $"the leader is still removing {ClaimIds.Describe(offer.Work)}");
+        }
+
+        if (FindRejection(offer, lease.NodeId, known) is { } rejection)
+        {
+            lease.Rejection = rejection;
+            return;
+        }
+
+        lease.Offers.Add(
+            new WorkOffer
+            {
+                Work = offer.Work,
+                Concurrency = offer.Concurrency,
+                Shards = offer.Shards,
+            }
+        );
+        if (!known.ContainsKey(offer.Work))
+        {
+            known[offer.Work] = new WorkStatus
+            {
+                Work = offer.Work,
+                Shards = offer.Shards,
+                Creator = lease.NodeId,
+            };
+            ClaimRecords.Write(tx, known[offer.Work]);
+        }
+    }
+
+    private static string? FindRejection(WorkOffer offer, string nodeId, Dictionary<string, WorkStatus> known)
+    {
+        if (known.TryGetValue(offer.Work, out WorkStatus? work))
+        {
+            // With two numbers of shards, two hosts would own the same item.
+            return work.Shards == offer.Shards
+                ? null
+                : $"{ClaimIds.Describe(offer.Work)} has {work.Shards} shards, but this host has {offer.Shards}. Use the same number, or a new name";
+        }
+
+        // A node can create work only while there is room for as much work of other nodes.
+        bool hasRoom = known.Values.Count(other => other.Creator == nodeId) < ClaimLimits.MaxWork - known.Count;
+        return hasRoom ? null : $"the cluster has no room for {ClaimIds.Describe(offer.Work)}. Remove unused work, then restart this host";
+    }
+}

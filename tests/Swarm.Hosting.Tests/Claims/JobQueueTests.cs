@@ -1,0 +1,403 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
+using Google.Protobuf;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Hosting.Tests.Hosts;
+using Swarm.Manager;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+
+namespace Swarm.Hosting.Tests.Claims;
+
+/// <summary>Tests jobs on complete hosts. All times are simulated.</summary>
+public sealed class JobQueueTests : IDisposable
+{
+    private const string Job = "job/mail";
+
+    private readonly ClaimWorld _world = new();
+
+    private IEnumerable<string> Started => _world.Mails.Select(static run => run.To);
+
+    public void Dispose() => _world.Dispose();
+
+    [Fact]
+    public void TwoThousandRequests_RunOnceOnAllHosts_AndShareLogEntries()
+    {
+        _world.Start();
+        ulong before = _world.State.Index;
+
+        Task<string>[] calls = _world.Call(1, static c =>
+            Task.FromResult(Enumerable.Range(0, 2_000).Select(i => c.Jobs.EnqueueAsync(new Mail($"{i}"))).ToArray())
+        );
+        _world.RunFor(10);
+
+        Assert.All(calls, static call => Assert.True(call.IsCompletedSuccessfully));
+        Assert.Equal((2_000, 2_000), (_world.Mails.Count, _world.Mails.DistinctBy(static m => m.To).Count()));
+        Assert.Equal(3, _world.Mails.DistinctBy(static m => m.Host).Count());
+        Assert.Empty(_world.Claims(Job));
+        Assert.Equal(0, ClaimRecords.GetCounters(_world.State).Bytes);
+        Assert.InRange(_world.State.Index - before, 1ul, 1_000ul);
+    }
+
+    [Fact]
+    public void Concurrency_LimitsEachHost()
+    {
+        Start(static job => job.Concurrency = 2);
+        _world.OnMail = static run => run.WorkAsync(60);
+
+        Enumerable.Range(0, 10).ToList().ForEach(i => Enqueue($"{i}"));
+        _world.RunFor(5);
+
+        Assert.Equal([2, 2, 2], _world.Mails.CountBy(static m => m.Host).Select(static p => p.Value));
+    }
+
+    [Fact]
+    public void SameId_RunsOnce_UntilTheRetentionHasEnded()
+    {
+        Start(static job => job.Retention = TimeSpan.FromSeconds(20), hosts: 1);
+
+        Enqueue("a");
+        Enqueue("A");
+        _world.RunFor(19);
+        Enqueue("a");
+        _world.RunFor(3);
+        Assert.Equal(["a", "A"], Started);
+
+        Enqueue("a");
+        _world.Until(() => _world.Mails.Count == 3);
+    }
+
+    [Fact]
+    public void Run_OnAWorker_GetsTheResult()
+    {
+        _world.Start(hosts: 4);
+        _world.OnMail = static run =>
+        {
+            run.Attempt.Result = $"sent to {run.To}";
+            return Task.CompletedTask;
+        };
+
+        Assert.Equal("sent to ann", _world.Call(3, static c => c.Jobs.RunAsync(new Mail("ann"))));
+    }
+
+    [Fact]
+    public void FailingRequest_BlocksNobody_BacksOff_AndStaysUntilItIsRetried()
+    {
+        Start(static job => job.Concurrency = 1, hosts: 1);
+        _world.OnMail = static run => run.To == "bad" ? throw new IOException("no such mailbox") : Task.CompletedTask;
+
+        Enqueue("bad");
+        Enqueue("good");
+        SwarmException error = _world.Fails(0, static c => c.Jobs.WaitAsync<Mail>("bad"));
+
+        Assert.Equal("the request 'bad' of the job 'mail' has failed: IOException: no such mailbox", error.Message);
+        Assert.Equal([0, 0, 5, 15, 35], _world.Mails.Select(m => Math.Round((m.Started - _world.Mails[0].Started).TotalSeconds)));
+        Assert.Equal(4, Assert.Single(_world.Call(0, static c => c.Jobs.ListAsync<Mail>(JobRequestState.Failed))).Failures);
+        _world.OnMail = static _ => Task.CompletedTask;
+        _world.Call(0, static c => c.Jobs.RetryAsync<Mail>("bad"));
+        Wait("bad");
+    }
+
+    [Fact]
+    public void Group_KeepsItsOrder_ThroughRetries()
+    {
+        _world.Start();
+        _world.OnMail = static run => run is { To: "1", Attempt.Number: 1 } ? throw new IOException() : run.WorkAsync(1);
+
+        Enqueue("1", group: "ann");
+        Enqueue("2", group: "ann");
+        Enqueue("3", group: "ann");
+        Enqueue("other", group: "bob");
+        Wait("3");
+
+        Assert.Equal(["1", "other", "1", "2", "3"], Started);
+        Assert.NotEqual(_world.Mails[0].Host, _world.Mails[2].Host);
+    }
+
+    // Hangfire#90, Hangfire.PostgreSql#130: a long job ran again after the invisibility timeout of 30 minutes.
+    [Fact]
+    public void LongRequest_IsNotStartedAgain()
+    {
+        _world.Start(hosts: 1);
+        _world.OnMail = static run => run.WorkAsync(1_900);
+
+        Enqueue("long");
+        _world.RunFor(1_901);
+
+        Assert.Single(_world.Mails);
+        Assert.Equal(JobRequestState.Succeeded, Find("long").State);
+    }
+
+    // Hangfire#859: it stayed in the state Processing. Hangfire#2380: with a manual retry, it ran twice at the same time.
+    [Fact]
+    public void HostIsKilled_AndSomebodyRetries_TheRequestRunsOnceMore()
+    {
+        MailRun first = StartOnWorker(static run => run.WorkAsync(20));
+
+        _world.Kill(first.Host);
+        _world.Call(0, static c => c.Jobs.RetryAsync<Mail>("a"));
+
+        Assert.InRange(_world.Until(() => _world.Mails.Count == 2), 5, 7);
+        Wait("a");
+        Assert.Equal(2, _world.Mails.Count);
+        Assert.True(_world.Mails[1].Attempt.FencingToken > first.Attempt.FencingToken);
+    }
+
+    // Hangfire.Mongo#307, Hangfire.Redis.StackExchange#135: the old attempt removed the job of the new one.
+    [Fact]
+    public void PausedHost_ReturnsWithAResult_WhichDoesNotEndTheNewAttempt()
+    {
+        MailRun first = StartOnWorker(run => run.HangAsync(_world.Mails.Count == 1 ? 2 : 60));
+
+        first.Host.Host.Pause(TimeSpan.FromSeconds(15));
+        _world.RunFor(25);
+
+        Assert.Equal((2, JobRequestState.Running), (_world.Mails.Count, Find("a").State));
+        Assert.False(_world.Mails[1].Stop.IsCancellationRequested);
+    }
+
+    // Hangfire.PostgreSql#352: it was not queued again after the stop of its worker.
+    [Fact]
+    public void HostStops_TheRequestMovesAfterItsGrace_WithoutAFailure()
+    {
+        MailRun first = StartOnWorker(static run => run.WorkAsync(60));
+
+        _world.Stop(first.Host);
+
+        Assert.InRange(_world.Until(() => _world.Mails.Count == 2), 0, 0.1);
+        Assert.InRange((_world.Mails[1].Started - first.Started).TotalSeconds, 5, 6);
+        Assert.True(_world.Claims(Job) is [{ Failures: 0, LostHosts: 0 }]);
+    }
+
+    [Fact]
+    public void RequestThatEndsItsProcess_FailsAlone()
+    {
+        _world.Start();
+        _world.OnMail = static run => run.WorkAsync(3);
+        Enumerable.Range(0, 12).ToList().ForEach(i => Enqueue($"{i}"));
+        Enqueue("poison");
+
+        for (int crashes = 1; crashes <= ClaimTransaction.MaxLostHosts; crashes++)
+        {
+            _world.Until(() => Started.Count(static to => to == "poison") == crashes);
+            SimulatedMachine host = _world.Mails.FindLast(static m => m.To == "poison")!.Host;
+            _world.Kill(host);
+            _world.RunFor(crashes == 2 ? 60 : 1);
+
+            // The third attempt waits until the cluster can lose another host.
+            Assert.Equal(crashes, Started.Count(static to => to == "poison"));
+            _world.Start(host);
+        }
+
+        _world.RunFor(30);
+        Assert.StartsWith("3 hosts were lost", Find("poison").Error, StringComparison.Ordinal);
+        Assert.Equal(12, _world.Call(0, static c => c.Jobs.ListAsync<Mail>(JobRequestState.Succeeded)).Count);
+    }
+
+    [Fact]
+    public void Timeout_CancelsTheAttempt_AndCountsAsAFailure()
+    {
+        Start(static job => job.Timeout = TimeSpan.FromSeconds(2), hosts: 1);
+        _world.OnMail = static run => run.WorkAsync(60);
+
+        Enqueue("slow");
+        _world.RunFor(3);
+
+        Assert.Equal(new("slow", JobRequestState.Waiting, 1, "TimeoutException: the attempt has exceeded its timeout of 2s"), Find("slow"));
+    }
+
+    [Fact]
+    public void HandlerThatHangs_KeepsItsClaim_UntilAnOperatorRevokesIt()
+    {
+        MailRun run = StartOnWorker(static run => run.HangAsync(1_000));
+
+        _world.Call(0, static c => c.Jobs.CancelAsync<Mail>("a"));
+        _world.RunFor(20);
+
+        Assert.Equal(JobRequestState.Running, Find("a").State);
+        Assert.Equal("the request 'a' of the job 'mail' ignores its stop request", run.Host.Health.Description);
+        _world.Send(0, ClaimAction.Revoke, _world.Claims(Job)[0]);
+        Assert.Equal(SwarmErrorCode.Aborted, _world.Fails(0, static c => c.Jobs.WaitAsync<Mail>("a")).Code);
+    }
+
+    [Fact]
+    public void Worker_CannotEndOrRevokeTheClaimOfAnotherHost()
+    {
+        MailRun run = StartOnWorker(static run => run.WorkAsync(60));
+        int other = run.Host == _world.Hosts[3] ? 4 : 3;
+        Claim claim = _world.Claims(Job)[0];
+
+        _world.Send(other, ClaimAction.Succeeded, claim);
+        SwarmException error = Assert.Throws<SwarmException>(() => _world.Send(other, ClaimAction.Revoke, claim));
+        var release = new RenewLeaseRequest { LeaseId = claim.LeaseId, Release = true };
+        _world.Call(other, c => new Api.Ext.Claims.ClaimsClient(c.Node.Client.Invoker).RenewAsync(release).ResponseAsync);
+
+        Assert.Equal(SwarmErrorCode.PermissionDenied, error.Code);
+        Assert.Equal(claim, _world.Claims(Job)[0]);
+    }
+
+    [Fact]
+    public void PauseDelayAndCancellation_SurviveAPowerFailure()
+    {
+        _world.Start();
+        _world.Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail("later"), new() { Delay = TimeSpan.FromSeconds(60) }));
+        Enqueue("now");
+        Enqueue("never");
+        _world.Call(0, static c => c.Jobs.CancelAsync<Mail>("never"));
+
+        _world.Hosts.ForEach(host => _world.Kill(host));
+        _world.Hosts.ForEach(host => _world.Start(host));
+        _world.RunFor(30);
+        Assert.Empty(_world.Mails);
+        _world.Call(0, static c => c.Jobs.ResumeAsync<Mail>());
+
+        Assert.InRange(_world.Until(() => _world.Mails.Count == 2), 29, 31);
+        Assert.Equal(["now", "later"], Started);
+    }
+
+    [Fact]
+    public void NoQuorum_TheCallerGetsAnErrorInSeconds_AndCanRepeat()
+    {
+        _world.Start();
+        _world.Kill(_world.Hosts[1]);
+        _world.Kill(_world.Hosts[2]);
+        DateTimeOffset start = _world.Loop.Now;
+
+        Assert.Equal(SwarmErrorCode.Unavailable, Assert.Throws<SwarmException>(() => Enqueue("a")).Code);
+        Assert.InRange((_world.Loop.Now - start).TotalSeconds, 10, 11);
+        _world.Start(_world.Hosts[1]);
+        Enqueue("a");
+        Wait("a");
+        Assert.Single(_world.Mails);
+    }
+
+    [Fact]
+    public void BadCalls_GetClearErrors()
+    {
+        Start(static job => job.MaxRequests = 1, hosts: 1);
+        _world.OnMail = static run => run.WorkAsync(60);
+        Enqueue("a");
+
+        Assert.StartsWith(
+            "the job 'mail' is full: 0 waiting, 1 running",
+            Assert.Throws<SwarmException>(() => Enqueue("b")).Message,
+            StringComparison.Ordinal
+        );
+        Assert.Throws<ArgumentException>(() => _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail(new string('x', 40_000)))));
+        Assert.Throws<ArgumentException>(() => Enqueue(""));
+        Assert.Throws<InvalidOperationException>(() => _world.Call(0, static c => c.Jobs.EnqueueAsync("no job")));
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Jobs.DeleteAsync<Mail>("a")).Code);
+        Assert.Equal(SwarmErrorCode.NotFound, _world.Fails(0, static c => c.Jobs.WaitAsync<Mail>("b")).Code);
+    }
+
+    [Fact]
+    public void JobThatNoHostRuns_IsRejected()
+    {
+        Start(static job => job.Concurrency = 0, hosts: 1);
+
+        Assert.StartsWith(
+            "no host has the job 'mail'",
+            Assert.Throws<SwarmException>(() => Enqueue("a")).Message,
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public void RequestOfAnotherVersion_FailsWithTheReason()
+    {
+        Start(static job => job.Retries = 0, hosts: 1);
+
+        _world.Send(
+            0,
+            ClaimAction.Add,
+            new Claim
+            {
+                Work = Job,
+                Key = "a",
+                Data = ByteString.CopyFromUtf8("""{"Receiver":"ann"}"""),
+            }
+        );
+
+        Assert.Contains(
+            "cannot read the request as Mail",
+            Assert.Throws<SwarmException>(() => Wait("a")).Message,
+            StringComparison.Ordinal
+        );
+        Assert.Empty(_world.Mails);
+    }
+
+    [Fact]
+    public void LargeRequests_AreSplitIntoLogEntries()
+    {
+        Start(static job => job.Concurrency = 100, hosts: 1);
+        _world.OnMail = static run => run.Attempt.Number == 1 ? throw new IOException() : Task.CompletedTask;
+
+        _world.Call(0, static c =>
+            Enumerable.Range(0, 100).Select(_ => c.Jobs.EnqueueAsync(new Mail(new string('x', 32_000)))).ToArray()[^1]
+        );
+        _world.RunFor(10);
+
+        Assert.Equal(200, _world.Mails.Count);
+        Assert.Empty(_world.Claims(Job));
+    }
+
+    [Fact]
+    public void Trace_ContinuesInTheHandler()
+    {
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = static source => source.Name == SwarmTelemetry.Hosting,
+            Sample = static (ref options) =>
+                options.Name is "send" or "process" ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
+        };
+        ActivitySource.AddActivityListener(listener);
+        _world.Start(hosts: 1);
+        var seen = new TaskCompletionSource<Activity>();
+        _world.OnMail = _ => Task.FromResult(seen.TrySetResult(Activity.Current!));
+
+        ActivityTraceId trace = _world.Call(0, static async c =>
+        {
+            using Activity order = new Activity("order").Start();
+            await c.Jobs.EnqueueAsync(new Mail("ann"));
+            return order.TraceId;
+        });
+
+        Activity span = _world.Await(seen.Task);
+        Assert.Equal((trace, "process mail", true), (span.TraceId, span.DisplayName, span.HasRemoteParent));
+    }
+
+    [Fact]
+    public void Options_OutOfRange_StopTheStart()
+    {
+        var error = Assert.Throws<OptionsValidationException>(() => Start(static job => job.Concurrency = -1));
+
+        Assert.Equal("JobOptions.Concurrency of 'Mail' is -1. Set a value from 0 to 10000.", error.Message);
+    }
+
+    private void Start(Action<JobOptions> configure, int hosts = 3)
+    {
+        _world.Application = node => node.AddJob<Mail, MailHandler>(configure);
+        _world.Start(hosts);
+    }
+
+    // Only the two workers run requests, so their faults start no election.
+    private MailRun StartOnWorker(Func<MailRun, Task> handle)
+    {
+        Start(static job => job.Concurrency = 0);
+        Start(static _ => { }, hosts: 5);
+        _world.OnMail = handle;
+        Enqueue("a");
+        _world.Until(() => _world.Mails.Count == 1);
+        return _world.Mails[0];
+    }
+
+    private void Enqueue(string id, string? group = null) =>
+        _world.Call(0, c => c.Jobs.EnqueueAsync(new Mail(id), new() { Id = id, Group = group }));
+
+    private void Wait(string id) => _world.Call(0, c => c.Jobs.WaitAsync<Mail>(id));
+
+    private JobRequestStatus Find(string id) => _world.Call(0, c => c.Jobs.FindAsync<Mail>(id))!;
+}

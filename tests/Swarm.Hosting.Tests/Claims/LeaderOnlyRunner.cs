@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc;
+
+namespace Swarm.Hosting.Tests.Claims;
+
+/// <summary>Runs leader-only work without dependency injection.</summary>
+internal static class LeaderOnlyRunner
+{
+    public static void Start(
+        string[] names,
+        Func<int, Task<IRpcConnection>> connect,
+        Func<LeaderTerm, CancellationToken, Task> run,
+        IMailboxFactory mailboxes,
+        string hostId,
+        ILogger logger,
+        LeaseTimes? times = null
+    )
+    {
+        ClaimWork Create(string name) =>
+            new KeyedWork(ClaimIds.OfWork(WorkKind.LeaderOnly, name), new(), (held, _) =>
+                run(new LeaderTerm(name, held.Claim.FencingToken), held.Cancellation.Token)
+            );
+
+        string id = string.Concat(hostId.Where(char.IsAsciiLetterOrDigit));
+        var connection = new ClaimConnection(connect, static () => null);
+        _ = new ClaimRunner([.. names.Select(Create)], connection, mailboxes, id, times ?? LeaseTimes.Default, logger).StartAsync(default);
+    }
+}

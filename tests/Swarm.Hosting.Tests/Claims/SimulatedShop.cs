@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Hosting.Tests.Hosts;
+using Swarm.Manager;
+using Swarm.Runtime;
+using Swarm.Store;
+using Swarm.Testing;
+
+namespace Swarm.Hosting.Tests.Claims;
+
+/// <summary>An application with jobs, keys and a lock. It records what its hosts really do, and checks what claims promise.</summary>
+internal sealed class SimulatedShop(SimulationLoop loop)
+{
+    private const int Shards = 5;
+
+    // Work needs this time to end after its stop request, or after the end of a pause.
+    private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(1);
+
+    private readonly SeededRandom _random = loop.ForkRandom();
+    private readonly List<Holder> _holders = [];
+    private readonly Dictionary<string, SortedSet<long>> _tokens = [];
+    private readonly Dictionary<string, int> _lastOfGroup = [];
+    private readonly Dictionary<string, int> _checkpoints = [];
+    private readonly Dictionary<string, bool> _tenants = [];
+    private readonly HashSet<string> _accepted = [];
+    private readonly HashSet<string> _completed = [];
+    private DateTimeOffset _openUntil;
+    private int _lastNumber;
+
+    /// <summary>Gets the first broken rule of those that hold at all times.</summary>
+    public string? Violation { get; private set; }
+
+    public int Completed => _completed.Count;
+
+    private bool IsOpen => loop.Now < _openUntil;
+
+    /// <summary>Lets customers come for some time.</summary>
+    public void Open() => _openUntil = loop.Now + TimeSpan.FromSeconds(40);
+
+    public void Close() => _openUntil = default;
+
+    public void AddTo(ISwarmBuilder node)
+    {
+        node.Services.AddSingleton(services => new Branch(this, (SimulatedHost)services.GetRequiredService<IMailboxFactory>()));
+        node.AddJob<Order, OrderHandler>(static job => job.RetryDelay = TimeSpan.FromSeconds(1))
+            .AddKeyedWork<Shard>("shard", static work => work.Shards = Shards)
+            .AddKeyedWork<Tenant>("tenant")
+            .AddLocks();
+        node.Services.AddHostedService<Customers>();
+    }
+
+    /// <summary>Finds a rule that does not hold yet, although the faults have ended.</summary>
+    public string? FindProblem(StoreView state)
+    {
+        Claim[] claims = [.. state.ResourcesByKind(ClaimRecords.ClaimKind).Select(ClaimRecords.ReadClaim).OfType<Claim>()];
+        IEnumerable<string> givenUp = claims.Where(static c => c.LostHosts == ClaimTransaction.MaxLostHosts).Select(static c => c.Key);
+        if (_accepted.Except(_completed).Except(givenUp).FirstOrDefault() is { } lost)
+        {
+            return $"the accepted request {lost} has not run: {Array.Find(claims, c => c.Key == lost)}";
+        }
+
+        if (
+            Array.Find(claims, static c => c is { Work: ClaimIds.Locks } or { Work: "job/order", State: <= Claim.Types.State.Running }) is
+            { } open
+        )
+        {
+            return $"this claim does not end: {open}";
+        }
+
+        string[] stored = [.. claims.Where(static c => ClaimIds.GetKind(c.Work) == WorkKind.Keyed).Select(ClaimIds.Of)];
+        string[] running = [.. _holders.Where(static h => !h.Host.Crashed).Select(static h => h.Name).Order(StringComparer.Ordinal)];
+        if (stored.Length < Shards || !stored.SequenceEqual(running))
+        {
+            return $"the keys are {string.Join(", ", stored)}, but these run: {string.Join(", ", running)}";
+        }
+
+        string? wrong = _tenants.Keys.FirstOrDefault(tenant => _tenants[tenant] != stored.Contains($"key/tenant/{tenant}"));
+        return wrong is null ? null : $"the last confirmed change of the tenant {wrong} is lost";
+    }
+
+    private bool WasPaused(SimulatedHost host) => loop.Now - host.PausedUntil <= StopTime;
+
+    private void Require(bool holds, string problem)
+    {
+        if (!holds)
+        {
+            Violation ??= $"{loop.Now:HH:mm:ss.fff} {problem}";
+        }
+    }
+
+    private Holder Enter(string name, long token, SimulatedHost host)
+    {
+        _tokens.TryAdd(name, []);
+        Require(_tokens[name].Add(token), $"{name} has started twice with the token {token}");
+        var holder = new Holder(this, name, host, IsNewest: token == _tokens[name].Max);
+        Require(holder.IsNewest || WasPaused(host), $"{name} has started on {host.Name} with the old token {token}");
+        foreach (Holder other in _holders.Where(h => h.Name == name && !h.Host.Crashed))
+        {
+            Require(!holder.IsNewest || WasPaused(other.Host), $"{name} has started on {host.Name}, but still runs on {other.Host.Name}");
+        }
+
+        _holders.Add(holder);
+        return holder;
+    }
+
+    private sealed record Order(string Group, int Number);
+
+    private sealed record Holder(SimulatedShop Shop, string Name, SimulatedHost Host, bool IsNewest) : IDisposable
+    {
+        public void Dispose() => Shop._holders.Remove(this);
+    }
+
+    private sealed record Branch(SimulatedShop Shop, SimulatedHost Host)
+    {
+        public Holder Enter(string name, long token) => Shop.Enter(name, token, Host);
+
+        public bool OneIn(int count) => Shop._random.Next(count) == 0;
+
+        public TimeSpan UpTo(double seconds) => Shop._random.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromSeconds(seconds));
+
+        public async Task WorkAsync(double maxSeconds, CancellationToken stop)
+        {
+            try
+            {
+                await Task.Delay(UpTo(maxSeconds), Host.Time, stop);
+            }
+            catch (OperationCanceledException)
+            {
+                await Task.Delay(UpTo(StopTime.TotalSeconds), Host.Time, CancellationToken.None);
+                throw;
+            }
+        }
+    }
+
+    private sealed class OrderHandler(Branch branch) : IJobHandler<Order>
+    {
+        public async Task HandleAsync(Order request, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            SimulatedShop shop = branch.Shop;
+            using Holder holder = branch.Enter(request.Group, attempt.FencingToken);
+            if (holder.IsNewest)
+            {
+                shop.Require(request.Number >= shop._lastOfGroup.GetValueOrDefault(request.Group), $"{request} runs after a later request");
+                shop._lastOfGroup[request.Group] = request.Number;
+            }
+
+            await branch.WorkAsync(branch.OneIn(10) ? 15 : 2, cancellationToken);
+            if (attempt.Number < 3 && branch.OneIn(5))
+            {
+                throw new IOException("the mail server is busy");
+            }
+
+            shop._completed.Add(attempt.Id);
+        }
+    }
+
+    private sealed class Shard(Branch branch, KeyContext key) : SimulatedService
+    {
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            SimulatedShop shop = branch.Shop;
+            using Holder holder = branch.Enter($"key/shard/{key.Key}", key.FencingToken);
+            int position = int.Parse("0" + key.Checkpoint, CultureInfo.InvariantCulture);
+            shop.Require(
+                !holder.IsNewest || position >= shop._checkpoints.GetValueOrDefault(key.Key),
+                $"shard {key.Key} has lost a checkpoint"
+            );
+            while (true)
+            {
+                await branch.WorkAsync(30, stoppingToken);
+                if (shop.IsOpen)
+                {
+                    position++;
+                    await key.SaveCheckpointAsync($"{position}", stoppingToken);
+                    shop._checkpoints[key.Key] = Math.Max(position, shop._checkpoints.GetValueOrDefault(key.Key));
+                }
+            }
+        }
+    }
+
+    private sealed class Tenant(Branch branch, KeyContext key) : SimulatedService
+    {
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            using Holder holder = branch.Enter($"key/tenant/{key.Key}", key.FencingToken);
+            do
+            {
+                await branch.WorkAsync(60, stoppingToken);
+            } while (!branch.Shop.IsOpen);
+
+            throw new IOException("the database of the tenant is down");
+        }
+    }
+
+    private sealed class Customers(
+        Branch branch,
+        IJobQueue jobs,
+        IKeySet<Tenant> tenants,
+        IClusterLocks locks,
+        IHostApplicationLifetime lifetime
+    ) : SimulatedService
+    {
+        private readonly SimulatedShop _shop = branch.Shop;
+        private readonly string _group = $"group-{++branch.Shop._lastNumber}";
+        private int _failures;
+
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            Func<Task>[] actions = [OrderAsync, OrderAsync, ChangeTenantAsync, ImportAsync];
+            while (true)
+            {
+                await branch.WorkAsync(4, lifetime.ApplicationStopping);
+                try
+                {
+                    await (_shop.IsOpen ? actions[_shop._random.Next(actions.Length)]() : Task.CompletedTask);
+                }
+                catch (Exception e)
+                {
+                    _shop.Require(
+                        e is SwarmException { Code: SwarmErrorCode.Unavailable } or OperationCanceledException,
+                        $"a customer got {e}"
+                    );
+
+                    // The outcome is unknown. So a later request of the group would have no defined order.
+                    _failures++;
+                }
+            }
+        }
+
+        private async Task OrderAsync()
+        {
+            int number = ++_shop._lastNumber;
+            string? group = branch.OneIn(2) ? $"{_group}-{_failures}" : null;
+            var options = new EnqueueOptions
+            {
+                Id = branch.OneIn(2) ? $"order-{number}" : null,
+                Group = group,
+                Delay = branch.UpTo(branch.OneIn(4) ? 10 : 0),
+            };
+            _shop._accepted.Add(await jobs.EnqueueAsync(new Order(group ?? $"order-{number}", number), options));
+        }
+
+        private async Task ChangeTenantAsync()
+        {
+            string tenant = $"{_group}-{_failures}";
+            _shop._tenants.Remove(tenant, out bool exists);
+            await (exists ? tenants.RemoveAsync(tenant) : tenants.AddAsync(tenant));
+            _shop._tenants[tenant] = !exists;
+        }
+
+        private async Task ImportAsync()
+        {
+            await using IClusterLock? held = await locks.TryAcquireAsync("import", branch.UpTo(branch.OneIn(3) ? 0 : 15));
+            if (held is not null)
+            {
+                using Holder holder = branch.Enter("import", held.FencingToken);
+                await branch.WorkAsync(branch.OneIn(5) ? 15 : 1, held.Lost);
+            }
+        }
+    }
+}
