@@ -4,7 +4,7 @@
 #
 #   ./run.sh                shows a demonstration; then the cluster runs until you press Ctrl-C
 #   ./run.sh --once         stops the cluster after the demonstration; the exit code is 0 if each step succeeded
-#   ./run.sh --embedded     starts a web application three times as its own cluster, kills each process under load, and prints the interruptions
+#   ./run.sh --embedded     runs a shop with 10,000 tenants as its own cluster, kills and replaces each process under load, and prints the gaps
 #   ./run.sh --docker       runs containers, on the Docker Engine at DOCKER_HOST or at the usual socket
 #   ./run.sh --managers 3   starts three managers (or 5, or 7) and kills the leader during a service update, which still completes
 #   ./run.sh --docker-cli   controls two hosts with the docker command: init, join, services, stacks
@@ -83,7 +83,7 @@ show_embedded() {
     build_with_dotnet benchmarks/Scenarios || { echo "Error: benchmarks/Scenarios does not build. See the errors above." >&2; exit 1; }
   fi
   [ $once = yes ] && mode=once || mode=stay
-  exec artifacts/bin/Scenarios/release/Scenarios failover "$root/artifacts/bin/EmbeddedHost/release/EmbeddedHost" "$mode"
+  exec artifacts/bin/Scenarios/release/Scenarios shop "$root/artifacts/bin/Shop/release/Shop" "$mode"
 }
 
 [ $embedded = no ] || show_embedded

@@ -5,6 +5,9 @@
 #   calibrate [SECONDS]       this machine: CPU, durable writes of 4 KiB, TLS round trips (default: 2 s for each). Most benchmarks run this one first.
 #                             Publish its result with your figures, otherwise they cannot be compared
 #   claims [KEYS] [REQUESTS]  jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, and no test of waiting requests)
+#   peers [--keys N] [--seconds N] [PEER...]
+#                             claims, and then the same work with wolverine, hangfire, orleans and akka (default: all, 10000 keys, 3 s for each
+#                             round of jobs). It installs PostgreSQL, and starts a temporary server
 #   costs [ROW...]            time and memory of the control plane for each task
 #   managers [SECONDS] [ROW[:CALLERS]...]
 #                             changes on complete managers with network and disk. ROW is three, control, bulk or one (default: all, 5 s for each)
@@ -53,6 +56,17 @@ bench_inproc() { calibrate 1; exec "$scenarios" inproc "$@"; }
 bench_failover() { calibrate 1; exec "$scenarios" failover "$PWD/artifacts/bin/EmbeddedHost/release/EmbeddedHost" "${1:-100}"; }
 bench_docker() { with_engine docker "$@"; }
 bench_waiting_clients() { with_engine waiting-clients "$@"; }
+
+bench_peers() {
+  local keys=10000
+  if [[ " $* " =~ \ --keys\ ([0-9]+)\  ]]; then keys=${BASH_REMATCH[1]}; fi
+  need_postgresql || exit 1
+  build_with_dotnet benchmarks/Peers
+  calibrate 1
+  "$scenarios" claims "$keys"
+  echo
+  exec artifacts/bin/Peers/release/Peers "$@"
+}
 
 bench_scale() {
   if [[ $# -gt 0 && $1 != plot && " $* " != *" --swarmd "* && " $* " != *" --swarmkit "* ]]; then

@@ -156,6 +156,19 @@ need_current_docker() {
   return 1
 }
 
+# need_postgresql: installs the programs of Debian's PostgreSQL. It creates no database, so no server starts.
+need_postgresql() {
+  local setting=/etc/postgresql-common/createcluster.d/swarm.conf
+  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && return 0
+  (
+    if [ "$(id -u)" = 0 ]; then
+      trap 'rm -f "$setting"' EXIT
+      mkdir -p "${setting%/*}" && echo 'create_main_cluster = false' >"$setting"
+    fi
+    NEED_OPTIONS=--no-install-recommends need postgresql '/usr/lib/postgresql/*/bin/initdb'
+  )
+}
+
 # need_browser: installs Debian's Chromium and a font, if no browser of this family is installed.
 need_browser() {
   local packages=() name font=/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf

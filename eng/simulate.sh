@@ -3,6 +3,8 @@
 # usage: eng/simulate.sh NAME [FIRST_SEED] [SEEDS] [ARGUMENT...]      the default of FIRST_SEED is 1
 #
 #   claims FIRST_SEED SEEDS [ACTIONS]    jobs, keys and locks under faults about as long as a lease (default: 1,000 seeds). ACTIONS: as for managers
+#   claim-protocol FIRST_SEED SEEDS [ACTIONS]
+#                                        the same rules and the same code of claims, on models of Raft and gRPC (default: 50,000 seeds)
 #   cluster FIRST_SEED SEEDS [NODES] [TASKS] [FAULTS] [LOSS]
 #                                        a cluster that must run all tasks in the end (default: 500 seeds)
 #   histories FIRST_SEED SEEDS [STEPS]   all operations in random order; checks the rules after each step (default: 1,000 seeds, 60 steps)
@@ -39,6 +41,13 @@ simulate_claims() {
   export "${large_generation[@]}"
   [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
   build_and_test tests/Swarm.Hosting.Tests --filter-method '*ClaimSimulationTests.RandomFaults_*'
+}
+
+simulate_claim_protocol() {
+  seeds "${1:-1}" "${2:-50000}"
+  export "${large_generation[@]}"
+  [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
+  build_and_test tests/Swarm.Hosting.Tests --filter-method '*ClaimProtocolTests.RandomFaults_*'
 }
 
 simulate_hosts() {

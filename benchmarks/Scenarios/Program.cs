@@ -3,6 +3,7 @@
 // With other arguments, for example --filter '*Append*', BenchmarkDotNet measures parts of Raft.
 using BenchmarkDotNet.Reports;
 using BenchmarkDotNet.Running;
+using Scenarios;
 
 switch (args)
 {
@@ -16,8 +17,14 @@ switch (args)
         return await Converge.ConvergeScenario.RunAsync(rest);
     case ["docker", .. string[] rest]:
         return await DockerLoad.DockerScenario.RunAsync(rest);
-    case ["failover", string program, string mode]:
-        return await Failover.FailoverScenario.RunAsync(program, mode);
+    case ["failover", string program, string kills]:
+        return await ProcessRun.RunAsync(
+            (directory, stop) => new Failover.FailoverScenario(program, directory, stop).RunAsync(int.Parse(kills, null))
+        );
+    case ["shop", string program, string mode]:
+        return await ProcessRun.RunAsync(
+            (directory, stop) => new ShopTour.ShopScenario(program, directory, stop).RunAsync(stays: mode == "stay")
+        );
     case ["inproc", .. string[] rest]:
         return await InProcessLoad.InProcessScenario.RunAsync(rest);
     case ["large-snapshot", .. string[] rest]:

@@ -116,7 +116,6 @@ public static class MethodRoles
         Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Gateways/", "Renew");
         Add(table, Readers, "/swarm.ext.v1.Images/", "List");
         Add(table, Writers, "/swarm.ext.v1.Images/", "Load", "Remove");
-        Add(table, Nodes, "/swarm.ext.v1.Jobs/", "Start", "GetRun");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ManagerLocator/", "Exchange");
         Add(table, Nodes, "/swarm.ext.v1.Networks/", "Follow");
         Add(table, Nodes, "/swarm.ext.v1.NodeRequests/", "Follow", "ServeExec", "ServeImages", "ReportUsage");
@@ -127,6 +126,8 @@ public static class MethodRoles
         Add(table, Writers, "/swarm.ext.v1.Revisions/", "RollBack");
         Add(table, Nodes, "/swarm.ext.v1.Scaling/", "Report");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ServedNodes/", "Report", "Write");
+        Add(table, Nodes, "/swarm.ext.v1.SharedData/", "Read");
+        Add(table, Nodes, "/swarm.ext.v1.SharedKeys/", "Add");
         Add(table, Readers, "/swarm.ext.v1.Usage/", "Read");
         return table.ToFrozenDictionary(StringComparer.Ordinal);
     }

@@ -42,8 +42,6 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     internal Api.Ext.Rebalancing.RebalancingClient Rebalancing { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
-    internal Api.Ext.Jobs.JobsClient Jobs { get; } = new(invoker.Intercept(new CancellationInterceptor()));
-
     internal Api.Ext.Claims.ClaimsClient Claims { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
     internal TimeProvider Time { get; } = time ?? TimeProvider.System;

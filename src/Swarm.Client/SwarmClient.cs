@@ -61,7 +61,6 @@ public partial class SwarmClient : IAsyncDisposable
         Rebalancing = new RebalanceOperations(calls, services);
         Events = new EventOperations(calls, this);
         Images = new ImageOperations(calls);
-        Jobs = new JobOperations(calls);
         Work = new WorkOperations(calls);
     }
 
@@ -127,9 +126,6 @@ public partial class SwarmClient : IAsyncDisposable
 
     /// <summary>Gets the operations for the container images of the nodes.</summary>
     public virtual ImageOperations Images { get; }
-
-    /// <summary>Gets the operations that start the jobs of applications.</summary>
-    public virtual JobOperations Jobs { get; }
 
     /// <summary>Gets the operations for the queues, keyed work, leader-only work and locks of applications.</summary>
     public virtual WorkOperations Work { get; }

@@ -37,6 +37,7 @@ internal sealed class DashboardServer
     private readonly LoadHistory _load;
     private readonly StoryReader _stories;
     private readonly ClusterReader _cluster;
+    private readonly WorkReader _work;
     private readonly ActionRunner _actions;
 
     public DashboardServer(SwarmClient client, SwarmDashboardOptions options, LoadHistory load, TimeProvider time, ILogger logger)
@@ -51,6 +52,7 @@ internal sealed class DashboardServer
         _feed = new LiveFeed(client, time, logger);
         _stories = new StoryReader(client.AcceptEarlierState(), _feed);
         _cluster = new ClusterReader(client.AcceptEarlierState());
+        _work = new WorkReader(client.Work);
         _actions = new ActionRunner(client, new ImageResolver(options.RegistryTimeout, time: time), time);
     }
 
@@ -122,6 +124,16 @@ internal sealed class DashboardServer
             await _cluster.ReadOverviewAsync(now, _load.Read(now), http.RequestAborted),
             DashboardJson.Default.Overview
         );
+    }
+
+    public async Task GetWorkAsync(HttpContext http) =>
+        await ApiResponse.WriteAsync(http, await _work.ListAsync(http.RequestAborted), DashboardJson.Default.IReadOnlyListWorkRow);
+
+    public async Task GetClaimsAsync(HttpContext http)
+    {
+        IQueryCollection query = http.Request.Query;
+        WorkDetails details = await _work.ReadAsync(query["work"].ToString(), query["key"].ToString(), http.RequestAborted);
+        await ApiResponse.WriteAsync(http, details, DashboardJson.Default.WorkDetails);
     }
 
     public Task ReadLogsAsync(HttpContext http)

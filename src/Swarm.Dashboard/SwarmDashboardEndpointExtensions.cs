@@ -102,6 +102,8 @@ public static class SwarmDashboardEndpointExtensions
         api.MapGet("/overview", Handle(static (s, http) => s.GetOverviewAsync(http)));
         api.MapGet("/objects", Handle(static (s, http) => s.GetObjectsAsync(http)));
         api.MapGet("/changes", Handle(static (s, http) => s.GetChangesAsync(http)));
+        api.MapGet("/work", Handle(static (s, http) => s.GetWorkAsync(http)));
+        api.MapGet("/claims", Handle(static (s, http) => s.GetClaimsAsync(http)));
         api.MapGet("/logs", Handle(static (s, http) => s.ReadLogsAsync(http)));
         api.MapPost("/actions/preview", Handle(static (s, http) => s.PreviewAsync(http)));
         api.MapPost("/actions", Handle(static (s, http) => s.ChangeAsync(http)));

@@ -29,6 +29,7 @@ internal static class NodeConfiguration
         [nameof(SwarmNodeOptions.ForceNewCluster)] = static (options, key) => options.ForceNewCluster = ReadSwitch(key),
         [nameof(SwarmNodeOptions.GenericResources)] = static (options, key) => options.GenericResources = ReadList(key),
         [nameof(SwarmNodeOptions.Hostname)] = static (options, key) => options.Hostname = ReadText(key),
+        [nameof(SwarmNodeOptions.HttpPort)] = static (options, key) => options.HttpPort = ReadNumber(key),
         [nameof(SwarmNodeOptions.IsClusterOptional)] = static (options, key) => options.IsClusterOptional = ReadSwitch(key),
         [nameof(SwarmNodeOptions.JoinAddress)] = static (options, key) => options.JoinAddress = ReadText(key),
 

@@ -2,10 +2,12 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
@@ -82,6 +84,8 @@ public static class SwarmBuilderClaimExtensions
         string id = Register(builder, WorkKind.Keyed, name, typeof(T));
         builder.Services.AddOptions<KeyedWorkOptions>(name).Configure(options => configure?.Invoke(options));
         ScopeValue<KeyContext>.AddTo(builder.Services, nameof(AddKeyedWork));
+        builder.Services.TryAddSingleton<IKeyOwnerResolver, KeyOwnerResolver>();
+        builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, KeyOwnerCheck>());
         builder.Services.TryAddSingleton<IKeySet<T>>(s => new KeySet<T>(
             id,
             s.GetRequiredService<ClaimRunner>(),
@@ -147,16 +151,43 @@ public static class SwarmBuilderClaimExtensions
     {
         ArgumentNullException.ThrowIfNull(json);
         name ??= typeof(TRequest).Name;
-        string id = Register(builder, WorkKind.Job, name, typeof(TRequest));
-        builder.Services.AddOptions<JobOptions>(name).Configure(options => configure?.Invoke(options));
+        RegisterJob(builder, name, typeof(TRequest), configure, (id, options, scopes) =>
+            new HandlerJob<TRequest>(id, options, json, scopes)
+        );
         builder.Services.AddScoped<IJobHandler<TRequest>, THandler>();
-        builder.Services.TryAddSingleton<IJobQueue, JobQueue>();
-        builder.Services.AddSingleton<ClaimWork>(services =>
+        return builder;
+    }
+
+    /// <summary>
+    /// Adds a job that runs at planned times, on one of the hosts. Each attempt gets a new object from dependency injection, in its own scope.
+    /// Its constructor can request a <see cref="JobAttempt"/>. <see cref="IJobQueue.TriggerAsync"/> starts an extra run.
+    /// </summary>
+    /// <typeparam name="T">The work. The run has succeeded if its <c>ExecuteAsync</c> returns before its token is cancelled.</typeparam>
+    /// <param name="builder">The builder.</param>
+    /// <param name="name">The name of the job: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
+    /// <param name="cron">The planned times: minute, hour, day, month and day of the week, such as <c>30 3 * * *</c>. At most 256 characters.</param>
+    /// <param name="timeZone">The time zone of the planned times, such as <c>Europe/Vienna</c>. Default: UTC.</param>
+    /// <param name="configure">Sets the options, such as the retries and the timeout. Default: no changes.</param>
+    /// <returns>The builder.</returns>
+    /// <remarks>Runs never overlap: a planned time during another run is skipped. Neither the start of a host nor a new schedule starts a run.</remarks>
+    /// <exception cref="ArgumentException">The name, the planned times or the time zone is not valid, or another job has this name or type.</exception>
+    public static ISwarmBuilder AddJob<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+        this ISwarmBuilder builder,
+        string name,
+        string cron,
+        string timeZone = "UTC",
+        Action<JobOptions>? configure = null
+    )
+        where T : BackgroundService
+    {
+        var schedule = new CronSchedule { Expression = ClaimArguments.CheckKey(cron), TimeZone = ClaimArguments.CheckKey(timeZone) };
+        if (!JobSchedule.TryRead(JobSchedule.CreateLabels(cron, timeZone), out _, out string? error))
         {
-            JobOptions options = services.GetRequiredService<IOptionsMonitor<JobOptions>>().Get(name);
-            options.Validate(name);
-            return new JobWork<TRequest>(id, options, json, services.GetRequiredService<IServiceScopeFactory>());
-        });
+            throw new ArgumentException($"The schedule of the job '{name}' is not valid: {error}.");
+        }
+
+        RegisterJob(builder, name, typeof(T), configure, (id, options, scopes) => new ScheduledJob<T>(id, options, schedule, scopes));
+        ScopeValue<JobAttempt>.AddTo(builder.Services, "AddJob and a schedule");
         return builder;
     }
 
@@ -175,6 +206,25 @@ public static class SwarmBuilderClaimExtensions
         }
 
         return builder;
+    }
+
+    private static void RegisterJob(
+        ISwarmBuilder builder,
+        string name,
+        Type type,
+        Action<JobOptions>? configure,
+        Func<string, JobOptions, IServiceScopeFactory, JobWork> create
+    )
+    {
+        string id = Register(builder, WorkKind.Job, name, type);
+        builder.Services.AddOptions<JobOptions>(name).Configure(options => configure?.Invoke(options));
+        builder.Services.TryAddSingleton<IJobQueue, JobQueue>();
+        builder.Services.AddSingleton<ClaimWork>(services =>
+        {
+            JobOptions options = services.GetRequiredService<IOptionsMonitor<JobOptions>>().Get(name);
+            options.Validate(name);
+            return create(id, options, services.GetRequiredService<IServiceScopeFactory>());
+        });
     }
 
     // Returns the id of the work.
@@ -232,6 +282,7 @@ public static class SwarmBuilderClaimExtensions
         )
         {
             MinFencingToken = options.MinFencingToken,
+            FindWebEndpoint = new OwnWebServer(services, options.HttpPort).Find,
             OnProblem = problem => node.ClaimProblem = problem,
         };
     }
@@ -250,7 +301,20 @@ public static class SwarmBuilderClaimExtensions
     {
         await using AsyncServiceScope scope = services.CreateAsyncScope();
         scope.ServiceProvider.GetRequiredService<ScopeValue<TContext>>().Value = context;
-        await HostedWork.RunAsync<T>(scope.ServiceProvider, () => runner.OnStarted(run), run.Cancellation.Token);
+        try
+        {
+            await HostedWork.RunAsync<T>(scope.ServiceProvider, OnStarted, run.Cancellation.Token);
+        }
+        finally
+        {
+            runner.LocalKeys.Remove(run);
+        }
+
+        void OnStarted(IHostedService service)
+        {
+            runner.LocalKeys.Add(run, service);
+            runner.OnStarted(run);
+        }
     }
 
     private sealed record Registration(string Id, WorkKind Kind, Type? Type)

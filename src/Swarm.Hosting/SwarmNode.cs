@@ -92,6 +92,9 @@ public class SwarmNode : IAsyncDisposable
     /// <inheritdoc cref="NodeLifeRunner.OwnManager"/>
     internal Grpc.Core.CallInvoker? OwnManager => _life.OwnManager;
 
+    /// <inheritdoc cref="NodeLifeRunner.LocalManager"/>
+    internal Grpc.Core.CallInvoker? LocalManager => _life.LocalManager;
+
     /// <summary>Sets what is wrong with the lease or the claims of this host, for the health check. Empty if all is well.</summary>
     internal string ClaimProblem
     {
@@ -363,6 +366,9 @@ public class SwarmNode : IAsyncDisposable
         _life.Dispose();
         _telemetry.Dispose();
     }
+
+    /// <summary>Lets the health check report shared data that are missing or not usable.</summary>
+    internal void AddToHealth(SharedDataFollower follower) => _telemetry.SharedData.Enqueue(follower);
 
     /// <summary>Treats the failure of a task like an unhandled exception in a part of the node.</summary>
     internal void Observe(Task task) => _context.Mailbox.Observe(task);

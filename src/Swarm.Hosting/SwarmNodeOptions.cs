@@ -244,6 +244,10 @@ public sealed class SwarmNodeOptions
     /// <value>Default: 0. From 0 to 2^62. Tokens stay above it after you remove the option.</value>
     public long MinFencingToken { get; set; }
 
+    /// <summary>Gets or sets the port at which other hosts send HTTP requests for the keys of this host.</summary>
+    /// <value>Default: 0, which selects the first HTTP address of the web server, or else its first HTTPS address. At most 65,535.</value>
+    public int HttpPort { get; set; }
+
     /// <summary>
     /// Gets or sets whether tasks are stopped when the node stops. If false, tasks that can run without the node continue, for example
     /// processes. The node finds them again at its next start. The managers wait one minute for it before they replace the tasks. The node
@@ -366,6 +370,7 @@ public sealed class SwarmNodeOptions
             "SwarmNodeOptions.LeaseDuration must be from 6 s to 15 s"
         );
         Require(MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken, "SwarmNodeOptions.MinFencingToken must be from 0 to 2^62");
+        Require(HttpPort is >= 0 and <= ushort.MaxValue, "SwarmNodeOptions.HttpPort must be from 0 to 65535");
         Require(StartTimeout > TimeSpan.Zero, "SwarmNodeOptions.StartTimeout must be greater than zero");
         Require(
             ClusterTimeout > TimeSpan.Zero || ClusterTimeout == Timeout.InfiniteTimeSpan,

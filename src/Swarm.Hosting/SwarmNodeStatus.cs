@@ -79,6 +79,12 @@ public sealed record SwarmNodeStatus(
     /// <summary>Gets what is wrong with the lease or the claims of this host. Empty if all is well.</summary>
     internal string ClaimProblem { get; init; } = "";
 
+    /// <summary>Gets the name of keys or of a config that this host has not loaded yet. Empty if it has all.</summary>
+    internal string MissingSharedData { get; init; } = "";
+
+    /// <summary>Gets what is wrong with the Data Protection keys or the shared configs. Empty if all is well.</summary>
+    internal string SharedDataProblem { get; init; } = "";
+
     /// <summary>Gets the first exception that a background part has not handled. Empty if there was none. It stays until the application ends.</summary>
     internal string UnhandledError { get; init; } = "";
 

@@ -67,7 +67,9 @@ public static class SwarmServiceCollectionExtensions
             ));
             services.AddSingleton(CreateNode);
             services.TryAddSingleton(s => s.GetRequiredService<SwarmNode>().Client);
-            services.AddSingleton<ServiceDeclarer>();
+            services.AddSingleton(static s =>
+                ActivatorUtilities.CreateInstance<ServiceDeclarer>(s, s.GetRequiredService<IMailboxFactory>().Time)
+            );
             services.AddHostedService<SwarmNodeHostedService>();
             StoppableWebServer.AddTo(services);
         }

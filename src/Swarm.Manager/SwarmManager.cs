@@ -105,6 +105,7 @@ public sealed class SwarmManager : IAsyncDisposable
         new ClaimFeature(),
         new ScalingFeature(),
         new GatewayFeature(),
+        new SharingFeature(),
     ];
 
     internal static string Version =>
@@ -370,7 +371,7 @@ public sealed class SwarmManager : IAsyncDisposable
             options.Store,
             Consensus.Proposer,
             controllers,
-            mailboxes.Create("store"),
+            options.StoreMailbox(mailboxes.Create("store")),
             random.NextUInt64(),
             logger
         );

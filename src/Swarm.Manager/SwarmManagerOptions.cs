@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using Grpc.Core;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
@@ -103,6 +104,17 @@ public sealed class SwarmManagerOptions
     /// <summary>Gets or sets the function that requests the certificate of a host name. A simulation replaces the ACME client.</summary>
     internal Func<AcmeSettings, string, string, TimeProvider, CancellationToken, Task<AcmeResult>> OrderCertificate { get; set; } =
         AcmeClient.OrderAsync;
+
+    /// <summary>Gets the function of <see cref="WrapStoreMailbox"/>.</summary>
+    internal Func<Mailbox, Mailbox> StoreMailbox { get; private set; } = static mailbox => mailbox;
+
+    /// <summary>
+    /// Wraps the mailbox of the store. So a test can give the controllers another clock than Raft, leases and certificates.
+    /// </summary>
+    /// <param name="wrap">Returns the mailbox to use.</param>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void WrapStoreMailbox(Func<Mailbox, Mailbox> wrap) => StoreMailbox = wrap;
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is missing or out of range. The message names the option.</exception>

@@ -16,7 +16,7 @@ public static class SwarmEndpointsServiceCollectionExtensions
 {
     /// <summary>
     /// Resolves names of services, for example <c>http://web</c>, to the tasks of these services. Also adds <see cref="ISwarmEndpoints"/>
-    /// to the services of the program. Use it after <c>AddServiceDiscovery</c>.
+    /// to the services of the program. It also resolves the addresses of <c>IKeySet.GetUri</c>. Use it after <c>AddServiceDiscovery</c>.
     /// </summary>
     /// <param name="services">The services of the program.</param>
     /// <param name="configure">Sets the options. Default: no changes.</param>
@@ -33,6 +33,7 @@ public static class SwarmEndpointsServiceCollectionExtensions
         services.TryAddSingleton<ISwarmEndpoints>(Create);
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IServiceEndpointProviderFactory, SwarmEndpointProviderFactory>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IHttpMessageHandlerBuilderFilter, RefusedConnectionFilter>());
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IHttpMessageHandlerBuilderFilter, KeyOwnerFilter>());
         if (configure is not null)
         {
             services.Configure(configure);

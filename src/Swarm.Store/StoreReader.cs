@@ -113,7 +113,15 @@ public abstract class StoreReader : IStoreReader, IHostnameIndex
 
     /// <inheritdoc/>
     public IEnumerable<Resource> ResourcesByKind(string kind) =>
-        Lookup<Resource>(TableSchema.ResourceByKind, new(TableSchema.Fold(kind), ""), IndexDepth.First);
+        Lookup<Resource>(TableSchema.ResourceByKind, new(TableSchema.Fold(kind), ""), IndexDepth.First, canBeLong: true);
+
+    /// <summary>Gets the resources of a kind whose id starts with a prefix, in the ordinal order of their ids. It reads no other resources.</summary>
+    /// <param name="kind">The kind. Case is ignored.</param>
+    /// <param name="idPrefix">The prefix.</param>
+    /// <returns>The resources.</returns>
+    public IEnumerable<Resource> ResourcesByKind(string kind, string idPrefix) =>
+        Lookup<Resource>(TableSchema.ResourceByKind, new(TableSchema.Fold(kind), idPrefix), IndexDepth.First, canBeLong: true)
+            .TakeWhile(resource => resource.Id.StartsWith(idPrefix, StringComparison.Ordinal));
 
     IEnumerable<Node> IHostnameIndex.NodesWithHostname(string hostname) =>
         Lookup<Node>(TableSchema.NodeByHostname, new("", hostname.ToUpperInvariant(), 0, ""), IndexDepth.Second);

@@ -42,8 +42,9 @@ public sealed class MethodRolesTests
             ("DashboardLinks", _) => Readers | AllowedCallers.ExceptWorkers,
             ("Claims", "Write") => Nodes | Writers,
             ("Claims", "List" or "ListWork") => Nodes | Readers,
+            ("SharedData" or "SharedKeys", _) => Nodes,
             ("Departure", _) or ("Claims", "Renew" or "Follow") or ("Networks", "Follow") => AllowedCallers.Worker | AllowedCallers.Manager,
-            ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "Jobs" or "Scaling", _) => Nodes,
+            ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "Scaling", _) => Nodes,
             ("Control", var name) => name.StartsWith("Get", StringComparison.Ordinal) || name.StartsWith("List", StringComparison.Ordinal)
                 ? Readers
                 : Writers,

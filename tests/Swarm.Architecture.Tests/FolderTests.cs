@@ -31,7 +31,7 @@ public sealed class FolderTests
         ["Swarm.Dashboard"] = new(Shared: ["Contract", "Http", "Rows"], Connecting: []),
         ["Swarm.EngineApi"] = new(Shared: ["Forwarding", "Http", "Json", "Objects", "Specs"], Connecting: ["Standalone", "Systems"]),
         ["Swarm.Hosting"] = new(Shared: ["Identity", "Transport"], Connecting: []),
-        ["Swarm.Manager"] = new(Shared: ["Admission", "Collections", "Machines", "Reactors", "Store"], Connecting: []),
+        ["Swarm.Manager"] = new(Shared: ["Admission", "Collections", "Machines", "Reactors", "Schedules", "Store"], Connecting: []),
         ["Swarm.Rpc"] = new(Shared: ["Callers", "Security"], Connecting: []),
         ["Swarm.Runtime"] = new(Shared: [], Connecting: ["InProcess"]),
         ["Swarm.Runtime.Docker"] = new(Shared: ["Engine"], Connecting: ["Tasks"]),

@@ -168,6 +168,7 @@ public sealed partial class TidyTests
             CodeFolders
                 .SelectMany(f => RepositoryRoot.Files(f, "*.csproj"))
                 .Select(RepositoryRoot.Relative)
+                .Except(["benchmarks/Peers/Peers.csproj"]) // Users must not restore its packages.
                 .Where(p => !solution.Contains(p, StringComparison.Ordinal))
         );
     }

@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Tests.Support;
@@ -92,12 +93,19 @@ public sealed class ClusterTests : IAsyncLifetime
             {
                 Managers = 1,
                 Workers = 0,
-                ConfigureNode = static node => node.AddJob<Import>("import", retries: 0),
+                ConfigureNode = static node =>
+                    node.UseInProcessExecutor(static executor =>
+                        executor.Register("import", static (task, _) =>
+                            task.Task.GetRun() == 0 ? Task.CompletedTask : throw new InvalidOperationException("no file")
+                        )
+                    ),
             }
         );
         await using DashboardApp app = await DashboardApp.StartAsync(own.Client);
-        await own.Client.Jobs.RunAsync("import", "march").WaitAsync(TestLimits.Hang);
-        await Assert.ThrowsAsync<SwarmException>(() => own.Client.Jobs.RunAsync("import").WaitAsync(TestLimits.Hang));
+        ServiceHandle job = await own.Client.Services.CreateAsync(ServiceBuilder.ReplicatedJob("import").Work("import").NeverRestart());
+        await job.WaitAsync().WaitAsync(TestLimits.Hang);
+        job = await own.Client.Services.EditAsync(job.Id, static spec => spec.Task.ForceUpdate++);
+        await Assert.ThrowsAsync<SwarmException>(() => job.WaitAsync().WaitAsync(TestLimits.Hang));
 
         ApiResult details = await app.GetAsync($"api/services/{own.State.GetByName<Service>("import")!.Id}");
 
@@ -313,11 +321,5 @@ public sealed class ClusterTests : IAsyncLifetime
         }
 
         Assert.Fail("the stream ended without the event 'end'");
-    }
-
-    private sealed class Import(JobContext job) : BackgroundService
-    {
-        protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-            job.Argument.Length > 0 ? Task.CompletedTask : throw new InvalidOperationException("no file");
     }
 }

@@ -77,11 +77,12 @@ public sealed partial class EmbeddedHostTests : IDisposable
     }
 
     [Fact]
-    public async Task Tour_KillsEachHost_AndTheWorkContinues()
+    public async Task Tour_KillsAndReplacesEachHost_AndTheWorkContinues()
     {
         ToolResult tour = await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "run.sh"), null, "--embedded", "--once", "--no-compile");
 
         Assert.True(tour.ExitCode == 0, tour.Output + tour.Error);
+        Assert.Contains("lost 0, overlaps 0", tour.Output, StringComparison.Ordinal);
         Assert.Equal(3, tour.Output.Split('\n').Count(static line => line.StartsWith("kill -9 of host-", StringComparison.Ordinal)));
     }
 

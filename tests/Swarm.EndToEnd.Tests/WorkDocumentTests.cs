@@ -57,12 +57,27 @@ public sealed class WorkDocumentTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
+    public async Task HttpClient_ReachesTheOwnerOfAKey()
+    {
+        string printed = await DocumentedCode.RunAsync(
+            "docs/queues-keys-locks.md",
+            "AddKeyedWork<Device>",
+            ("/var/lib/app/node", $"{_home}/node"),
+            ("await app.StartAsync();", "app.Urls.Add(\"http://127.0.0.1:0\"); await app.StartAsync();")
+        );
+
+        Assert.Contains("pump-7 is connected", printed, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Job_WithASchedule_CanBeStartedAtOnce()
     {
         const string Run = """
             using IHost host = builder.Build();
             await host.StartAsync();
-            await host.Services.GetRequiredService<Swarm.Client.JobOperations>().RunAsync("invoices");
+            IJobQueue jobs = host.Services.GetRequiredService<IJobQueue>();
+            await jobs.WaitAsync<Invoices>(await jobs.TriggerAsync<Invoices>());
             await host.StopAsync();
             """;
         string printed = await DocumentedCode.RunAsync(
@@ -72,7 +87,7 @@ public sealed class WorkDocumentTests : IDisposable
             ("await builder.Build().RunAsync();", Run)
         );
 
-        Assert.StartsWith("creates invoices with the number ", printed, StringComparison.Ordinal);
+        Assert.StartsWith("creates invoices with the fencing token ", printed, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -99,6 +114,20 @@ public sealed class WorkDocumentTests : IDisposable
 
         Assert.StartsWith("acme.com imports page 1\n", await RunAsync("page 2"), StringComparison.Ordinal);
         Assert.DoesNotContain("page 1\n", await RunAsync("page"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task SharedConfig_IsChanged_TheMonitorFires()
+    {
+        string printed = await DocumentedCode.RunAsync(
+            "docs/web-applications.md",
+            "AddSharedConfig",
+            ("/var/lib/app/node", $"{_home}/node"),
+            ("CreateBuilder(args)", "CreateBuilder([.. args, \"--urls=http://127.0.0.1:0\"])"),
+            ("await host.WaitForShutdownAsync();", StopAfter("sale: True"))
+        );
+
+        Assert.Contains("sale: True", printed, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -143,14 +172,6 @@ public sealed class WorkDocumentTests : IDisposable
 
         Assert.Equal("mail-1\nmail-1 mail-2", printed.Trim());
         Assert.Equal(0, Execute(database, "DELETE FROM outbox"));
-    }
-
-    [Fact]
-    public async Task Job_OnRequest_GetsItsArgument()
-    {
-        string printed = await DocumentedCode.RunAsync("docs/background-work.md", "AddJob<Import>", ("/var/lib/app/node", $"{_home}/node"));
-
-        Assert.Equal("imports march.csv\nthe import is complete", printed.Trim());
     }
 
     [Fact]

@@ -19,7 +19,7 @@ internal sealed class ClaimHost(IJobQueue jobs, IKeySet<ClaimHost.Tenant> tenant
     public static async Task<int> RunAsync(string directory, string address, string peers)
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
-        builder.Logging.AddFilter("", LogLevel.Error).AddConsole(static console => console.LogToStandardErrorThreshold = LogLevel.Trace);
+        builder.Logging.SetMinimumLevel(LogLevel.Error).AddConsole(static console => console.LogToStandardErrorThreshold = LogLevel.Trace);
         builder.Services.AddSingleton<ClaimHost>();
         builder
             .Services.AddSwarmNode(options =>
@@ -89,6 +89,7 @@ internal sealed class ClaimHost(IJobQueue jobs, IKeySet<ClaimHost.Tenant> tenant
             "running" => _starts - _stops,
             "stops" => _stops,
             "latency" => Median(Latencies),
+            "pauses" => GC.GetTotalPauseDuration().TotalSeconds,
             "memory" => Environment.WorkingSet / 1024.0 / 1024,
             _ => throw new ArgumentException(name),
         };

@@ -108,8 +108,9 @@ internal sealed class ClaimScenario(List<Process> hosts)
             rates.Add(Callers * RequestsOfCaller / time.Elapsed.TotalSeconds);
         }
 
+        string all = string.Join("; ", rates.Select(static rate => $"{rate:N0}"));
         Console.WriteLine(
-            $"| empty jobs per second, {Callers} callers | {ClaimHost.Median(rates[WarmUpRounds..]):N0} (first round: {rates[0]:N0}) |"
+            $"| empty jobs per second, {Callers} callers | {ClaimHost.Median(rates[WarmUpRounds..]):N0} (all rounds: {all}) |"
         );
         var locks = new List<double>();
         for (int i = 0; i < Probes; i++)
@@ -131,8 +132,14 @@ internal sealed class ClaimScenario(List<Process> hosts)
         await PrintMemoryAsync("with these requests");
     }
 
-    private async Task PrintMemoryAsync(string state) =>
+    private async Task PrintMemoryAsync(string state)
+    {
         Console.WriteLine($"| memory of a host {state} | {ClaimHost.Median(await CallAllAsync("memory")):0} MiB |");
+        Console.WriteLine(
+            $"| pauses of the garbage collector until now, on the worst host | {(await CallAllAsync("pauses")).Max():0.0} s |"
+        );
+        Console.WriteLine($"| keys that have stopped until now | {(await CallAllAsync("stops")).Sum()} |");
+    }
 
     private Task<double[]> EnqueueAsync(int callers) =>
         Task.WhenAll(hosts.Select((host, i) => CallAsync(host, "enqueue", (callers + i) / hosts.Count)));

@@ -2,18 +2,13 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
-using System.Net.NetworkInformation;
-using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Threading.Channels;
+using Scenarios;
 
 namespace Failover;
 
 /// <summary>Measures what <c>kill -9</c> interrupts in three processes of the sample EmbeddedHost, while each of them calls a service by its name.</summary>
-/// <remarks>
-/// Arguments: the path of the sample, and then one of these. <c>once</c> kills each process once. <c>stay</c> does the same, and then waits for a
-/// signal. A number N kills the leader N times, and a follower N times. SWARM_BENCH_DIR selects the disk.
-/// </remarks>
 internal sealed class FailoverScenario(string program, string directory, CancellationToken stop)
 {
     private const int Hosts = 3;
@@ -26,7 +21,7 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     private readonly Channel<(int Host, string[] Words, TimeSpan Time)> _events = Channel.CreateUnbounded<(int, string[], TimeSpan)>();
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly string _secret = RandomNumberGenerator.GetHexString(64);
-    private readonly string[] _addresses = FindFreeAddresses(2 * Hosts);
+    private readonly string[] _addresses = ProcessRun.FindFreeAddresses(2 * Hosts);
     private readonly Process?[] _processes = new Process?[Hosts];
     private readonly string[] _roles = ["", "", ""];
     private readonly Dictionary<string, int> _copies = [];
@@ -37,45 +32,20 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     private TimeSpan _lastFailure;
     private TimeSpan _lastStart;
 
-    public static async Task<int> RunAsync(string program, string mode)
+    /// <summary>Kills the leader and a follower, each for a number of times.</summary>
+    public async Task RunAsync(int kills)
     {
-        using var stop = new CancellationTokenSource();
-        using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
-        using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-        string root = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
-        DirectoryInfo state = Directory.CreateDirectory(Path.Combine(root, Path.GetRandomFileName()));
-        var scenario = new FailoverScenario(program, state.FullName, stop.Token);
-        Task[] calls = [.. Enumerable.Range(0, Hosts).Select(scenario.CallAsync)];
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        Task[] calls = [.. Enumerable.Range(0, Hosts).Select(host => CallAsync(host, end.Token))];
         try
         {
-            Enumerable.Range(0, Hosts).ToList().ForEach(scenario.Start);
-            await (
-                mode is "once" or "stay"
-                    ? scenario.ShowAsync(mode == "stay")
-                    : scenario.MeasureAsync(int.Parse(mode, CultureInfo.InvariantCulture))
-            );
-            return 0;
-        }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
-        {
-            return 130;
-        }
-        catch (TimeoutException e)
-        {
-            Console.Error.WriteLine($"Error: {e.Message}");
-            return 1;
+            Enumerable.Range(0, Hosts).ToList().ForEach(Start);
+            await MeasureAsync(kills);
         }
         finally
         {
-            await stop.CancelAsync();
-            await Task.WhenAll([.. calls, .. Enumerable.Range(0, Hosts).Select(scenario.KillAsync)]);
-            state.Delete(recursive: true);
-        }
-
-        void Stop(PosixSignalContext signal)
-        {
-            signal.Cancel = true;
-            stop.Cancel();
+            await end.CancelAsync();
+            await Task.WhenAll([.. calls, .. Enumerable.Range(0, Hosts).Select(KillAsync)]);
         }
     }
 
@@ -85,45 +55,6 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
         return sorted.Length == 0
             ? "-"
             : string.Create(CultureInfo.InvariantCulture, $"{sorted[sorted.Length / 2]:0.00} ({sorted[^1]:0.00})");
-    }
-
-    // A killed process needs its ports again. The kernel selects higher ports for outgoing connections, so these cannot take them.
-    private static string[] FindFreeAddresses(int count)
-    {
-        HashSet<int> used = [.. IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(listener => listener.Port)];
-        return
-        [
-            .. Enumerable
-                .Range(10_000 + (Environment.ProcessId % 190 * 10), 100)
-                .Except(used)
-                .Take(count)
-                .Select(port => $"127.0.0.1:{port}"),
-        ];
-    }
-
-    private async Task ShowAsync(bool stays)
-    {
-        Console.WriteLine(
-            $"Three programs with the same options create a cluster. They run {Copies} copies of a service, and leader-only work."
-        );
-        Console.WriteLine(
-            "Each program calls the service by its name 50 times a second. Each program is killed once, when it has some of the copies."
-        );
-        for (int host = 0; host < Hosts; host++)
-        {
-            await RunRoundAsync(() => host);
-        }
-
-        await WaitForQuietAsync(() => true);
-        Console.WriteLine("All three programs are managers again.");
-        if (stays)
-        {
-            Console.WriteLine($"Try: curl http://{_addresses[Hosts]}/tasks\nPress Ctrl-C to stop the cluster.");
-            await foreach (var _ in _events.Reader.ReadAllAsync(stop))
-            {
-                // The events must not collect in memory.
-            }
-        }
     }
 
     private async Task MeasureAsync(int kills)
@@ -224,20 +155,20 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     private void Report(int host, string line) => _events.Writer.TryWrite((host, line.Split(' '), _clock.Elapsed));
 
     // Reports the result of each call, so the time also advances if nothing else happens. Only the calls of managers count.
-    private async Task CallAsync(int host)
+    private async Task CallAsync(int host, CancellationToken end)
     {
         var server = new Uri($"http://{_addresses[Hosts + host]}");
         using var timer = new PeriodicTimer(CallInterval);
-        while (!stop.IsCancellationRequested && await timer.WaitForNextTickAsync(CancellationToken.None))
+        while (!end.IsCancellationRequested && await timer.WaitForNextTickAsync(CancellationToken.None))
         {
             try
             {
-                string[] managers = (await Http.GetStringAsync(new Uri(server, "managers"), stop)).Split('\n');
+                string[] managers = (await Http.GetStringAsync(new Uri(server, "managers"), end)).Split('\n');
                 string? own =
                     managers.Length == Hosts
                         ? Array.Find(managers, m => m.StartsWith(_addresses[host] + " ", StringComparison.Ordinal))
                         : null;
-                using HttpResponseMessage? response = own is null ? null : await Http.GetAsync(new Uri(server, "greeter"), stop);
+                using HttpResponseMessage? response = own is null ? null : await Http.GetAsync(new Uri(server, "greeter"), end);
                 Report(host, response is null ? "starts" : $"call {response.StatusCode} {own}");
             }
             catch (Exception e) when (e is HttpRequestException or OperationCanceledException)

@@ -15,6 +15,8 @@ internal static class WorkCommands
     private const int DefaultLimit = 100;
     private const int MaxLimit = 1_000_000;
 
+    private static readonly State[] StateOrder = [State.Failed, State.Running, State.Waiting, State.Cancelled, State.Succeeded];
+
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The group of commands.</returns>
@@ -28,6 +30,7 @@ internal static class WorkCommands
             ChangeKeys(cli, "delete", "Delete requests that do not run", static (run, work, key) =>
                 run.Client.Work.DeleteAsync(work, key, run.Cancellation)
             ),
+            Inspect(cli),
             List(cli),
             ChangeWork(cli, "pause", "Pause a job: running requests continue, and no others start", static (run, work) =>
                 run.Client.Work.PauseAsync(work, run.Cancellation)
@@ -36,7 +39,8 @@ internal static class WorkCommands
             Remove(cli),
             ChangeWork(cli, "resume", "End the pause of a job", static (run, work) => run.Client.Work.ResumeAsync(work, run.Cancellation)),
             Retry(cli),
-            Revoke(cli)
+            Revoke(cli),
+            Run(cli)
         );
 
     private static Argument<string> WorkArgument() =>
@@ -79,12 +83,9 @@ internal static class WorkCommands
 
             // One more claim shows whether the list is complete.
             int requested = rows == 0 ? 0 : rows + 1;
-            IReadOnlyList<Claim> claims = await run.Client.Work.ListClaimsAsync(
-                found.Id,
-                run.Result.GetWord<State>(state),
-                requested,
-                run.Cancellation
-            );
+            IReadOnlyList<Claim> claims = run.Result.GetWord<State>(state) is { } selected
+                ? await run.Client.Work.ListClaimsAsync(found.Id, selected, requested, run.Cancellation)
+                : await ListByStateAsync(run, found, requested);
             Claim[] shown = [.. claims.Take(rows == 0 ? claims.Count : rows)];
             Names names = await run.ReadNamesAsync();
             run.PrintList(flags, shown, c => ForeignText.Clean(GetKey(found, c)), () => ClaimTable(found, shown, names, run.Now));
@@ -95,6 +96,50 @@ internal static class WorkCommands
                 );
             }
         });
+    }
+
+    private static async Task<IReadOnlyList<Claim>> ListByStateAsync(Invocation run, WorkSummary work, int limit)
+    {
+        // A complete list comes from one call. Several calls can miss a claim that changes its state between them.
+        IReadOnlyList<Claim> all = await run.Client.Work.ListClaimsAsync(work.Id, null, limit, run.Cancellation);
+        if (limit == 0 || all.Count < limit)
+        {
+            return [.. all.OrderBy(static c => Array.IndexOf(StateOrder, c.State))];
+        }
+
+        Claim[] first = [];
+        foreach (State state in StateOrder)
+        {
+            if (first.Length < limit)
+            {
+                IReadOnlyList<Claim> more = await run.Client.Work.ListClaimsAsync(work.Id, state, limit, run.Cancellation);
+                first = [.. first.UnionBy(more, static c => c.Key).Take(limit)];
+            }
+        }
+
+        return first;
+    }
+
+    private static Command Inspect(Cli cli)
+    {
+        Argument<string> work = WorkArgument();
+        FormatFlag format = FormatFlag.ForInspect();
+        return cli.CreateCommand("inspect", "Show one work, with the history of its schedule", [work, .. format.Symbols], async run =>
+        {
+            WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
+            if (!format.TryPrint(run, ToMessage(found)))
+            {
+                Fields(found).WriteTo(run.Output);
+            }
+        });
+    }
+
+    private static Command Run(Cli cli)
+    {
+        Argument<string> work = WorkArgument();
+        return cli.CreateCommand("run", "Request one more run of a job with a schedule, and print its ID", [work], async run =>
+            run.Output.WriteLine(await run.Client.Work.RunAsync(run.Get(work), run.Cancellation))
+        );
     }
 
     private static Command Retry(Cli cli)
@@ -137,7 +182,9 @@ internal static class WorkCommands
         return cli.CreateCommand("remove", "Remove work that no host has", [work, force], async run =>
         {
             WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
-            if (!run.Get(force))
+
+            // While a host has the work, --force does not help, and the leader says why.
+            if (found.Hosts == 0 && !run.Get(force))
             {
                 // The numbers of the work do not include retained requests.
                 IReadOnlyList<Claim> claims = await run.Client.Work.ListClaimsAsync(found.Id, null, 1, run.Cancellation);
@@ -192,16 +239,40 @@ internal static class WorkCommands
     }
 
     private static TextTable WorkTable(WorkSummary[] all) =>
-        TextTable.Of(
-            all,
-            ("Kind", static w => GetKind(w)),
-            ("Name", static w => w.Name),
-            ("Hosts", static w => Format(w.Hosts)),
-            ("Waiting", static w => Format(w.Waiting)),
-            ("Running", static w => Format(w.Running)),
-            ("Failed", static w => Format(w.Failed)),
-            ("Paused", static w => w.IsPaused ? "yes" : "no")
-        );
+        TextTable
+            .Of(
+                all,
+                ("Kind", static w => GetKind(w)),
+                ("Name", static w => w.Name),
+                ("Hosts", static w => Format(w.Hosts)),
+                ("Waiting", static w => Format(w.Waiting)),
+                ("Running", static w => Format(w.Running)),
+                ("Failed", static w => Format(w.Failed)),
+                ("Paused", static w => w.IsPaused ? "yes" : "no")
+            )
+            .AddColumn("Schedule", all.Select(static w => w.Schedule?.Rule ?? ""), all.Any(static w => w.Schedule is not null))
+            .AddColumn("Next", all.Select(GetNext), all.Any(static w => w.Schedule is not null))
+            .AddColumn("Problem", all.Select(static w => w.Schedule?.Problem ?? ""), all.Any(static w => w.Schedule?.Problem.Length > 0));
+
+    private static FieldList Fields(WorkSummary work)
+    {
+        var fields = new FieldList();
+        fields.Add("ID", work.Id);
+        fields.Add("Hosts", Format(work.Hosts));
+        fields.Add("Waiting", Format(work.Waiting));
+        fields.Add("Running", Format(work.Running));
+        fields.Add("Failed", Format(work.Failed));
+        fields.Add("Paused", work.IsPaused ? "yes" : "no");
+        fields.AddIfSet("Schedule", work.Schedule?.Rule);
+        fields.AddIfSet(" Next", GetNext(work));
+        fields.AddIfSet(" Problem", work.Schedule?.Problem);
+        foreach (string entry in GetHistory(work).Reverse())
+        {
+            fields.Add(" Planned", entry);
+        }
+
+        return fields;
+    }
 
     private static TextTable ClaimTable(WorkSummary work, Claim[] claims, Names names, DateTimeOffset now) =>
         TextTable.Of(
@@ -223,8 +294,16 @@ internal static class WorkCommands
             ("waiting", Value.ForNumber(work.Waiting)),
             ("running", Value.ForNumber(work.Running)),
             ("failed", Value.ForNumber(work.Failed)),
-            ("paused", Value.ForBool(work.IsPaused))
+            ("paused", Value.ForBool(work.IsPaused)),
+            ("schedule", Structs.Text(work.Schedule?.Rule ?? "")),
+            ("next", Structs.Time(work.Schedule?.Next?.ToDateTimeOffset())),
+            ("problem", Structs.Text(work.Schedule?.Problem ?? "")),
+            ("plannedRuns", Value.ForList([.. GetHistory(work).Select(Structs.Text)]))
         );
+
+    private static string GetNext(WorkSummary work) => work.Schedule?.Next is { } next ? Human.FormatTime(next) : "";
+
+    private static IEnumerable<string> GetHistory(WorkSummary work) => work.Schedule?.History.Select(ScheduleRecords.Describe) ?? [];
 
     private static string GetKind(WorkSummary work) => work.Id.Split('/')[0];
 

@@ -55,6 +55,7 @@ public class WorkOperations
                     Running = status.Running,
                     Failed = status.Failed,
                     IsPaused = status.IsPaused,
+                    Schedule = status.Schedule,
                 }
             );
         }
@@ -111,6 +112,50 @@ public class WorkOperations
         return await ReadClaimsAsync(found, state, limit, cancellationToken);
     }
 
+    /// <summary>Gets one claim. For a lock, this is the claim of its holder.</summary>
+    /// <param name="work">The id or the name of the work.</param>
+    /// <param name="key">The key, the id of the request, or the name of the lock. Default: empty, for leader-only work.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The claim, with its data.</returns>
+    /// <exception cref="SwarmException">
+    /// NotFound: the key does not exist, or nobody holds the lock. PermissionDenied: a read-only client can get only locks.
+    /// </exception>
+    public virtual async Task<Claim> GetClaimAsync(string work, string key = "", CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        WorkSummary found = await ResolveAsync(work, cancellationToken);
+        return found.Kind == WorkKind.Lock
+            ? await GetHeldLockAsync(found, key, cancellationToken)
+            : await ReadClaimAsync(found, key, cancellationToken);
+    }
+
+    /// <summary>Requests one more run of a job with a schedule. It starts after the earlier runs have ended.</summary>
+    /// <param name="work">The id or the name of the work.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The id of the request, when it is stored. The request stays for one hour after its success.</returns>
+    /// <exception cref="SwarmException">FailedPrecondition: the work has no schedule. ResourceExhausted: the queue is full.</exception>
+    public virtual async Task<string> RunAsync(string work, CancellationToken cancellationToken = default)
+    {
+        WorkSummary found = await ResolveAsync(work, cancellationToken);
+        if (found.Schedule is null)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"{ClaimIds.Describe(found.Id)} has no schedule. Select a job for which 'swarmctl work ls' shows one"
+            );
+        }
+
+        var request = new Claim
+        {
+            Work = found.Id,
+            Key = SystemIdGenerator.Instance.NewId(),
+            Group = ClaimIds.ScheduleGroup,
+            KeepMs = TimeSpan.MillisecondsPerHour,
+        };
+        await ExecuteAsync(Action.Add, request, cancellationToken);
+        return request.Key;
+    }
+
     /// <summary>Starts a failed or cancelled request again, or ends the delay of a request or key. A running one does not change.</summary>
     /// <param name="work">The id or the name of the work.</param>
     /// <param name="key">The key, or the id of the request.</param>
@@ -119,7 +164,7 @@ public class WorkOperations
     /// <exception cref="SwarmException">NotFound: the key does not exist. FailedPrecondition: the request has succeeded.</exception>
     public virtual async Task RetryAsync(string work, string key, CancellationToken cancellationToken = default)
     {
-        Claim claim = await GetClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
+        Claim claim = await ReadClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
         await ExecuteAsync(Action.Retry, claim.Work, claim.Key, cancellationToken);
     }
 
@@ -143,8 +188,11 @@ public class WorkOperations
         while (done < failed.Count)
         {
             // The leader executes only the commands that fit into one transaction.
-            IEnumerable<string> keys = failed.Skip(done).Take(ClaimLimits.MaxBatch).Select(static c => c.Key);
-            ClaimResults response = await WriteAsync(Action.Retry, found.Id, keys, cancellationToken);
+            IEnumerable<Claim> batch = failed
+                .Skip(done)
+                .Take(ClaimLimits.MaxBatch)
+                .Select(static c => new Claim { Work = c.Work, Key = c.Key });
+            ClaimResults response = await WriteAsync(Action.Retry, batch, cancellationToken);
             done += response.Results.Count;
             foreach (ClaimResult result in response.Results)
             {
@@ -170,7 +218,7 @@ public class WorkOperations
     /// </exception>
     public virtual async Task CancelAsync(string work, string key, CancellationToken cancellationToken = default)
     {
-        Claim claim = await GetClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
+        Claim claim = await ReadClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
         if (claim.State is State.Failed or State.Succeeded)
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{ClaimIds.Describe(claim)} has already ended. You can delete it");
@@ -187,7 +235,7 @@ public class WorkOperations
     /// <exception cref="SwarmException">NotFound: the request does not exist. FailedPrecondition: it is running.</exception>
     public virtual async Task DeleteAsync(string work, string key, CancellationToken cancellationToken = default)
     {
-        Claim claim = await GetClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
+        Claim claim = await ReadClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
         await ExecuteAsync(Action.Delete, claim.Work, claim.Key, cancellationToken);
     }
 
@@ -203,31 +251,26 @@ public class WorkOperations
     /// NotFound: the key does not exist, or nobody holds the lock. FailedPrecondition: the claim has no holder. PermissionDenied: the caller is
     /// a worker.
     /// </exception>
-    public virtual async Task RevokeAsync(string work, string key = "", CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(key);
-        WorkSummary found = await ResolveAsync(work, cancellationToken);
-        Claim claim =
-            found.Kind == WorkKind.Lock
-                ? await GetHeldLockAsync(found, key, cancellationToken)
-                : await GetClaimAsync(found, key, cancellationToken);
+    public virtual async Task RevokeAsync(string work, string key = "", CancellationToken cancellationToken = default) =>
+        await RevokeClaimAsync(await GetClaimAsync(work, key, cancellationToken), cancellationToken);
 
-        // With the token, the leader does not revoke a holder that has got the claim meanwhile.
+    /// <summary>Does the same as <see cref="RevokeAsync"/>, but only if the holder has not changed since the claim was read.</summary>
+    /// <param name="claim">A result of <see cref="GetClaimAsync"/> or <see cref="ListClaimsAsync"/>.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Completes when the change is stored.</returns>
+    /// <exception cref="SwarmException">
+    /// NotFound: the claim has ended. FailedPrecondition: it has no holder, or another one. PermissionDenied: the caller is a worker.
+    /// </exception>
+    public virtual Task RevokeClaimAsync(Claim claim, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(claim);
         var held = new Claim
         {
             Work = claim.Work,
             Key = claim.Key,
             FencingToken = claim.FencingToken,
         };
-        var request = new ClaimCommands
-        {
-            Commands =
-            {
-                new ClaimCommand { Action = Action.Revoke, Claim = held },
-            },
-        };
-        ClaimResults response = await ApiCalls.CallAsync(_calls.Claims.WriteAsync(request, cancellationToken: cancellationToken));
-        RequireSuccess(response.Results[0]);
+        return ExecuteAsync(Action.Revoke, held, cancellationToken);
     }
 
     /// <summary>Pauses a job: no request starts. Running requests continue.</summary>
@@ -290,7 +333,7 @@ public class WorkOperations
     }
 
     // The leader ignores some commands for an unknown key, so that they are idempotent. But an operator must notice a wrong key.
-    private async Task<Claim> GetClaimAsync(WorkSummary work, string key, CancellationToken cancellationToken)
+    private async Task<Claim> ReadClaimAsync(WorkSummary work, string key, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(key);
         if (work.Kind == WorkKind.Lock)
@@ -311,19 +354,21 @@ public class WorkOperations
         await ExecuteAsync(action, found.Id, "", cancellationToken);
     }
 
-    private async Task<ClaimResult> ExecuteAsync(Action action, string workId, string key, CancellationToken cancellationToken)
+    private Task<ClaimResult> ExecuteAsync(Action action, string workId, string key, CancellationToken cancellationToken) =>
+        ExecuteAsync(action, new Claim { Work = workId, Key = key }, cancellationToken);
+
+    private async Task<ClaimResult> ExecuteAsync(Action action, Claim claim, CancellationToken cancellationToken)
     {
-        ClaimResults response = await WriteAsync(action, workId, [key], cancellationToken);
+        ClaimResults response = await WriteAsync(action, [claim], cancellationToken);
         RequireSuccess(response.Results[0]);
         return response.Results[0];
     }
 
-    private Task<ClaimResults> WriteAsync(Action action, string workId, IEnumerable<string> keys, CancellationToken cancellationToken)
+    private Task<ClaimResults> WriteAsync(Action action, IEnumerable<Claim> claims, CancellationToken cancellationToken)
     {
         var request = new ClaimCommands();
-        foreach (string key in keys)
+        foreach (Claim claim in claims)
         {
-            var claim = new Claim { Work = workId, Key = key };
             request.Commands.Add(new ClaimCommand { Action = action, Claim = claim });
         }
 

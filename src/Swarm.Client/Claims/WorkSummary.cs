@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
 using Swarm.Core;
 
 namespace Swarm.Client;
@@ -23,4 +24,7 @@ public sealed record WorkSummary(string Id, WorkKind Kind, string Name)
 
     /// <summary>Gets whether the job is paused.</summary>
     public bool IsPaused { get; init; }
+
+    /// <summary>Gets the rule, the next time, the history and the problem of the schedule. Null if there is none. Do not change it.</summary>
+    public ScheduleStatus? Schedule { get; init; }
 }

@@ -4,6 +4,7 @@ using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
+using Swarm.Core;
 using static Swarm.Client.Internal.ApiCalls;
 using Filters = Swarm.Api.ListConfigsRequest.Types.Filters;
 
@@ -12,6 +13,8 @@ namespace Swarm.Client;
 /// <summary>Reads and changes configs. A config contains data that tasks can read. Thread-safe.</summary>
 public class ConfigOperations : DataOperations<Config, ConfigSpec, Filters>
 {
+    private const int KeptVersions = 10;
+
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected ConfigOperations()
         : this(null!) { }
@@ -45,6 +48,42 @@ public class ConfigOperations : DataOperations<Config, ConfigSpec, Filters>
     /// <inheritdoc/>
     public override Task RemoveAsync(string id, CancellationToken cancellationToken = default) =>
         CallAsync(Control.RemoveConfigAsync(new() { ConfigId = id }, cancellationToken: cancellationToken));
+
+    /// <summary>
+    /// Creates a config for <c>AddSharedConfig</c>, or its next version. Its label <see cref="SharedConfigs.Label"/> lets each node read
+    /// it. Labels of earlier versions are not copied. Keeps the latest 10 versions, and those that services need.
+    /// </summary>
+    /// <param name="name">The name of the config.</param>
+    /// <param name="json">All values, in the format of appsettings.json. The hosts check it, and not this call.</param>
+    /// <param name="cancellationToken">Cancels the calls. The version can still be created.</param>
+    /// <returns>The new version as stored.</returns>
+    /// <exception cref="SwarmException">The name or the size is not valid, or a call failed.</exception>
+    public virtual async Task<Config> ShareAsync(string name, string json, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentNullException.ThrowIfNull(json);
+        var spec = new ConfigSpec
+        {
+            Annotations = new Annotations { Name = name, Labels = { [SharedConfigs.Label] = "true" } },
+            Data = ByteString.CopyFromUtf8(json),
+        };
+        IReadOnlyList<Config> later = await ListAsync(WithLabel(DataVersion.NameLabel, name), cancellationToken);
+        if (later.Count == 0)
+        {
+            try
+            {
+                return await CreateAsync(spec, cancellationToken);
+            }
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.AlreadyExists)
+            {
+                // The second version follows.
+            }
+        }
+
+        Config created = await CreateVersionAsync(name, spec, cancellationToken);
+        await RemoveOldVersionsAsync(created.Id, KeptVersions, cancellationToken);
+        return created;
+    }
 
     private protected override async Task<Config> SendGetAsync(string id, CancellationToken cancellationToken) =>
         (await CallAsync(Control.GetConfigAsync(new() { ConfigId = id }, cancellationToken: cancellationToken))).Config;

@@ -27,21 +27,6 @@ public static class JobRuns
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string FirstSlotLabel = "swarm.ext.v1.first-slot";
 
-    /// <summary>The label of a job that a program has added with <c>AddJob</c>. Nodes can request its runs. A change starts no run.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const string OnRequestLabel = "swarm.ext.v1.job-on-request";
-
-    /// <summary>The label of the tasks of such a job with their number. Each new task of the job has a higher number.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const string NumberLabel = "swarm.ext.v1.job-number";
-
-    /// <summary>The label of the tasks of a requested run with its argument.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const string ArgumentLabel = "swarm.ext.v1.job-argument";
-
     /// <summary>The maximum number of runs to keep.</summary>
     public const int MaxHistory = 1_000;
 
@@ -59,17 +44,6 @@ public static class JobRuns
     /// <returns>True for replicated jobs and global jobs.</returns>
     public static bool IsJob(ServiceSpec? spec) =>
         spec?.ModeCase is ServiceSpec.ModeOneofCase.ReplicatedJob or ServiceSpec.ModeOneofCase.GlobalJob;
-
-    /// <summary>Gets whether a spec describes a job with the label <see cref="OnRequestLabel"/>.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static bool StartsOnRequest(ServiceSpec? spec) =>
-        spec?.ReplicatedJob is not null && LabelValues.Find(spec.Annotations, OnRequestLabel) is not null;
-
-    /// <summary>Gets whether the creation and each change of a job start a run. Other jobs wait for their schedule or for a request.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static bool StartsOnChange(ServiceSpec spec) => !JobSchedule.Has(spec) && !StartsOnRequest(spec);
 
     /// <summary>Gets the number of the current run of a job.</summary>
     /// <param name="service">The service.</param>

@@ -92,8 +92,19 @@ public sealed class JobSchedule
     /// <summary>Gets the expression and the time zone of a job in words, even if this machine does not know the time zone.</summary>
     /// <param name="spec">The spec of the service, or null.</param>
     /// <returns>For example "30 3 * * * (Europe/Vienna)". Empty if the service is not a job, or has no schedule.</returns>
-    public static string Describe(ServiceSpec? spec) =>
-        Has(spec) ? $"{spec!.Annotations.Labels[ExpressionLabel]} ({LabelValues.Find(spec.Annotations, TimeZoneLabel) ?? "UTC"})" : "";
+    public static string Describe(ServiceSpec? spec) => Has(spec) ? DescribeLabels(spec!.Annotations) : "";
+
+    /// <summary>Gets the expression and the time zone from the labels of a schedule, as <see cref="Describe"/> does.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string DescribeLabels(Annotations labels) =>
+        $"{labels.Labels[ExpressionLabel]} ({LabelValues.Find(labels, TimeZoneLabel) ?? "UTC"})";
+
+    /// <summary>Creates the labels of a schedule with the default rules. Does not validate them.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static Annotations CreateLabels(string expression, string timeZone) =>
+        new() { Labels = { [ExpressionLabel] = expression, [TimeZoneLabel] = timeZone } };
 
     /// <summary>Gets whether the schedule of a job is paused.</summary>
     /// <param name="annotations">The annotations of the job, or null.</param>

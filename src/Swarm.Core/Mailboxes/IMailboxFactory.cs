@@ -11,4 +11,10 @@ public interface IMailboxFactory
     /// <param name="name">A name for logs and traces.</param>
     /// <returns>The new mailbox.</returns>
     Mailbox Create(string name);
+
+    /// <summary>Runs code of the application, which can block. By default, it gets a new mailbox, so that a simulation can follow it.</summary>
+    /// <param name="name">A name for logs and traces.</param>
+    /// <param name="code">The code.</param>
+    /// <returns>Completes when the code has ended. It has its exception.</returns>
+    Task RunApplicationCodeAsync(string name, Func<Task> code) => Create(name).RunAsync(code);
 }

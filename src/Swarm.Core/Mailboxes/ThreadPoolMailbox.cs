@@ -9,8 +9,9 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
 {
-    // After this number of work items, a busy mailbox releases its thread, so that other mailboxes can run.
+    // After this number of work items or this time, a busy mailbox releases its thread, so that other mailboxes can run.
     private const int MaxItemsPerRun = 256;
+    private const int MaxMillisecondsPerRun = 20;
 
     private readonly ConcurrentQueue<(SendOrPostCallback Work, object? State)> _queue = new();
     private readonly Action<MailboxExceptionEventArgs> _onUnhandled;
@@ -47,7 +48,8 @@ public sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
         SetSynchronizationContext(this);
         try
         {
-            for (int i = 0; i < MaxItemsPerRun && _queue.TryDequeue(out var item); i++)
+            long end = Environment.TickCount64 + MaxMillisecondsPerRun;
+            for (int i = 0; i < MaxItemsPerRun && Environment.TickCount64 < end && _queue.TryDequeue(out var item); i++)
             {
                 Run(item.Work, item.State);
             }

@@ -20,6 +20,11 @@ public sealed class ThreadPoolMailboxFactory(TimeProvider? time = null) : IMailb
     /// <inheritdoc/>
     public Mailbox Create(string name) => new ThreadPoolMailbox(name, Time, OnUnhandled);
 
+    /// <inheritdoc/>
+#pragma warning disable RS0030 // In a mailbox, code that blocks on its own tasks would never end.
+    public Task RunApplicationCodeAsync(string name, Func<Task> code) => Task.Run(code);
+#pragma warning restore RS0030
+
     private void OnUnhandled(MailboxExceptionEventArgs e)
     {
         if (UnhandledException is { } handlers)

@@ -20,23 +20,28 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
 {
     private const string Changed = "the object has changed since the preview. Check the new preview, and confirm it again";
 
+    private readonly WorkActions _work = new(client.Work);
+
     /// <summary>Gets the effects of an action. Changes nothing.</summary>
     /// <exception cref="SwarmException">The action is not possible, or a call failed.</exception>
     public async Task<ActionPreview> PreviewAsync(ActionRequest request, CancellationToken cancellationToken) =>
-        (await PlanAsync(request, cancellationToken)).Preview;
+        (await _work.PlanAsync(request, cancellationToken))?.Preview ?? (await PlanAsync(request, cancellationToken)).Preview;
 
-    /// <summary>Executes an action. The managers record its origin.</summary>
+    /// <summary>Executes an action. For services and nodes, the managers record its origin.</summary>
     /// <exception cref="SwarmException">
     /// OutOfSequence: the object has changed since the preview. Other codes: the action is not possible, or a call failed.
     /// </exception>
     public async Task<ActionResult> RunAsync(ActionRequest request, CallOrigin origin, CancellationToken cancellationToken)
     {
-        PlannedAction plan = await PlanAsync(request, cancellationToken);
-        if (request.Version != plan.Preview.Version)
+        if (await _work.PlanAsync(request, cancellationToken) is { } work)
         {
-            throw new SwarmException(SwarmErrorCode.OutOfSequence, Changed);
+            RequireVersion(request, work.Preview);
+            await work.ExecuteAsync(cancellationToken);
+            return new ActionResult(work.Result);
         }
 
+        PlannedAction plan = await PlanAsync(request, cancellationToken);
+        RequireVersion(request, plan.Preview);
         try
         {
             await SendAsync(origin.AddTo(client.Invoker), plan.Request, cancellationToken);
@@ -48,6 +53,14 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
         }
 
         return new ActionResult(plan.Result);
+    }
+
+    private static void RequireVersion(ActionRequest request, ActionPreview preview)
+    {
+        if (request.Version != preview.Version)
+        {
+            throw new SwarmException(SwarmErrorCode.OutOfSequence, Changed);
+        }
     }
 
     private static async Task SendAsync(CallInvoker invoker, IMessage request, CancellationToken cancellationToken)

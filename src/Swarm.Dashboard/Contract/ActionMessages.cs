@@ -6,7 +6,7 @@ namespace Swarm.Dashboard.Contract;
 /// <param name="Button">The text of the button that confirms the action. Example: "Scale to 5".</param>
 /// <param name="Effects">The effects, one sentence each. Example: "Starts 2 tasks: 1 on node-1 and 1 on node-3.".</param>
 /// <param name="Warnings">The risks, one sentence each. Example: "1 task will wait, because no node can run it.".</param>
-/// <param name="Changes">The settings of the service that change. Empty for a node.</param>
+/// <param name="Changes">The settings of the service that change. Empty for a node and for work.</param>
 /// <param name="Version">The version for the request that executes the action.</param>
 internal sealed record ActionPreview(
     string Title,
@@ -30,9 +30,10 @@ internal sealed record ErrorBody(string Error);
 /// </summary>
 /// <param name="Kind">
 /// For a service: <c>scale</c>, <c>image</c>, <c>rollBack</c> or <c>restart</c>. For a node: <c>drain</c>, <c>pause</c>, <c>activate</c>,
-/// <c>promote</c> or <c>demote</c>.
+/// <c>promote</c> or <c>demote</c>. For a job: <c>pauseJob</c>, <c>resumeJob</c>, <c>runJob</c> or <c>retryFailed</c>. For a claim:
+/// <c>retry</c>, <c>cancel</c>, <c>delete</c> or <c>revoke</c>.
 /// </param>
-/// <param name="Id">The id of the service or node.</param>
+/// <param name="Id">The id of the service, node or work.</param>
 internal sealed record ActionRequest(string Kind = "", string Id = "")
 {
     /// <summary>Gets the new number of tasks, for <c>scale</c>.</summary>
@@ -42,6 +43,9 @@ internal sealed record ActionRequest(string Kind = "", string Id = "")
 
     /// <summary>Gets the number of the revision, for <c>rollBack</c>. Default: the settings before the last update.</summary>
     public ulong? Revision { get; init; }
+
+    /// <summary>Gets <see cref="ClaimRow.Key"/>, for the actions of a claim.</summary>
+    public string? Key { get; init; }
 
     /// <summary>Gets the version from the preview. Not needed for a preview.</summary>
     public string? Version { get; init; }

@@ -15,6 +15,8 @@ namespace Swarm.Dashboard.Contract;
 [JsonSerializable(typeof(ClusterObjects))]
 [JsonSerializable(typeof(IReadOnlyList<ChangeRow>))]
 [JsonSerializable(typeof(Overview))]
+[JsonSerializable(typeof(IReadOnlyList<WorkRow>))]
+[JsonSerializable(typeof(WorkDetails))]
 [JsonSerializable(typeof(LogEnd))]
 [JsonSerializable(typeof(ActionRequest))]
 [JsonSerializable(typeof(ActionPreview))]

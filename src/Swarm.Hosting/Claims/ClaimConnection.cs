@@ -74,5 +74,8 @@ internal sealed class ClaimRoute(CallInvoker invoker)
 
     public Api.Ext.Claims.ClaimsClient Client { get; } = new(invoker);
 
+    /// <summary>Gets or sets the leadership term of the last renewal on this way. 0 before the first one.</summary>
+    public ulong Term { get; set; }
+
     public CancellationTokenSource Closing { get; } = new();
 }

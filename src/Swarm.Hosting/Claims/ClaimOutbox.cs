@@ -11,22 +11,27 @@ namespace Swarm.Hosting;
 /// Sends commands to the leader, in order. While one call is in flight, the next commands wait, and then share a call and a log entry. All
 /// commands are idempotent, so it repeats a failed call. Belongs to one mailbox.
 /// </summary>
+/// <param name="name">Identifies this outbox on the leader.</param>
 /// <param name="mailbox">Runs the work.</param>
 /// <param name="getRoute">Gets the way to the leader. Throws a <see cref="SwarmException"/> if there is none.</param>
 /// <param name="onEmpty">Called when no command waits any more.</param>
-internal sealed class ClaimOutbox(Mailbox mailbox, Func<ClaimRoute> getRoute, Action onEmpty)
+internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute> getRoute, Action onEmpty)
 {
     /// <summary>The time without a response after which a caller gets an error. It is longer than an election.</summary>
     public static readonly TimeSpan MaxOutage = TimeSpan.FromSeconds(10);
 
     private const int MaxWaiting = 100_000;
+    private const int MinBusyBatch = 4;
 
+    private static readonly TimeSpan MaxLinger = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMilliseconds(250);
 
     private readonly LinkedList<Pending> _waiting = [];
     private long _lastResponse = mailbox.Time.GetTimestamp();
+    private ulong _lastCall;
+    private (int Count, TaskCompletionSource Reached)? _expected;
     private bool _isSending;
     private bool _isClosed;
 
@@ -70,6 +75,11 @@ internal sealed class ClaimOutbox(Mailbox mailbox, Func<ClaimRoute> getRoute, Ac
     private void Add(Pending pending)
     {
         _waiting.AddLast(pending);
+        if (_expected is { } expected && _waiting.Count >= expected.Count)
+        {
+            expected.Reached.TrySetResult();
+        }
+
         if (!_isSending)
         {
             // The call starts in a later turn, so that it contains all commands that are already in the mailbox.
@@ -87,6 +97,7 @@ internal sealed class ClaimOutbox(Mailbox mailbox, Func<ClaimRoute> getRoute, Ac
             {
                 await SendAsync(batch);
                 failures = 0;
+                await LingerAsync(batch.Commands.Count);
             }
             catch (Exception e) when (ClaimConnection.IsCallError(e))
             {
@@ -107,6 +118,21 @@ internal sealed class ClaimOutbox(Mailbox mailbox, Func<ClaimRoute> getRoute, Ac
         _waiting.Clear();
         _isSending = false;
         onEmpty();
+    }
+
+    // Busy callers send their next commands right after their results. Without this wait, the first of them would get a call for itself.
+    private async Task LingerAsync(int completed)
+    {
+        if (completed < MinBusyBatch || _waiting.Count >= ClaimLimits.MaxBatch)
+        {
+            return;
+        }
+
+        var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using ITimer timer = mailbox.Time.CreateTimer(_ => reached.TrySetResult(), null, MaxLinger, Timeout.InfiniteTimeSpan);
+        _expected = (_waiting.Count + completed, reached);
+        await reached.Task;
+        _expected = null;
     }
 
     private ClaimCommands TakeBatch()
@@ -136,6 +162,13 @@ internal sealed class ClaimOutbox(Mailbox mailbox, Func<ClaimRoute> getRoute, Ac
     private async Task SendAsync(ClaimCommands batch)
     {
         ClaimRoute route = getRoute();
+        _lastCall++;
+        batch.Sequence = new CallSequence
+        {
+            Term = route.Term,
+            Sender = name,
+            Number = _lastCall,
+        };
         DateTime deadline = (mailbox.Time.GetUtcNow() + CallTimeout).UtcDateTime;
         using AsyncUnaryCall<ClaimResults> call = route.Client.WriteAsync(
             batch,

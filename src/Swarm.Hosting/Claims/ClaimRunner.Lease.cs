@@ -26,7 +26,7 @@ internal sealed partial class ClaimRunner
     // The lease creates the work of this host. So no call starts without it.
     private ClaimRoute GetRoute()
     {
-        if (_lease.IsHeld && _connection.Route is { } route && _phase != Phase.Ended)
+        if (_lease.IsHeld && _connection.Route is { Term: > 0 } route && _phase != Phase.Ended)
         {
             return route;
         }
@@ -91,6 +91,7 @@ internal sealed partial class ClaimRunner
             LeaseId = _lease.LeaseId,
             IsStopping = _phase > Phase.Running,
             Release = _phase == Phase.Releasing,
+            Web = FindWebEndpoint(),
         };
         if (!_lease.IsHeld)
         {
@@ -136,6 +137,7 @@ internal sealed partial class ClaimRunner
     private void OnRenewed(RenewLeaseResponse response, ClaimRoute route)
     {
         CheckLease();
+        route.Term = response.Term;
         _isUnsupported = false;
         _problem = response.IsValid
             ? "this process or the leader was paused, or the clock was set forward"

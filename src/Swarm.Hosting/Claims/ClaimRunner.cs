@@ -59,8 +59,8 @@ internal sealed partial class ClaimRunner : IHostedService
         _lease = new LeaseMachine(hostId, times);
         _runs = new ClaimRunsMachine(work, times);
         _timer = new MailboxTimer(Mailbox, () => _clock.Now, OnTimer);
-        _calls = new ClaimOutbox(Mailbox, GetRoute, PostStep);
-        Reports = new ClaimOutbox(Mailbox, GetRoute, PostStep);
+        _calls = new ClaimOutbox($"{hostId}/calls", Mailbox, GetRoute, PostStep);
+        Reports = new ClaimOutbox($"{hostId}/reports", Mailbox, GetRoute, PostStep);
     }
 
     private enum Phase
@@ -81,6 +81,11 @@ internal sealed partial class ClaimRunner : IHostedService
 
     /// <summary>Gets the owners of keys. Thread-safe.</summary>
     public KeyOwners Owners { get; } = new();
+
+    /// <summary>Gets the keys that run on this host. Thread-safe.</summary>
+    public LocalKeys LocalKeys { get; } = new();
+
+    public Func<WebEndpoint?> FindWebEndpoint { get; init; } = static () => null;
 
     public long MinFencingToken { get; init; }
 
@@ -131,8 +136,7 @@ internal sealed partial class ClaimRunner : IHostedService
         Mailbox.RunAsync(() => RetryAsync(route => ReadListAsync(route, request, cancellationToken), cancellationToken));
 
     /// <summary>Runs code of the application outside of this mailbox, because it can block.</summary>
-    public Task RunApplicationCodeAsync(ClaimRun run, Func<Task> code) =>
-        _mailboxes is ThreadPoolMailboxFactory ? Task.Run(code) : _mailboxes.Create(run.Claim.Work).RunAsync(code);
+    public Task RunApplicationCodeAsync(ClaimRun run, Func<Task> code) => _mailboxes.RunApplicationCodeAsync(run.Claim.Work, code);
 
     /// <summary>Reports that a key has started, so that the next one can start. Thread-safe.</summary>
     public void OnStarted(ClaimRun run) =>

@@ -13,10 +13,14 @@ namespace Swarm.Hosting;
 /// <remarks>An ended run stays until the stream has removed its claim. So a claim that is sent again does not run twice with the same token.</remarks>
 internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes times)
 {
+    private const int MaxKeysInHandover = 250;
+
     private readonly Dictionary<string, StartQueue> _work = work.ToDictionary(static w => w.Offer.Work, static w => new StartQueue(w));
     private readonly Dictionary<string, ClaimRun> _assigned = new(StringComparer.Ordinal);
     private readonly HashSet<ClaimRun> _executing = [];
     private readonly HashSet<ClaimRun> _stopping = [];
+    private readonly HashSet<ClaimRun> _inHandover = [];
+    private Queue<ClaimRun> _keysToHandOver = [];
     private DateTimeOffset? _shutdownAt;
     private ulong _index;
 
@@ -62,6 +66,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
             _assigned.Values.Where(static run => !run.IsConfirmed).ToList().ForEach(run => Remove(run.Id, now));
         }
 
+        HandOverKeys(now);
         return true;
     }
 
@@ -76,6 +81,8 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     public void OnShutdown(DateTimeOffset now)
     {
         _shutdownAt ??= now;
+        _keysToHandOver = new(_assigned.Values.Where(static run => run.Work.Kind == WorkKind.Keyed));
+        HandOverKeys(now);
         OnTimer(now);
     }
 
@@ -140,6 +147,19 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         }
     }
 
+    // If all keys stopped at once, the last one would have no owner until all others have moved.
+    private void HandOverKeys(DateTimeOffset now)
+    {
+        while (_inHandover.Count < MaxKeysInHandover && _keysToHandOver.TryDequeue(out ClaimRun? run))
+        {
+            if (_assigned.GetValueOrDefault(run.Id) == run)
+            {
+                _inHandover.Add(run);
+                Stop(run, StopReason.Shutdown, now);
+            }
+        }
+    }
+
     private void Assign(Claim claim, DateTimeOffset now)
     {
         if (!_work.TryGetValue(claim.Work, out StartQueue? queue))
@@ -189,6 +209,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     {
         if (_assigned.Remove(id, out ClaimRun? run))
         {
+            _inHandover.Remove(run);
             Stop(run, StopReason.Lost, now);
         }
     }

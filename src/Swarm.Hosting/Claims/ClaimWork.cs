@@ -15,7 +15,7 @@ internal abstract class ClaimWork(WorkOffer offer)
     /// <summary>Gets the number of runs that can be starting. A run is starting until it calls <see cref="ClaimRunner.OnStarted"/>.</summary>
     public virtual int MaxStarting => int.MaxValue;
 
-    /// <summary>Gets the time for which a run continues after the host has begun to stop.</summary>
+    /// <summary>Gets the longest time for which a run continues after the host has begun to stop.</summary>
     public virtual TimeSpan ShutdownGrace => TimeSpan.Zero;
 
     /// <summary>Runs a claim. Called in the mailbox of the runner, so it must not block. It handles the exceptions of the application.</summary>

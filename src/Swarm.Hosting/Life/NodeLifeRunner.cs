@@ -82,6 +82,9 @@ internal sealed class NodeLifeRunner : IDisposable
     /// <summary>Gets the calls to the manager part, if it can forward them to the leader. Otherwise null. Thread-safe.</summary>
     public Grpc.Core.CallInvoker? OwnManager => _manager.HasLeader ? _manager.ControlApi : null;
 
+    /// <summary>Gets the calls to the manager part, also without a leader. Null if it does not run. Thread-safe.</summary>
+    public Grpc.Core.CallInvoker? LocalManager => _manager.ControlApi;
+
     /// <summary>Gets a client that calls the manager part, or another manager. Thread-safe.</summary>
     public SwarmClient Client { get; }
 

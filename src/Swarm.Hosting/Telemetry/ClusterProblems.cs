@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -56,6 +57,7 @@ internal static class ClusterProblems
                     .Where(static h => h is { Problem.Length: > 0, Services.Count: > 0 })
                     .Select(static h => new ClusterProblem("host-certificate", "", h!.Services[0]))
             )
+            .Concat(state.ResourcesByKind(ClaimIds.WorkResourceKind).SelectMany(OfWork))
             .Concat(state.All<ClusterTask>().SelectMany(task => OfTask(task, now)))
             .CountBy(static problem => problem)
             .GroupBy(static problem => problem.Key.Kind)
@@ -79,6 +81,14 @@ internal static class ClusterProblems
         service.UpdateStatus?.State is UpdateState.Paused or UpdateState.RollbackPaused
             ? [new ClusterProblem("update-paused", "", service.Spec?.Annotations?.Name ?? service.Id)]
             : [];
+
+    private static IEnumerable<ClusterProblem> OfWork(Resource resource)
+    {
+        if (resource.Payload is { } payload && payload.TryUnpack(out WorkStatus work) && work.Schedule is { Problem.Length: > 0 })
+        {
+            yield return new ClusterProblem("schedule", "", ClaimIds.GetName(work.Work));
+        }
+    }
 
     private static IEnumerable<ClusterProblem> OfTask(ClusterTask task, DateTimeOffset now)
     {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
@@ -32,6 +33,9 @@ internal sealed class NodeTelemetry : IDisposable
 
     /// <summary>What is wrong with the lease or the claims of this host. Otherwise empty.</summary>
     public volatile string ClaimProblem = "";
+
+    /// <summary>The Data Protection keys and the configs that the application follows.</summary>
+    public readonly ConcurrentQueue<SharedDataFollower> SharedData = new();
 
     // The start of a task can include the download of an image.
     private static readonly InstrumentAdvice<double> StartDurations = new()
@@ -165,6 +169,8 @@ internal sealed class NodeTelemetry : IDisposable
             MissingManagers = MissingManagers(),
             DeclarationProblem = DeclarationProblem,
             ClaimProblem = ClaimProblem,
+            MissingSharedData = SharedData.FirstOrDefault(static data => !data.Loaded.IsCompleted)?.Subject ?? "",
+            SharedDataProblem = string.Join("; ", SharedData.Select(static data => data.Problem).Where(static text => text.Length > 0)),
             UnhandledError = Volatile.Read(ref _unhandledError) ?? "",
             OwnAddress = options.Advertise.Length > 0 ? options.Advertise : options.Listen,
         };

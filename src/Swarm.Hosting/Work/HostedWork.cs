@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -39,12 +38,12 @@ internal static class HostedWork
 
     /// <summary>Creates a hosted service and runs it. Does not log its exception.</summary>
     /// <param name="services">The services for the constructor.</param>
-    /// <param name="onStarted">Called after the start of the service. Can be null.</param>
+    /// <param name="onStarted">Receives the service after its start. Can be null.</param>
     /// <param name="stop">Requests the service to stop.</param>
     /// <returns>Completes after the service has stopped. It has the exception of the service.</returns>
     public static async Task RunAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         IServiceProvider services,
-        Action? onStarted,
+        Action<IHostedService>? onStarted,
         CancellationToken stop
     )
         where T : class, IHostedService
@@ -74,13 +73,18 @@ internal static class HostedWork
         }
     }
 
-    private static async Task RunAsync(IHostedService service, Action? onStarted, CancellationToken stop, CancellationToken end)
+    private static async Task RunAsync(
+        IHostedService service,
+        Action<IHostedService>? onStarted,
+        CancellationToken stop,
+        CancellationToken end
+    )
     {
         var mustStop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using CancellationTokenRegistration registration = stop.Register(() => mustStop.TrySetResult());
 
         await service.StartAsync(end);
-        onStarted?.Invoke();
+        onStarted?.Invoke(service);
         Task ended = (service as BackgroundService)?.ExecuteTask ?? mustStop.Task;
 
         // Task.WhenAny would continue on the thread pool, where a simulation cannot follow.
@@ -90,26 +94,5 @@ internal static class HostedWork
         // A host also calls this method after the work has ended. The token would only end the wait for the work.
         await service.StopAsync(CancellationToken.None);
         await ended;
-    }
-}
-
-/// <summary>Stores an object that constructors can request in one scope of dependency injection.</summary>
-/// <typeparam name="T">The type of the object.</typeparam>
-internal sealed class ScopeValue<T>
-    where T : class
-{
-    /// <summary>Gets or sets the object. Null outside of the scopes that have one.</summary>
-    public T? Value { get; set; }
-
-    /// <summary>Registers the type, so that constructors can request it.</summary>
-    /// <param name="services">The services of the application.</param>
-    /// <param name="method">The method that adds work with such an object, for the error message.</param>
-    public static void AddTo(IServiceCollection services, string method)
-    {
-        services.TryAddScoped<ScopeValue<T>>();
-        services.TryAddScoped(scope =>
-            scope.GetRequiredService<ScopeValue<T>>().Value
-            ?? throw new InvalidOperationException($"{typeof(T).Name} is only available in work that was added with {method}.")
-        );
     }
 }

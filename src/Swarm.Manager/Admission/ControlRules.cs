@@ -157,7 +157,7 @@ internal static class ControlRules
     public static readonly SpecRule SecretInternal = new(
         "secret-internal",
         InvalidArgument,
-        "secret {0} contains a private key that only managers and gateways receive: use another secret"
+        "secret {0} contains a private key that no task may receive: use another secret"
     );
 
     public static readonly SpecRule NetworkFound = new("network-found", InvalidArgument, "network {0} not found");

@@ -43,7 +43,7 @@ internal static class SpecVersions
 
         // The first run of a job with a schedule starts at its first planned time.
         service.JobStatus = JobRuns.CreateWaiting(run: 0);
-        if (JobRuns.StartsOnChange(spec))
+        if (!JobSchedule.Has(spec))
         {
             service.JobStatus = JobRuns.StartNext(service, tx.Now);
         }
@@ -111,7 +111,7 @@ internal static class SpecVersions
         bool isForced = change.Spec.Task.ForceUpdate != stored.Spec.Task.ForceUpdate;
 
         // A person who removes a schedule wants no more runs.
-        bool starts = JobRuns.StartsOnChange(change.Spec) && !JobSchedule.Has(stored.Spec);
+        bool starts = !JobSchedule.Has(change.Spec) && !JobSchedule.Has(stored.Spec);
         return isForced || starts ? JobRuns.StartNext(stored, tx.Now) : stored.JobStatus;
     }
 }

@@ -24,11 +24,11 @@ internal static class ClaimRecords
     // The kind, the type of the payload, the version and the times.
     private const int ResourceBytes = 100;
 
-    public static Claim? ReadClaim(Resource? resource) => Read<Claim>(resource, ClaimKind);
+    public static Claim? ReadClaim(Resource? resource) => Read(resource, ClaimKind, Claim.Parser);
 
-    public static WorkStatus? ReadWork(Resource? resource) => Read<WorkStatus>(resource, WorkKind);
+    public static WorkStatus? ReadWork(Resource? resource) => Read(resource, WorkKind, WorkStatus.Parser);
 
-    public static HostLease? ReadLease(Resource? resource) => Read<HostLease>(resource, LeaseKind);
+    public static HostLease? ReadLease(Resource? resource) => Read(resource, LeaseKind, HostLease.Parser);
 
     public static Claim? FindClaim(IStoreReader state, string id) => ReadClaim(state.Get<Resource>(id));
 
@@ -37,7 +37,7 @@ internal static class ClaimRecords
     public static HostLease? FindLease(IStoreReader state, string leaseId) => ReadLease(state.Get<Resource>(GetLeaseId(leaseId)));
 
     public static ClaimCounters GetCounters(IStoreReader state) =>
-        Read<ClaimCounters>(state.Get<Resource>(CountersId), CountersKind) ?? new();
+        Read(state.Get<Resource>(CountersId), CountersKind, ClaimCounters.Parser) ?? new();
 
     public static IEnumerable<WorkStatus> GetAllWork(IStoreReader state) =>
         state.ResourcesByKind(WorkKind).Select(ReadWork).OfType<WorkStatus>();
@@ -64,8 +64,19 @@ internal static class ClaimRecords
 
     private static string GetLeaseId(string leaseId) => "lease/" + leaseId;
 
-    private static T? Read<T>(Resource? resource, string kind)
-        where T : class, IMessage, new() => resource?.Kind == kind ? ManagedKinds.ReadPayload<T>(resource) : null;
+    // The kind decides the type. To compare the name of the type would cost as much as to read the claim.
+    private static T? Read<T>(Resource? resource, string kind, MessageParser<T> parser)
+        where T : class, IMessage<T>
+    {
+        try
+        {
+            return resource is { Payload: { } payload } && resource.Kind == kind ? parser.ParseFrom(payload.Value.Span) : null;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
 
     private static Resource Write(IStoreTransaction tx, string kind, string id, IMessage payload)
     {

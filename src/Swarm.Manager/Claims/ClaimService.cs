@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
@@ -18,10 +19,12 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
 
     private readonly ClaimStreamsMachine _streams = new();
     private readonly Dictionary<string, int> _calls = new(StringComparer.Ordinal);
+    private readonly CallOrder _order = new();
     private readonly LeaderMachineRunner _runner;
     private readonly StoreWriter _writer;
     private readonly LeaseRenewals _leases;
     private readonly Func<CancellationToken, Task<StoreView>> _read;
+    private Task _lastWrite = Task.CompletedTask;
 
     public ClaimService(
         StoreWriter writer,
@@ -57,7 +60,7 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
         ulong term = _writer.LeadingTerm;
         ClaimResults results = new();
         bool hasWrites = false;
-        await _writer.SubmitAsync("claims", tx => ClaimTransaction.Run(tx, Execute), context.CancellationToken);
+        await _runner.Mailbox.RunAsync(() => SubmitAsync(Execute, context.CancellationToken));
         if (!hasWrites)
         {
             // No commit proves that this manager was still the leader. So "it already exists" could be out of date.
@@ -72,6 +75,11 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
 
         void Execute(ClaimTransaction claims)
         {
+            if (request.Sequence is { } sequence)
+            {
+                _order.Accept(sequence, caller.NodeId, _writer.LeadingTerm, claims.Store);
+            }
+
             results = new ClaimCommandBatch(claims, caller).Execute(request.Commands);
             hasWrites = claims.HasWrites;
         }
@@ -85,19 +93,7 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
     {
         using CallSlot slot = Enter($"list {context.GetCaller().NodeId}");
         StoreView state = await _read(context.CancellationToken);
-        string prefix = ClaimIds.Of(request.Work, "");
-        IEnumerable<Claim> selected = state
-            .ResourcesByKind(ClaimRecords.ClaimKind)
-            .Where(resource => resource.Id.StartsWith(prefix, StringComparison.Ordinal))
-            .Select(ClaimRecords.ReadClaim)
-            .OfType<Claim>()
-            .Where(claim => claim.Work == request.Work && (request.States.Count == 0 || request.States.Contains(claim.State)))
-            .Take(request.Limit == 0 ? int.MaxValue : int.CreateSaturating(request.Limit))
-            .Select(static claim => claim.WithData(ByteString.Empty));
-        foreach (Claim[] chunk in selected.Chunk(ClaimLimits.MaxBatch / 2))
-        {
-            await responseStream.WriteAsync(new ListClaimsResponse { Claims = { chunk } });
-        }
+        await _runner.Mailbox.RunAsync(() => SendListAsync(state, request, responseStream, context.CancellationToken));
     }
 
     public override async Task<ListWorkResponse> ListWork(ListWorkRequest request, ServerCallContext context)
@@ -111,6 +107,52 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
         }
 
         return response;
+    }
+
+    private async Task SendListAsync(
+        StoreView state,
+        ListClaimsRequest request,
+        IServerStreamWriter<ListClaimsResponse> stream,
+        CancellationToken cancellationToken
+    )
+    {
+        int left = request.Limit == 0 ? int.MaxValue : int.CreateSaturating(request.Limit);
+        IEnumerable<Resource> all = state.ResourcesByKind(ClaimRecords.ClaimKind, ClaimIds.Of(request.Work, ""));
+        foreach (Resource[] chunk in all.Chunk(ClaimLimits.MaxBatch / 2).TakeWhile(_ => left > 0))
+        {
+            IEnumerable<Claim> selected = chunk
+                .Select(ClaimRecords.ReadClaim)
+                .OfType<Claim>()
+                .Where(claim => claim.Work == request.Work && (request.States.Count == 0 || request.States.Contains(claim.State)))
+                .Take(left)
+                .Select(static claim => claim.WithData(ByteString.Empty));
+            var response = new ListClaimsResponse { Claims = { selected } };
+            left -= response.Claims.Count;
+            if (response.Claims.Count > 0)
+            {
+                await stream.WriteAsync(response, CancellationToken.None);
+            }
+
+            // A search in a long queue takes seconds. Raft needs the threads meanwhile.
+            await _runner.Mailbox.InvokeAsync(static () => true);
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+    }
+
+    // Group commit: all calls that arrive during one write share the next log entry. An entry costs much more than a command.
+    private async Task SubmitAsync(Action<ClaimTransaction> execute, CancellationToken cancellationToken)
+    {
+        await _lastWrite;
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _lastWrite = ended.Task;
+        try
+        {
+            await _writer.SubmitAsync("claims", tx => ClaimTransaction.Run(tx, execute), cancellationToken);
+        }
+        finally
+        {
+            ended.SetResult();
+        }
     }
 
     private CallSlot Enter(string caller)

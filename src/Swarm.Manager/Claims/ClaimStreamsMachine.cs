@@ -15,14 +15,19 @@ namespace Swarm.Manager;
 /// <remarks>A stream remembers only which ids have changed, and has one message in flight. So a slow host gets fewer and larger messages.</remarks>
 internal sealed class ClaimStreamsMachine : ILeaderMachine
 {
+    // A new leader that reads a long queue at once would keep a thread for seconds, and could lose its leadership.
+    private const int MaxLoadsPerStep = 2_000;
+
     private readonly Dictionary<string, Claim> _held = new(StringComparer.Ordinal);
     private readonly Dictionary<string, HostStream> _byLease = new(StringComparer.Ordinal);
     private readonly Dictionary<long, HostStream> _byNumber = [];
+    private readonly Dictionary<string, HostLease> _newestOfNode = new(StringComparer.Ordinal);
     private IStoreReader? _view;
+    private IEnumerator<Resource>? _unloaded;
 
     public IReadOnlyCollection<ObjectKind> Kinds { get; } = [ObjectKind.Node, ObjectKind.Resource];
 
-    public DateTimeOffset? NextTimer => null;
+    public DateTimeOffset? NextTimer => _unloaded is null ? null : DateTimeOffset.MinValue;
 
     public MachineOutputs Outputs { get; } = new();
 
@@ -30,10 +35,13 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
     {
         StopLeading();
         _view = view;
-        foreach (Resource resource in view.ResourcesByKind(ClaimRecords.ClaimKind))
+        foreach (HostLease lease in ClaimRecords.GetAllLeases(view))
         {
-            OnClaim(resource.Id, ClaimRecords.ReadClaim(resource));
+            OnLease(lease, ChangeAction.Create);
         }
+
+        _unloaded = view.ResourcesByKind(ClaimRecords.ClaimKind).GetEnumerator();
+        OnTimer(now);
     }
 
     public void StopLeading()
@@ -44,7 +52,9 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         }
 
         _held.Clear();
+        _newestOfNode.Clear();
         _view = null;
+        _unloaded = null;
     }
 
     /// <summary>Opens the stream of a lease, and closes its earlier stream.</summary>
@@ -91,9 +101,9 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
             {
                 OnClaim(change.Subject.Id, ClaimRecords.ReadClaim(change.New as Resource));
             }
-            else if (change.Action == ChangeAction.Remove && ClaimRecords.ReadLease(change.Old as Resource) is { } ended)
+            else if (ClaimRecords.ReadLease(change.Subject as Resource) is { } lease)
             {
-                Close(ended.Id);
+                OnLease(lease, change.Action);
             }
             else if (_byLease.Count > 0 && change is { Old: Node before, New: Node after } && !Describe(before).Equals(Describe(after)))
             {
@@ -101,13 +111,26 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
             }
         }
 
-        foreach (HostStream stream in _byLease.Values)
-        {
-            Send(stream);
-        }
+        SendAll();
     }
 
-    public void OnTimer(DateTimeOffset now) { }
+    public void OnTimer(DateTimeOffset now)
+    {
+        for (int i = 0; i < MaxLoadsPerStep && _unloaded is not null; i++)
+        {
+            if (!_unloaded.MoveNext())
+            {
+                _unloaded = null;
+            }
+            else if (ClaimRecords.ReadClaim(_unloaded.Current) is { LeaseId.Length: > 0 })
+            {
+                // The claim can have changed since the start of the term.
+                OnClaim(_unloaded.Current.Id, ClaimRecords.FindClaim(_view!, _unloaded.Current.Id));
+            }
+        }
+
+        SendAll();
+    }
 
     public void OnDrained(long stream, DateTimeOffset now)
     {
@@ -126,12 +149,13 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         }
     }
 
-    private static ClaimChanges.Types.OwnerNode Describe(Node node) =>
+    private ClaimChanges.Types.OwnerNode Describe(Node node) =>
         new()
         {
             NodeId = node.Id,
             Hostname = node.Description?.Hostname ?? "",
             Address = AdvertisedAddress.Get(node),
+            Web = _newestOfNode.GetValueOrDefault(node.Id)?.Web,
         };
 
     private void Close(string leaseId)
@@ -140,6 +164,27 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         {
             _byNumber.Remove(stream.Number);
             Outputs.Close(stream.Number, LeaderErrors.MustDisconnect());
+        }
+    }
+
+    private void OnLease(HostLease lease, ChangeAction action)
+    {
+        HostLease? known = _newestOfNode.GetValueOrDefault(lease.NodeId);
+        if (action == ChangeAction.Remove)
+        {
+            Close(lease.Id);
+            if (known?.Id == lease.Id)
+            {
+                _newestOfNode.Remove(lease.NodeId);
+            }
+        }
+        else if (!lease.IsReplaced)
+        {
+            _newestOfNode[lease.NodeId] = lease;
+            if (!Equals(known?.Web, lease.Web))
+            {
+                OnAddressChanged(lease.NodeId);
+            }
         }
     }
 
@@ -183,6 +228,14 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         }
     }
 
+    private void SendAll()
+    {
+        foreach (HostStream stream in _byLease.Values)
+        {
+            Send(stream);
+        }
+    }
+
     private void Send(HostStream stream)
     {
         if (stream.Changes > ClaimLimits.MaxClaims + (2 * _held.Count))
@@ -192,7 +245,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
             return;
         }
 
-        if (stream.IsSending || (stream.IsComplete && stream.Changes == 0))
+        if (_unloaded is not null || stream.IsSending || (stream.IsComplete && stream.Changes == 0))
         {
             return;
         }

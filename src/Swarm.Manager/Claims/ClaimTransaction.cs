@@ -151,7 +151,7 @@ internal sealed class ClaimTransaction
     }
 
     // The time lets the numbers grow after the loss of all state. With milliseconds, a busy queue would be ahead of the clock.
-    private long NextNumber(long above)
+    public long NextNumber(long above)
     {
         long microseconds = _nowMs * TimeSpan.MicrosecondsPerMillisecond;
         Counters.LastNumber = Math.Max(Math.Max(Counters.LastNumber, above) + 1, microseconds);

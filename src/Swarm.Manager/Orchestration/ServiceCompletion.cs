@@ -37,7 +37,7 @@ public static class ServiceCompletion
 
         if (service.IsJob())
         {
-            return JobRuns.StartsOnChange(service.Spec) && HasRunEnded(service, state);
+            return !JobSchedule.Has(service.Spec) && HasRunEnded(service, state);
         }
 
         var finished = tasks

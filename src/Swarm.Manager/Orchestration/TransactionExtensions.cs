@@ -84,11 +84,6 @@ internal static class TransactionExtensions
             (task.Annotations ??= new Annotations()).Labels[TaskFacts.OrderLabel] = (last + 1).ToString(CultureInfo.InvariantCulture);
         }
 
-        if (JobRuns.StartsOnRequest(service.Spec))
-        {
-            JobRequests.AddLabels(tx, service, task.Annotations ??= new Annotations());
-        }
-
         tx.Create(NetworkAllocator.Prepare(task, service));
     }
 

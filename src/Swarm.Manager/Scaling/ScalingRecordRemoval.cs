@@ -12,7 +12,7 @@ internal sealed class ScalingRecordRemoval : IController
 
     public string Name => "scaling-history";
 
-    public void Initialize(IControllerInitContext context) => context.ForEach<Resource>(Enqueue);
+    public void Initialize(IControllerInitContext context) => context.ForEachResource(ScalingRecords.Kind, Enqueue);
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {

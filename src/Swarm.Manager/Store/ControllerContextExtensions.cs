@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 
@@ -32,9 +33,16 @@ internal static class ControllerContextExtensions
 
     /// <summary>Calls a method for each object of a kind. If the method throws, the error is logged and the object is skipped.</summary>
     public static void ForEach<T>(this IControllerInitContext context, Action<T> take)
+        where T : class, IStoreObject => ForEach(context, context.Head.All<T>(), take);
+
+    /// <summary>Does the same for the resources of one kind. Never read all resources: a queue can have a million of them.</summary>
+    public static void ForEachResource(this IControllerInitContext context, string kind, Action<Resource> take) =>
+        ForEach(context, context.Head.ResourcesByKind(kind), take);
+
+    private static void ForEach<T>(IControllerInitContext context, IEnumerable<T> objects, Action<T> take)
         where T : class, IStoreObject
     {
-        foreach (T stored in context.Head.All<T>())
+        foreach (T stored in objects)
         {
             try
             {

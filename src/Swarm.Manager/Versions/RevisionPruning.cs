@@ -15,7 +15,7 @@ internal sealed class RevisionPruning(OrchestrationOptions options) : IControlle
 
     public string Name => "service-history";
 
-    public void Initialize(IControllerInitContext context) => context.ForEach<Resource>(Enqueue);
+    public void Initialize(IControllerInitContext context) => context.ForEachResource(ServiceRevisions.Kind, Enqueue);
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {

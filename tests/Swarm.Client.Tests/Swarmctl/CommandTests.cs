@@ -163,9 +163,7 @@ public sealed class CommandTests
     public async Task ServiceLs_JobThatNeverRan_SaysSo()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.Client.Services.CreateAsync(
-            Swarm.Core.ServiceBuilder.ReplicatedJob("import").Work("import").Label("swarm.ext.v1.job-on-request", "true")
-        );
+        await manager.Client.Services.CreateAsync(Swarm.Core.ServiceBuilder.ReplicatedJob("import").Work("import").Schedule("0 0 29 2 *"));
 
         Assert.Contains("no run yet", (await manager.CtlAsync("service", "ls")).Succeeded().Output, StringComparison.Ordinal);
     }

@@ -2,7 +2,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
-using Swarm.Hosting;
 using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;
@@ -22,12 +21,18 @@ public sealed class JobFieldsTests : IDisposable
         builder
             .Services.AddFixedIds()
             .AddSwarmNode(node => node.StateDirectory = Path.Combine(_home, "node"))
-            .AddJob<Import>("import", retries: 0);
+            .UseInProcessExecutor(static executor =>
+                executor.Register("import", static (task, _) =>
+                    task.Task.GetRun() == 0 ? Task.CompletedTask : throw new InvalidOperationException("no file")
+                )
+            );
         using IHost host = builder.Build();
         await host.StartAsync(cancel);
         SwarmClient client = host.Services.GetRequiredService<SwarmClient>();
-        await client.Jobs.RunAsync("import", "march", cancel).WaitAsync(TestLimits.Hang, cancel);
-        await Assert.ThrowsAsync<SwarmException>(() => client.Jobs.RunAsync("import", "", cancel).WaitAsync(TestLimits.Hang, cancel));
+        ServiceHandle job = await client.Services.CreateAsync(ServiceBuilder.ReplicatedJob("import").Work("import").NeverRestart(), cancel);
+        await job.WaitAsync().WaitAsync(TestLimits.Hang, cancel);
+        job = await client.Services.EditAsync(job.Id, static spec => spec.Task.ForceUpdate++, cancel);
+        await Assert.ThrowsAsync<SwarmException>(() => job.WaitAsync().WaitAsync(TestLimits.Hang, cancel));
         using var output = new StringWriter { NewLine = "\n" };
 
         await App.RunAsync(
@@ -41,11 +46,5 @@ public sealed class JobFieldsTests : IDisposable
             " History +: run 1 started at .* failed after .*no file\n History +: run 0 started at .* completed after ",
             output.ToString()
         );
-    }
-
-    private sealed class Import(JobContext job) : BackgroundService
-    {
-        protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-            job.Argument.Length > 0 ? Task.CompletedTask : throw new InvalidOperationException("no file");
     }
 }

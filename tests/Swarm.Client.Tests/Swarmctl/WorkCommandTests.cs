@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Manager;
 using State = Swarm.Api.Ext.Claim.Types.State;
@@ -40,9 +41,55 @@ public sealed class WorkCommandTests
         CtlResult cut = await manager.CtlAsync("work", "ps", "mail", "--limit", "2", "-q");
         CtlResult failed = await manager.CtlAsync("work", "ps", "mail", "--limit", "2", "--state", "failed");
 
-        Assert.Equal("a\nb\n", cut.Output);
+        Assert.Equal("b\nc\n", cut.Output);
         Assert.Contains("cut after 2 rows", cut.Error, StringComparison.Ordinal);
         Assert.Matches("\nb +FAILED +node-1 .* 4 +no server\n", failed.Succeeded().Output);
+    }
+
+    [Theory]
+    [InlineData("100", 100)]
+    [InlineData("0", 124)]
+    public async Task WorkPs_ManySucceededRequests_ShowsTheOthersFirst(string limit, int rows)
+    {
+        await using TestManager manager = await StartAsync();
+        await manager.WriteAsync(static tx =>
+        {
+            ClaimRecords.Write(tx, OfHost("job/mail", "d", State.Running));
+            for (int i = 0; i < 120; i++)
+            {
+                ClaimRecords.Write(tx, OfHost("job/mail", $"{i}", State.Succeeded));
+            }
+        });
+
+        CtlResult result = await manager.CtlAsync("work", "ps", "mail", "-q", "--limit", limit);
+
+        Assert.StartsWith("b\nc\nd\na\n0\n", result.Output, StringComparison.Ordinal);
+        Assert.Equal(rows, result.Output.Count(static c => c == '\n'));
+    }
+
+    [Fact]
+    public async Task WorkLsAndInspect_JobWithASchedule_ShowIt()
+    {
+        await using TestManager manager = await StartWithScheduleAsync();
+
+        string list = (await manager.CtlAsync("work", "ls")).Succeeded().Output;
+        string details = (await manager.CtlAsync("work", "inspect", "report")).Succeeded().Output;
+
+        Assert.Matches("report .* @daily +1970-01-02.* unknown time zone\n", list);
+        Assert.Matches("Planned *: 1970-01-01 00:00 UTC: missed\n", details);
+    }
+
+    [Fact]
+    public async Task WorkRun_Twice_AddsTwoRequestsToTheGroupOfTheSchedule()
+    {
+        await using TestManager manager = await StartWithScheduleAsync();
+
+        string first = (await manager.CtlAsync("work", "run", "report")).Succeeded().Output.Trim();
+        string second = (await manager.CtlAsync("work", "run", "report")).Succeeded().Output.Trim();
+
+        Assert.NotEqual(first, second);
+        Claim request = await manager.Client.Work.GetClaimAsync("report", second, TestContext.Current.CancellationToken);
+        Assert.Equal(("schedule", 3_600_000L, 0), (request.Group, request.KeepMs, request.Data.Length));
     }
 
     [Theory]
@@ -57,6 +104,8 @@ public sealed class WorkCommandTests
     [InlineData("work revoke mail", "the key is missing")]
     [InlineData("work revoke mail a", "has no holder")]
     [InlineData("work revoke locks x", "nobody holds the lock 'x'")]
+    [InlineData("work run mail", "has no schedule")]
+    [InlineData("work rm leader/billing", "a host has")]
     [InlineData("work rm mail", "--force")]
     [InlineData("work rm leader/billing --force", "a host has")]
     public async Task Work_WrongCommand_SaysWhy(string command, string error)
@@ -67,7 +116,7 @@ public sealed class WorkCommandTests
     }
 
     [Theory]
-    [InlineData("retry mail b", "mail", "a:WAITING\nb:WAITING\nc:FAILED\n")]
+    [InlineData("retry mail b", "mail", "c:FAILED\na:WAITING\nb:WAITING\n")]
     [InlineData("cancel mail a", "mail", "b:FAILED\nc:FAILED\n")]
     [InlineData("delete mail b c", "mail", "a:WAITING\n")]
     [InlineData("revoke locks import", "lock/", "import:WAITING\n")]
@@ -155,6 +204,25 @@ public sealed class WorkCommandTests
             ClaimRecords.Write(tx, OfHost("lock/", "l1/1", State.Waiting, "import"));
             ClaimRecords.Write(tx, OfHost("lock/", "l1/2", State.Running, "import"));
         });
+        return manager;
+    }
+
+    private static async Task<TestManager> StartWithScheduleAsync()
+    {
+        TestManager manager = await StartAsync();
+        var missed = new PlannedRun
+        {
+            Outcome = PlannedRun.Types.Outcome.Missed,
+            Times = new() { First = new Timestamp() },
+        };
+        var schedule = new ScheduleStatus
+        {
+            Rule = "@daily",
+            Next = new Timestamp { Seconds = TimeSpan.SecondsPerDay },
+            Problem = "unknown time zone",
+            History = { missed },
+        };
+        await manager.WriteAsync(tx => ClaimRecords.Write(tx, new WorkStatus { Work = "job/report", Schedule = schedule }));
         return manager;
     }
 

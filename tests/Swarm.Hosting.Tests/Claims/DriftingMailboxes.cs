@@ -24,10 +24,11 @@ internal sealed class DriftingMailboxes(IMailboxFactory host, double speed) : IM
     private sealed class DriftingTime(TimeProvider real, double speed) : TimeProvider
     {
         private readonly DateTimeOffset _start = real.GetUtcNow();
+        private readonly long _firstTimestamp = real.GetTimestamp();
 
         public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-        public override long GetTimestamp() => GetUtcNow().UtcTicks;
+        public override long GetTimestamp() => (real.GetElapsedTime(_firstTimestamp) * speed).Ticks;
 
         public override DateTimeOffset GetUtcNow() => _start + ((real.GetUtcNow() - _start) * speed);
 

@@ -42,6 +42,42 @@ public sealed class JobQueueTests : IDisposable
     }
 
     [Fact]
+    public void Result_TooLarge_FailsWithoutRepeatingTheWork()
+    {
+        _world.OnMail = static run => Task.FromResult(run.Attempt.Result = new string('x', 5_000));
+
+        SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Jobs.RunAsync(new Mail("a")));
+
+        Assert.Contains("the limit is 4096", error.Message, StringComparison.Ordinal);
+        Assert.Single(_world.Mails);
+    }
+
+    [Fact]
+    public void NewLeader_ReadsALongQueueInSteps_AndNoKeyStops()
+    {
+        _world.Start().Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        _world.Call(0, static c => c.Keys.SetAsync(["a", "b", "c"]));
+        _world.Call(0, static c => Enumerable.Range(0, 4_500).Select(i => c.Jobs.EnqueueAsync(new Mail($"{i}"))).ToArray()[^1]);
+        var streams = new ClaimStreamsMachine();
+        Claim key = _world.Claims("key/tenant")[0];
+
+        streams.StartLeading(_world.State, _world.Loop.Now);
+        streams.Open(1, key.LeaseId, key.NodeId);
+        streams.OnTimer(_world.Loop.Now);
+        Assert.Empty(streams.Outputs.Take());
+        streams.OnTimer(_world.Loop.Now);
+        Assert.Single(streams.Outputs.Take());
+
+        _world.Leader.Node.Consensus!.StepDown();
+        _world.RunFor(10);
+        _world.Call(0, static c => c.Keys.AddAsync("d"));
+        _world.RunFor(1);
+        Assert.Equal([true, true, true, true], _world.Tenants.Select(static run => run.IsRunning));
+        Assert.Equal(["a", "b", "c", "d"], _world.Call(1, static c => c.Keys.ListAsync()));
+        Assert.Equal(1_234, _world.Call(1, static c => c.Jobs.ListAsync<Mail>(JobRequestState.Waiting, limit: 1_234)).Count);
+    }
+
+    [Fact]
     public void Concurrency_LimitsEachHost()
     {
         Start(static job => job.Concurrency = 2);

@@ -268,6 +268,21 @@ public sealed class KeyedWorkTests : IDisposable
     }
 
     [Fact]
+    public void Stop_WithManySlowKeys_StopsThemInPortions_AndTheRestInTime()
+    {
+        _world.OnTenant = static run => Task.Delay(TimeSpan.FromSeconds(10), run.Host.Host.Time, CancellationToken.None);
+        _world.Start(hosts: 1).Call(0, static c => c.Keys.SetAsync(Enumerable.Range(0, 600).Select(static i => $"{i}")));
+        _world.RunFor(1);
+
+        _ = _world.Hosts[0].Host.Create("stop").RunAsync(_world.Hosts[0].Program.StopAsync);
+
+        _world.RunFor(2);
+        Assert.Equal(250, _world.Tenants.Count(static run => run.Stop.IsCancellationRequested));
+        _world.RunFor(2);
+        Assert.Equal(600, _world.Tenants.Count(static run => run.Stop.IsCancellationRequested));
+    }
+
+    [Fact]
     public void MinFencingToken_RaisesAllTokens()
     {
         _world.Application += static node => node.Services.Configure<SwarmNodeOptions>(static o => o.MinFencingToken = 1L << 61);

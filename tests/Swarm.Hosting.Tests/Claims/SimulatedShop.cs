@@ -29,6 +29,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     private readonly Dictionary<string, bool> _tenants = [];
     private readonly HashSet<string> _accepted = [];
     private readonly HashSet<string> _completed = [];
+    private readonly List<(SimulatedHost Host, ClaimRunner Runner)> _runners = [];
     private DateTimeOffset _openUntil;
     private int _lastNumber;
 
@@ -79,8 +80,21 @@ internal sealed class SimulatedShop(SimulationLoop loop)
             return $"the keys are {string.Join(", ", stored)}, but these run: {string.Join(", ", running)}";
         }
 
+        if (claims.Where(static c => ClaimIds.GetKind(c.Work) == WorkKind.Keyed).FirstOrDefault(key => !IsFoundByAll(key)) is { } hidden)
+        {
+            return $"a host would send or accept requests for this key at the wrong place: {hidden}";
+        }
+
         string? wrong = _tenants.Keys.FirstOrDefault(tenant => _tenants[tenant] != stored.Contains($"key/tenant/{tenant}"));
         return wrong is null ? null : $"the last confirmed change of the tenant {wrong} is lost";
+    }
+
+    private bool IsFoundByAll(Claim key)
+    {
+        string id = ClaimIds.Of(key);
+        _runners.RemoveAll(static r => r.Host.Crashed);
+        return _runners.TrueForAll(r => r.Runner.Owners.Find(id)?.NodeId == key.NodeId)
+            && _runners.Count(r => r.Runner.LocalKeys.Find(id) is not null) == 1;
     }
 
     private bool WasPaused(SimulatedHost host) => loop.Now - host.PausedUntil <= StopTime;
@@ -202,6 +216,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         IJobQueue jobs,
         IKeySet<Tenant> tenants,
         IClusterLocks locks,
+        ClaimRunner runner,
         IHostApplicationLifetime lifetime
     ) : SimulatedService
     {
@@ -211,6 +226,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
 
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
+            _shop._runners.Add((branch.Host, runner));
             Func<Task>[] actions = [OrderAsync, OrderAsync, ChangeTenantAsync, ImportAsync];
             while (true)
             {

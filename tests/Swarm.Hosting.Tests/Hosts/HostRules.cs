@@ -7,7 +7,6 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Store;
-using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
 namespace Swarm.Hosting.Tests.Hosts;
 
@@ -22,16 +21,14 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     // Let's Encrypt issues five certificates for the same name in a week.
     private const int MaxCertificates = 5;
 
-    // The planned times that have started a run, and all reports about planned times.
-    private readonly Dictionary<DateTimeOffset, PlannedRun> _runs = [];
-    private readonly HashSet<(DateTimeOffset First, DateTimeOffset Last)> _reported = [];
+    private readonly ScheduleRules _service = new(run => hosts.Application.CompletedRuns.Contains(run.Run));
+    private readonly ScheduleRules _queue = new(run => hosts.Application.CompletedTimes.Contains(run.Times.First.ToDateTimeOffset()));
     private readonly Dictionary<ulong, DateTimeOffset> _lastWorked = [];
     private IReadOnlyList<ulong> _voters = [];
 
     private ulong _term;
     private DateTimeOffset? _fewVotersSince;
-    private DateTimeOffset? _firstPlanned;
-    private Resource? _schedule;
+    private StoreView? _observed;
 
     private DateTimeOffset Now => hosts.Loop.Now;
 
@@ -51,7 +48,8 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             ?? FindRepeatedToken()
             ?? ObserveSchedule()
             ?? FindStorageViolation()
-            ?? hosts.Shop.Violation;
+            ?? hosts.Shop.Violation
+            ?? hosts.Sharing.Violation;
         if (problem is not null)
         {
             throw new BrokenRuleException(problem);
@@ -79,8 +77,9 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         return FindWrongNodes(leader)
             ?? FindWrongTasks(state)
             ?? hosts.Shop.FindProblem(state)
+            ?? hosts.Sharing.FindProblem(state)
             ?? FindWrongCertificate(state)
-            ?? (faultsEnded is { } end ? FindLostRun(end) : null)
+            ?? (faultsEnded is { } end ? _service.FindLostRun(end, Now) ?? _queue.FindLostRun(end, Now) : null)
             ?? FindOtherState(state);
     }
 
@@ -122,59 +121,15 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
 
     private string? ObserveSchedule()
     {
-        StoreView? state = hosts.Leader?.Node.Manager!.Writer.Committed;
-        if (
-            state?.GetByName<Service>(SimulatedApplication.Job) is not { } job
-            || state.GetByName<Resource>(ScheduleRecords.GetName(job.Id)) is not { } stored
-            || ReferenceEquals(stored, _schedule)
-        )
+        if (hosts.Leader?.Node.Manager!.Writer.Committed is not { } state || state == _observed)
         {
             return null;
         }
 
-        _schedule = stored;
-        foreach (PlannedRun entry in ScheduleRecords.Read(stored).History)
-        {
-            DateTimeOffset first = entry.Times.First.ToDateTimeOffset();
-            DateTimeOffset last = entry.Times.Last.ToDateTimeOffset();
-            _reported.Add((first, last));
-            _firstPlanned ??= first;
-            if (entry.Outcome is Outcome.Running or Outcome.Ran or Outcome.Failed)
-            {
-                if (_runs.TryGetValue(first, out PlannedRun? known) && known.Run != entry.Run)
-                {
-                    return $"the planned time {first:u} has started the runs {known.Run} and {entry.Run}";
-                }
-
-                _runs[first] = entry;
-            }
-
-            if (entry.Outcome == Outcome.Ran && !hosts.Application.CompletedRuns.Contains(entry.Run))
-            {
-                return $"the history says that {first:u} ran, but run {entry.Run} has never completed";
-            }
-        }
-
-        return null;
-    }
-
-    private string? FindLostRun(DateTimeOffset faultsEnded)
-    {
-        DateTimeOffset last = Now.AddTicks(-(Now.Ticks % TimeSpan.TicksPerMinute));
-        if (last <= faultsEnded || _runs.GetValueOrDefault(last)?.Outcome != Outcome.Ran)
-        {
-            return $"the planned time {last:u} has not run: {ScheduleRecords.Read(_schedule)}";
-        }
-
-        for (DateTimeOffset planned = last; planned >= _firstPlanned && planned >= last.Date; planned = planned.AddMinutes(-1))
-        {
-            if (!_reported.Any(range => range.First <= planned && planned <= range.Last))
-            {
-                return $"the planned time {planned:u} has neither run, nor was it reported: {ScheduleRecords.Read(_schedule)}";
-            }
-        }
-
-        return null;
+        _observed = state;
+        string serviceId = state.GetByName<Service>(SimulatedApplication.Job)?.Id ?? "";
+        return _service.Observe(ScheduleRecords.Read(state.GetByName<Resource>(ScheduleRecords.GetName(serviceId))))
+            ?? _queue.Observe(ClaimRecords.FindWork(state, "job/invoices")?.Schedule ?? new ScheduleStatus());
     }
 
     private string? FindWrongNodes(SwarmManager leader)

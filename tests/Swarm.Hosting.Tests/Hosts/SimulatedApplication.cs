@@ -34,12 +34,17 @@ internal sealed class SimulatedApplication
     /// <summary>Gets the numbers of the runs of <see cref="Job"/> that have completed.</summary>
     public SortedSet<ulong> CompletedRuns { get; } = [];
 
+    /// <summary>Gets the planned times for which the job of the application has completed.</summary>
+    public HashSet<DateTimeOffset?> CompletedTimes { get; } = [];
+
     public void AddTo(ISwarmBuilder node, string machine)
     {
         node.Services.AddSingleton(new Place(this, machine));
         node.Services.AddHostedService<Gateway>();
         node.AddLeaderOnly<Leader>("leader")
-            .AddJob<Report>(Job, "* * * * *")
+            .AddJob<Invoices>("invoices", "* * * * *")
+            .UseInProcessExecutor(executor => executor.Register(Job, ReportAsync))
+            .DeclareService(ServiceBuilder.ReplicatedJob(Job).Work(Job).RestartOnFailure(maxAttempts: 3).Schedule("* * * * *"))
             .AddWork<Worker>("web", replicas: 4, configure: static s => s.Network(Network).Label(GatewayLabels.Host, HostName))
             .AddWork<Worker>("database", configure: static s => s.Work(static w => w.Name("database").ClusterVolume(Volume)))
             .AddWork<Worker>(Scaled)
@@ -50,6 +55,12 @@ internal sealed class SimulatedApplication
     {
         Tasks.RemoveAll(t => t.Machine == machine);
         Leaders.RemoveAll(l => l.Machine == machine);
+    }
+
+    private async Task ReportAsync(InProcessTaskContext task, CancellationToken stop)
+    {
+        await Task.Delay(TimeSpan.FromSeconds(3), task.Time, CancellationToken.None);
+        CompletedRuns.Add(task.Task.JobIteration.Index);
     }
 
     private sealed record Place(SimulatedApplication Application, string Machine);
@@ -85,12 +96,12 @@ internal sealed class SimulatedApplication
         }
     }
 
-    private sealed class Report(Place place, InProcessTaskContext task, TimeProvider time) : SimulatedService
+    private sealed class Invoices(Place place, JobAttempt attempt, TimeProvider time) : SimulatedService
     {
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
             await Task.Delay(TimeSpan.FromSeconds(3), time, stoppingToken);
-            place.Application.CompletedRuns.Add(task.Task.JobIteration.Index);
+            place.Application.CompletedTimes.Add(attempt.PlannedTime);
         }
     }
 

@@ -67,6 +67,7 @@ internal sealed class SimulatedHosts : IDisposable
         _replacementDelay = TimeSpan.FromSeconds(Pick(20, 20, 30, 30, 45, 60, 60, 300));
         Authority = new SimulatedAuthority(Loop);
         Shop = new Claims.SimulatedShop(Loop);
+        Sharing = new SimulatedSharing(this);
         _rules = new HostRules(this, _managers);
     }
 
@@ -77,6 +78,8 @@ internal sealed class SimulatedHosts : IDisposable
     public SimulatedApplication Application { get; } = new();
 
     public Claims.SimulatedShop Shop { get; }
+
+    public SimulatedSharing Sharing { get; }
 
     public SimulatedStorage Storage { get; } = new();
 
@@ -107,6 +110,7 @@ internal sealed class SimulatedHosts : IDisposable
             async () =>
             {
                 await first.Node.Client.Networks.CreateAsync(NetworkBuilder.Overlay(SimulatedApplication.Network));
+                await SimulatedSharing.CreateConfigAsync(first.Node);
                 await first.Node.Client.Volumes.CreateAsync(
                     VolumeBuilder.Create(SimulatedApplication.Volume, SimulatedStorage.PluginName).AllNodes().Shared()
                 );
@@ -128,6 +132,7 @@ internal sealed class SimulatedHosts : IDisposable
         Note($"- {fault}");
         Effects[$"{fault.Kind}"] = Effects.GetValueOrDefault($"{fault.Kind}") + 1;
         Shop.Open();
+        Sharing.Change();
         Application.Load += _random.Next(SimulatedApplication.LoadPerReplica / 2);
         switch (fault.Kind)
         {
@@ -383,6 +388,7 @@ internal sealed class SimulatedHosts : IDisposable
         node.Services.AddSingleton(Storage.CreatePlugins(machine.Name));
         Application.AddTo(node, machine.Name);
         Shop.AddTo(node);
+        Sharing.AddTo(node);
     }
 
     // Small limits let rare branches run, such as the split of a write or of a message.

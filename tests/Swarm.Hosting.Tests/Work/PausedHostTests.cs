@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Google.Protobuf.WellKnownTypes;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Swarm.Client;
 
 namespace Swarm.Hosting.Tests.Work;
 
@@ -48,15 +46,13 @@ public sealed class PausedHostTests : IDisposable
             Path.Combine(home, "join"),
             [first.Manager!.ManagerStatuses.Members[0].Addr, NodeKit.WorkerToken(first)]
         );
-        SwarmClient client = manager.Services.GetRequiredService<SwarmClient>();
-        await client.Clusters.UpdateAsync(manager.Services.GetRequiredService<SwarmNode>().ClusterId, static spec =>
-            spec.Dispatcher.HeartbeatPeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(1))
-        );
+        IJobQueue jobs = manager.Services.GetRequiredService<IJobQueue>();
 
         using Process old = StartOldHost(home);
         try
         {
-            Task run = client.Jobs.RunAsync(Job);
+            await PrintsAsync("has a lease");
+            Task run = jobs.WaitAsync<Invoices>(await jobs.TriggerAsync<Invoices>());
             await PrintsAsync("old: accepted");
             await SignalAsync(old, "STOP");
 
@@ -104,7 +100,7 @@ public sealed class PausedHostTests : IDisposable
         return command.ExecuteNonQuery();
     }
 
-    private static string Write(string home, JobContext job, string author)
+    private static string Write(string home, JobAttempt job, string author)
     {
         using SqliteConnection database = Open(home);
         using SqliteTransaction transaction = database.BeginTransaction();
@@ -136,6 +132,8 @@ public sealed class PausedHostTests : IDisposable
             Console.WriteLine(Write(home, job, "late"));
         });
         await host.StartAsync();
+        await host.Services.GetRequiredService<IJobQueue>().ResumeAsync<Invoices>();
+        Console.WriteLine("has a lease");
         await resumed;
         await Task.Run(Console.ReadLine);
         await host.StopAsync();
@@ -164,7 +162,7 @@ public sealed class PausedHostTests : IDisposable
             $"the process prints '{start}'"
         );
 
-    private IHost Build(string home, string name, Func<JobContext, Task> work)
+    private IHost Build(string home, string name, Func<JobAttempt, Task> work)
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders().AddProvider(_log);
@@ -181,13 +179,11 @@ public sealed class PausedHostTests : IDisposable
                     node.JoinToken = join[1];
                 }
             })
-            .AddJob<Invoices>(Job, configure: static job =>
-                job.Constraint("node.role == worker").RestartOnFailure(delay: TimeSpan.FromSeconds(1))
-            );
+            .AddJob<Invoices>(Job, "0 0 29 2 *", configure: job => job.Concurrency = name == "manager" ? 0 : 1);
         return builder.Build();
     }
 
-    private sealed class Invoices(JobContext job, Func<JobContext, Task> work) : BackgroundService
+    private sealed class Invoices(JobAttempt job, Func<JobAttempt, Task> work) : BackgroundService
     {
         protected override Task ExecuteAsync(CancellationToken stoppingToken) => work(job);
     }

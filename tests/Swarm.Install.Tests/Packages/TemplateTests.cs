@@ -10,14 +10,14 @@ public sealed class TemplateTests(PackedPackages packages)
     private const string Name = "my-shop";
 
     [Fact]
-    public async Task SwarmApp_NewApplication_PassesItsTestAndRunsItsWork()
+    public async Task SwarmApp_NewApplication_PassesItsTestsAndRunsItsWork()
     {
         string app = Path.Combine(packages.Home, Name);
         await RunAsync("dotnet new install \"$0\"", packages.PathOf("Swarm.Templates"));
         await RunAsync("mkdir \"$0\" && cd \"$0\" && dotnet new swarm-app", app);
 
-        ToolResult tests = await RunAsync("cd \"$0\" && dotnet test", app);
-        Assert.Contains("succeeded: 1", tests.Output, StringComparison.Ordinal);
+        ToolResult tests = await RunAsync("cd \"$0\" && dotnet build -p:TreatWarningsAsErrors=true && dotnet test --no-build", app);
+        Assert.Contains("succeeded: 3", tests.Output, StringComparison.Ordinal);
 
         string url = $"http://127.0.0.1:{TestPorts.Take()}/";
         string program = Path.Combine(app, Name, "bin", "Debug", "net10.0", Name);

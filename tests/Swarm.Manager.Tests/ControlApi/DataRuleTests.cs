@@ -233,7 +233,7 @@ public sealed class DataRuleTests
 
     [Theory]
     [InlineData("swarm.ext.v1.client", "Swarm.Ext.V1.Client")]
-    [InlineData("swarm.ext.v1.job", "Swarm.Ext.V1.Job")]
+    [InlineData("swarm.ext.v1.claim", "Swarm.Ext.V1.Claim")]
     [InlineData("swarm.ext.v1.lease", "Swarm.Ext.V1.Lease")]
     [InlineData("swarm.ext.v1.service-revision", "Swarm.Ext.V1.Service-Revision")]
     [InlineData("swarm.ext.v1.rebalancing", "Swarm.Ext.V1.Rebalancing")]

@@ -213,7 +213,7 @@ public sealed class JobSchedulerTests : IAsyncDisposable
             Status(_world).Problem,
             StringComparison.Ordinal
         );
-        Assert.False(JobRuns.StartsOnChange(_world.Service(Id).Spec));
+        Assert.True(JobSchedule.Has(_world.Service(Id).Spec));
     }
 
     [Theory]

@@ -6,6 +6,7 @@ const minInterval = 2_000;
 const pollInterval = 10_000;
 const maxEntries = 20;
 const entries = new Map();
+let generation = 0;
 
 /**
  * Gets data that the live stream does not contain. A page calls this function each time it is drawn. The data is requested again when `version`
@@ -33,7 +34,13 @@ export function details(path, version) {
 }
 
 /** Gets data about which the live stream does not notify. It is requested again every 10 seconds, and when `version` changes. */
-export const polled = (path, version = '') => details(path, `${version} ${Math.floor(Date.now() / pollInterval)}`);
+export const polled = (path, version = '') => details(path, `${version} ${generation} ${Math.floor(Date.now() / pollInterval)}`);
+
+/** Requests the polled data again, because the user has changed the cluster. */
+export function pollAgain() {
+  generation++;
+  refresh();
+}
 
 async function load(path, entry, version) {
   entry.isLoading = true;

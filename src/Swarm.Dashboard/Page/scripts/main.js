@@ -21,6 +21,7 @@ import { servicesView } from './views/services.js';
 import { stackView, stacksView } from './views/stacks.js';
 import { taskView } from './views/task.js';
 import { topView } from './views/top.js';
+import { allWorkView, workView } from './views/work.js';
 
 const timeInterval = 10_000;
 const main = document.getElementById('main');
@@ -64,6 +65,7 @@ function view({ name, parts }) {
   if (name === 'services') return parts.length > 0 ? serviceView(parts) : servicesView();
   if (name === 'nodes') return parts.length > 0 ? nodeView(parts) : nodesView();
   if (name === 'stacks') return parts.length > 0 ? stackView(parts) : stacksView();
+  if (name === 'work') return parts.length > 0 ? workView(parts) : allWorkView();
   if (name === 'networks') return networksView();
   if (name === 'secrets') return secretsView();
   if (name === 'volumes') return volumesView();

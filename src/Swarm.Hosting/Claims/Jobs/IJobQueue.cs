@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Hosting;
+
 namespace Swarm.Hosting;
 
-/// <summary>The queues of the jobs that were added with a handler. Each request runs at least once. Dependency injection provides it. Thread-safe.</summary>
+/// <summary>The queues of the jobs of this application. Each request runs at least once. Dependency injection provides it. Thread-safe.</summary>
 /// <remarks>
 /// All methods throw an <see cref="InvalidOperationException"/> if this host has not added the job, and an <see cref="ArgumentException"/> for an
 /// argument out of its range. They throw a <see cref="Core.SwarmException"/> (Unavailable) if no leader responds for 10 s. The change may then be
@@ -26,6 +28,14 @@ public interface IJobQueue
     /// <returns>The <see cref="JobAttempt.Result"/>.</returns>
     /// <exception cref="Core.SwarmException">The errors of <see cref="EnqueueAsync"/> and <see cref="WaitAsync"/>.</exception>
     Task<string> RunAsync<TRequest>(TRequest request, EnqueueOptions? options = null, CancellationToken cancellationToken = default);
+
+    /// <summary>Requests an extra run of a job with a schedule. It starts after the earlier runs have ended.</summary>
+    /// <typeparam name="TJob">The class of the job. It also selects this job in the methods that find, cancel or pause.</typeparam>
+    /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
+    /// <returns>The id of the request for <see cref="WaitAsync"/>, after a quorum has stored it.</returns>
+    /// <exception cref="Core.SwarmException">The errors of <see cref="EnqueueAsync"/>.</exception>
+    Task<string> TriggerAsync<TJob>(CancellationToken cancellationToken = default)
+        where TJob : BackgroundService;
 
     /// <summary>Waits for the end of a request. It needs an <see cref="EnqueueOptions.Id"/>, because other requests are deleted at their end.</summary>
     /// <typeparam name="TRequest">The type that selects the job.</typeparam>

@@ -15,14 +15,30 @@ public sealed class JobAttempt
     /// <summary>Gets the fencing token. Each later attempt has a higher token, and so has each later request of the same group.</summary>
     public long FencingToken { get; init; } = 1;
 
+    /// <summary>Gets the time for which a schedule has started this run, in UTC. Null for all other requests.</summary>
+    public DateTimeOffset? PlannedTime { get; init; }
+
     /// <summary>Gets or sets the result for callers that wait.</summary>
     /// <value>Default: empty. At most 4,096 bytes.</value>
-    /// <exception cref="ArgumentException">The text is too long.</exception>
+    /// <exception cref="ArgumentException">The text is too long. The request then fails without retries, because they would repeat its work.</exception>
     public string Result
     {
         get => Data.ToStringUtf8();
-        set => Data = ClaimArguments.ToData(value);
+        set
+        {
+            try
+            {
+                Data = ClaimArguments.ToData(value);
+            }
+            catch (ArgumentException e)
+            {
+                ResultError = e;
+                throw;
+            }
+        }
     }
+
+    internal Exception? ResultError { get; private set; }
 
     internal ByteString Data { get; private set; } = ByteString.Empty;
 }

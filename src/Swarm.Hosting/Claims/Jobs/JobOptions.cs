@@ -3,7 +3,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>Options for a job with a handler. They are named options, with the name of the job. Each host uses its own. Not thread-safe.</summary>
+/// <summary>Options for a job. They are named options, with the name of the job. Each host uses its own. Not thread-safe.</summary>
 public sealed class JobOptions
 {
     internal static readonly TimeSpan DefaultShutdownGrace = TimeSpan.FromSeconds(5);

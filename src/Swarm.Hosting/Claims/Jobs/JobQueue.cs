@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -17,8 +19,7 @@ internal sealed class JobQueue(ClaimRunner runner, IEnumerable<ClaimWork> work, 
     // Long enough for a caller to read the result, and for a repeated call to arrive.
     private static readonly TimeSpan ShortRetention = TimeSpan.FromMinutes(1);
 
-    private readonly Dictionary<Type, ClaimWork> _jobs = work.Where(static w => w.Kind == WorkKind.Job)
-        .ToDictionary(static w => w.GetType());
+    private readonly Dictionary<Type, JobWork> _jobs = work.OfType<JobWork>().ToDictionary(static job => job.Type);
     private readonly string _idPrefix = ids.NewId()[..14];
     private long _lastNumber;
 
@@ -37,6 +38,19 @@ internal sealed class JobQueue(ClaimRunner runner, IEnumerable<ClaimWork> work, 
     {
         string id = await AddAsync(request, options ?? NoOptions, ShortRetention, cancellationToken);
         return await WaitAsync<TRequest>(id, cancellationToken);
+    }
+
+    public Task<string> TriggerAsync<TJob>(CancellationToken cancellationToken = default)
+        where TJob : BackgroundService
+    {
+        JobWork job = GetJob<TJob>();
+        return AddAsync(
+            job,
+            ByteString.Empty,
+            new EnqueueOptions { Group = ClaimIds.ScheduleGroup },
+            job.Options.Retention,
+            cancellationToken
+        );
     }
 
     // The checks of all callers share calls. A stream for each caller could use all streams of the connection.
@@ -103,11 +117,9 @@ internal sealed class JobQueue(ClaimRunner runner, IEnumerable<ClaimWork> work, 
 
     private static JobRequestStatus ToStatus(Claim claim) => new(claim.Key, (JobRequestState)claim.State, (int)claim.Failures, claim.Error);
 
-    private JobWork<TRequest> GetJob<TRequest>() =>
-        _jobs.GetValueOrDefault(typeof(JobWork<TRequest>)) as JobWork<TRequest>
-        ?? throw new InvalidOperationException(
-            $"This host has no job for {typeof(TRequest).Name}. Call AddJob<{typeof(TRequest).Name}, THandler>()."
-        );
+    private JobWork GetJob<TRequest>() =>
+        _jobs.GetValueOrDefault(typeof(TRequest))
+        ?? throw new InvalidOperationException($"This host has no job for {typeof(TRequest).Name}. Call AddJob with this type.");
 
     private Task<Claim?> CallAsync<TRequest>(ClaimAction action, string id, CancellationToken cancellationToken) =>
         runner.CallAsync(action, GetJob<TRequest>().Offer.Work, ClaimArguments.CheckKey(id), cancellationToken);
@@ -119,16 +131,28 @@ internal sealed class JobQueue(ClaimRunner runner, IEnumerable<ClaimWork> work, 
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(request);
+        HandlerJob<TRequest> job =
+            GetJob<TRequest>() as HandlerJob<TRequest>
+            ?? throw new InvalidOperationException($"{typeof(TRequest).Name} is a job with a schedule. Start it with TriggerAsync.");
+        return await AddAsync(job, job.Serialize(request), options, retentionWithoutId, cancellationToken);
+    }
+
+    private async Task<string> AddAsync(
+        JobWork job,
+        ByteString data,
+        EnqueueOptions options,
+        TimeSpan retentionWithoutId,
+        CancellationToken cancellationToken
+    )
+    {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Delay, ClaimLimits.MaxDelay);
-        JobWork<TRequest> job = GetJob<TRequest>();
         TimeSpan retention = options.Id is null ? retentionWithoutId : job.Options.Retention;
         var claim = new Claim
         {
             Work = job.Offer.Work,
             Key = options.Id is null ? CreateId() : ClaimArguments.CheckKey(options.Id),
             Group = options.Group is null ? "" : ClaimArguments.CheckKey(options.Group),
-            Data = job.Serialize(request),
+            Data = data,
             DelayMs = (long)Math.Ceiling(Math.Max(0, options.Delay.TotalMilliseconds)),
             KeepMs = (long)retention.TotalMilliseconds,
         };

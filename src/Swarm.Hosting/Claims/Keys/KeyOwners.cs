@@ -12,16 +12,7 @@ internal sealed class KeyOwners
     private readonly ConcurrentDictionary<string, (OwnerNode Node, int Stream)> _owners = new(StringComparer.Ordinal);
     private int _stream;
 
-    public KeyOwner? Find(string claimId, string ownNodeId)
-    {
-        if (!_owners.TryGetValue(claimId, out (OwnerNode Node, int Stream) owner))
-        {
-            return null;
-        }
-
-        OwnerNode node = owner.Node;
-        return new KeyOwner(node.NodeId, node.Hostname, node.Address, node.NodeId == ownNodeId);
-    }
+    public OwnerNode? Find(string claimId) => _owners.GetValueOrDefault(claimId).Node;
 
     // The old owners stay until the new stream is complete.
     public void OnStreamOpened()
@@ -39,7 +30,10 @@ internal sealed class KeyOwners
             // All keys of a node share one object.
             if (!_nodes.TryAdd(node.NodeId, node))
             {
-                _nodes[node.NodeId].MergeFrom(node);
+                OwnerNode known = _nodes[node.NodeId];
+                known.Hostname = node.Hostname;
+                known.Address = node.Address;
+                known.Web = node.Web;
             }
         }
 

@@ -7,6 +7,7 @@ namespace Swarm.Hosting;
 
 /// <inheritdoc/>
 internal sealed class KeySet<TWork>(string work, ClaimRunner runner, SwarmNode node) : IKeySet<TWork>
+    where TWork : class
 {
     // The outbox has a limit, and other callers need it, too.
     private const int MaxCallsInFlight = 5 * ClaimLimits.MaxBatch;
@@ -42,6 +43,20 @@ internal sealed class KeySet<TWork>(string work, ClaimRunner runner, SwarmNode n
     public KeyOwner? FindOwner(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
-        return runner.Owners.Find(ClaimIds.Of(work, key), node.NodeId);
+        return runner.Owners.Find(ClaimIds.Of(work, key)) is { } owner
+            ? new KeyOwner(owner.NodeId, owner.Hostname, owner.Address, owner.NodeId == node.NodeId)
+            : null;
+    }
+
+    public TWork? FindLocal(string key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return (TWork?)runner.LocalKeys.Find(ClaimIds.Of(work, key));
+    }
+
+    public Uri GetUri(string key, string pathAndQuery = "/")
+    {
+        ArgumentNullException.ThrowIfNull(pathAndQuery);
+        return KeyAddress.Create(ClaimIds.Of(work, ClaimArguments.CheckKey(key)), pathAndQuery);
     }
 }

@@ -16,6 +16,11 @@ internal sealed class KeyedWork(string id, KeyedWorkOptions options, Func<ClaimR
     // After this time, earlier failures no longer make the backoff longer.
     private static readonly TimeSpan StableTime = TimeSpan.FromMinutes(10);
 
+    // A host that stops gives away its keys in portions. Slow keys must not use up its time.
+    private static readonly TimeSpan MaxHandoverTime = TimeSpan.FromSeconds(3);
+
+    public override TimeSpan ShutdownGrace => Kind == WorkKind.Keyed ? MaxHandoverTime : TimeSpan.Zero;
+
     public override int MaxStarting => options.MaxStarting;
 
     public override async Task<ClaimCommand> RunAsync(ClaimRun run, ClaimRunner runner)

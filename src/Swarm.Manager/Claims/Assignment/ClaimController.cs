@@ -202,6 +202,14 @@ internal sealed class ClaimController : IController
 
         bool hasHost = _index.Hosts.Values.Any(host => host.Offers(work));
         work.UnusedSince = hasHost ? null : work.UnusedSince ?? context.Now;
+
+        // The schedule must see the end of its run before the request is deleted.
+        DateTimeOffset? planned = null;
+        if (work.Kind == WorkKind.Job && !ScheduledQueue.TryAdvance(context, work, _index.Hosts.Values, out planned))
+        {
+            return false;
+        }
+
         if (!TryDeleteEnded(context, work))
         {
             return false;
@@ -215,9 +223,11 @@ internal sealed class ClaimController : IController
 
         work.EndDelays(context.Now);
         DateTimeOffset? start = work.Kind == WorkKind.LeaderOnly ? PreviousVersionLeases.GetEnd(context.Head, id, context.Time) : null;
-        SetTimer(context, id, start, work.NextDelayEnd, work.Ended.Min?.Due + DeletionDelay, work.UnusedSince + UnusedWorkTime);
+        SetTimer(context, id, start, planned, work.NextDelayEnd, work.Ended.Min?.Due + DeletionDelay, work.UnusedSince + UnusedWorkTime);
         bool mustWait = status.IsPaused || start > context.Now;
-        return TryCreateFixedKeys(context, work, status) && (mustWait || TryGrant(context, work)) && TryWriteCounts(context, work, status);
+        return TryCreateFixedKeys(context, work, status)
+            && (mustWait || TryGrant(context, work))
+            && TryWriteCounts(context, work, work.Status);
     }
 
     private bool TryGrant(IControllerContext context, WorkIndex work)

@@ -11,7 +11,7 @@ namespace Swarm.Manager;
 internal sealed class ClaimIndex(KeySpreading spreading)
 {
     // The writer must confirm renewals of leases while a new leader reads a long queue.
-    private const int MaxLoadsPerTurn = 10_000;
+    private const int MaxLoadsPerTurn = 2_000;
 
     private readonly HashSet<string> _nodesOfHosts = new(StringComparer.Ordinal);
     private IEnumerator<Resource>? _unloaded;

@@ -25,6 +25,8 @@ internal sealed class HostIndex(HostLease lease)
 
     public bool Offers(WorkIndex work) => _offers.ContainsKey(work.Id);
 
+    public WorkOffer GetOffer(WorkIndex work) => _offers[work.Id];
+
     public int GetLoad(string pool) => _loads.GetValueOrDefault(pool);
 
     public int GetCapacity(WorkIndex work) => work.Kind == WorkKind.Job ? (int)_offers[work.Id].Concurrency : int.MaxValue;

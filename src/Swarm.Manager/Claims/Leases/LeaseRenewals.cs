@@ -52,8 +52,10 @@ internal sealed class LeaseRenewals : IStartable
         }
 
         HostLease? lease = _runner.Step(now => _machine.Renew(request.LeaseId, nodeId, now));
+        // The copy has no unknown fields, so a host cannot store more than this.
+        WebEndpoint? web = request.Web is { } sent ? new WebEndpoint { Port = sent.Port, IsHttps = sent.IsHttps } : lease?.Web;
         bool beginsToStop = request.IsStopping && lease is { IsStopping: false };
-        if (lease is not null && (beginsToStop || request.Release || lease.IsReplaced))
+        if (lease is not null && (beginsToStop || request.Release || lease.IsReplaced || !Equals(lease.Web, web)))
         {
             await _writer.SubmitAsync(WriteName, tx => LeaseWrites.Change(tx, lease.Id, Update), cancellationToken);
         }
@@ -72,6 +74,7 @@ internal sealed class LeaseRenewals : IStartable
         {
             stored.IsStopping |= request.IsStopping;
             stored.IsReplaced = false;
+            stored.Web = web;
             stored.HasEnded = request.Release;
             stored.IsReleased = request.Release;
         }

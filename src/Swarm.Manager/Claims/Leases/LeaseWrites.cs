@@ -16,6 +16,7 @@ internal static class LeaseWrites
     {
         bool isValidId = request.LeaseId.Length is > 0 and <= MaxIdLength && request.LeaseId.All(char.IsAsciiLetterOrDigit);
         LabelValues.Require(isValidId, "the id of a lease must have 1 to 64 letters and digits");
+        LabelValues.Require(request.Web is null or { Port: > 0 and <= ushort.MaxValue }, "the port of the web server is not valid");
         if (request.Create is not { } lease)
         {
             return;
@@ -35,6 +36,10 @@ internal static class LeaseWrites
             LabelValues.Require(
                 offer.Concurrency <= ClaimLimits.MaxConcurrency && offer.Shards <= maxShards,
                 "a number of the work is too large"
+            );
+            LabelValues.Require(
+                offer.Cron is null || (ClaimIds.IsValidKey(offer.Cron.Expression) && ClaimIds.IsValidKey(offer.Cron.TimeZone)),
+                "the schedule is not valid"
             );
         }
     }
@@ -73,8 +78,8 @@ internal static class LeaseWrites
             AddOffer(tx, created, offer, known);
         }
 
+        ClaimTransaction.Run(tx, claims => created.Position = claims.NextNumber(above: request.MinFencingToken));
         ClaimRecords.Write(tx, created);
-        ClaimTransaction.Run(tx, claims => claims.Counters.LastNumber = Math.Max(claims.Counters.LastNumber, request.MinFencingToken - 1));
     }
 
     /// <summary>Changes a lease, unless it has ended.</summary>
@@ -106,6 +111,7 @@ internal static class LeaseWrites
             {
                 Work = offer.Work,
                 Concurrency = offer.Concurrency,
+                Cron = offer.Cron is { } cron ? new CronSchedule { Expression = cron.Expression, TimeZone = cron.TimeZone } : null,
                 Shards = offer.Shards,
             }
         );

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api;
+using Swarm.Api.Objects;
 
 namespace Swarm.Manager;
 
@@ -9,6 +10,8 @@ namespace Swarm.Manager;
 internal sealed class EntryReader
 {
     private readonly TaskDecoder _tasks = new();
+    private string _resourceKind = "";
+    private string _payloadType = "";
 
     /// <summary>Reads an entry.</summary>
     /// <exception cref="InvalidProtocolBufferException">The entry has an invalid format.</exception>
@@ -47,7 +50,30 @@ internal sealed class EntryReader
             }
         }
 
-        return StoreAction.Parser.ParseFrom(action);
+        StoreAction parsed = StoreAction.Parser.ParseFrom(action);
+        if (parsed.Resource is { Payload: not null, Annotations: not null } resource)
+        {
+            ShareTexts(resource);
+        }
+
+        return parsed;
+    }
+
+    // Otherwise each request of a queue would have its own copies of these texts.
+    private void ShareTexts(Resource resource)
+    {
+        if (resource.Kind != _resourceKind || resource.Payload.TypeUrl != _payloadType)
+        {
+            _resourceKind = resource.Kind;
+            _payloadType = resource.Payload.TypeUrl;
+        }
+
+        resource.Kind = _resourceKind;
+        resource.Payload.TypeUrl = _payloadType;
+        if (resource.Annotations.Name == resource.Id)
+        {
+            resource.Annotations.Name = resource.Id;
+        }
     }
 }
 

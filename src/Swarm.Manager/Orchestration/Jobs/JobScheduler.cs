@@ -3,14 +3,10 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
 namespace Swarm.Manager;
 
-/// <summary>
-/// Starts the runs of jobs that have a schedule (<see cref="JobSchedule"/>), and the runs that programs have requested
-/// (<see cref="JobRequests"/>). Not thread-safe.
-/// </summary>
+/// <summary>Starts the runs of services that have a schedule (<see cref="JobSchedule"/>). Not thread-safe.</summary>
 /// <remarks>
 /// What became of each planned time is stored with the start of its run. So a new leader starts no run twice, and starts a missed run if its deadline has not
 /// passed. If several runs were missed, it starts one run.
@@ -30,7 +26,7 @@ internal sealed class JobScheduler : IController
     public void Initialize(IControllerInitContext context)
     {
         context.ForEach<Service>(Enqueue);
-        context.ForEach<Resource>(Enqueue);
+        context.ForEachResource(ScheduleRecords.Kind, Enqueue);
     }
 
     public void OnChanged(in StoreChange change, IStoreReader head)
@@ -81,49 +77,22 @@ internal sealed class JobScheduler : IController
     // Returns false if the turn has no budget left.
     private bool Check(IControllerContext context, string id)
     {
-        if (context.Head.Get<Service>(id) is not { } job)
+        if (context.Head.Get<Service>(id) is not { } job || !JobSchedule.Has(job.Spec))
         {
             _due.Set(id, null);
             _waiting.Remove(id);
-            return RemoveStatus(context, id)
-                && JobRequests
-                    .GetResources(context.Head, id)
-                    .TrueForAll(old => context.TryUpdateOrSkip(old, tx => tx.Remove<Resource>(old.Id)));
+            return RemoveStatus(context, id);
         }
 
-        if (JobRequests.PlanResult(job, context.Head) is { } result && !context.TryUpdateOrSkip(job, result))
+        ScheduleStatus stored = ScheduleRecords.Read(context.Head.GetByName<Resource>(ScheduleRecords.GetName(id)));
+        var plan = new NextRunPlan(new ScheduledService(job, context.Head), stored, context.Now);
+        if (plan.HasChanged && !Store(context, job, plan))
         {
             return false;
         }
 
-        // A planned run has a deadline, so it starts before the requested runs.
-        NextRunPlan? plan = null;
-        if (JobSchedule.Has(job.Spec))
-        {
-            ScheduleStatus stored = ScheduleRecords.Read(context.Head.GetByName<Resource>(ScheduleRecords.GetName(id)));
-            plan = new NextRunPlan(job, stored, context.Head, context.Now);
-            if (!plan.Status.Equals(stored) && !Store(context, job, plan, stored))
-            {
-                return false;
-            }
-        }
-        else if (!RemoveStatus(context, id))
-        {
-            return false;
-        }
-
-        if (plan is not { StartsNow: true } && JobRequests.PlanStart(job, context.Head) is { } start)
-        {
-            if (!context.TryUpdateOrSkip(job, start))
-            {
-                return false;
-            }
-
-            context.CountEvent("run");
-        }
-
-        _due.Set(id, plan?.Due);
-        if (plan is { WaitsForEnd: true } || JobRequests.HasOpen(context.Head, id))
+        _due.Set(id, plan.Due);
+        if (plan.WaitsForEnd)
         {
             _waiting.Add(id);
         }
@@ -135,7 +104,7 @@ internal sealed class JobScheduler : IController
         return true;
     }
 
-    private static bool Store(IControllerContext context, Service job, NextRunPlan plan, ScheduleStatus before)
+    private static bool Store(IControllerContext context, Service job, NextRunPlan plan)
     {
         bool isWritten = context.TryUpdateOrSkip(job, tx =>
         {
@@ -146,40 +115,17 @@ internal sealed class JobScheduler : IController
                 ScheduleRecords.GetName(job.Id),
                 plan.Status
             );
-            if (plan.StartsNow)
+            if (plan.Starting is not null)
             {
                 tx.Update(job.WithJobStatus(JobRuns.StartNext(job, tx.Now)));
             }
         });
         if (isWritten)
         {
-            Report(context, job, before, plan.Status);
+            plan.Report(context, job.Spec.Annotations.Name);
         }
 
         return isWritten;
-    }
-
-    private static void Report(IControllerContext context, Service job, ScheduleStatus before, ScheduleStatus after)
-    {
-        List<string> warnings = [];
-        foreach (PlannedRun entry in after.History.Where(entry => !before.History.Contains(entry)))
-        {
-            context.CountEvent(entry.Outcome == Outcome.Running ? "run" : entry.Outcome.ToString().ToLowerInvariant());
-            if (entry.Outcome is Outcome.Failed or Outcome.Skipped or Outcome.Missed)
-            {
-                warnings.Add(ScheduleRecords.Describe(entry));
-            }
-        }
-
-        if (after.Problem.Length > 0 && after.Problem != before.Problem && !warnings.Contains(after.Problem))
-        {
-            warnings.Add(after.Problem);
-        }
-
-        if (warnings.Count > 0)
-        {
-            context.Log($"the schedule of the job {job.Spec.Annotations.Name}: {ForeignText.Clean(string.Join("; ", warnings))}");
-        }
     }
 
     private static bool RemoveStatus(IControllerContext context, string id) =>
@@ -188,7 +134,7 @@ internal sealed class JobScheduler : IController
 
     private void Enqueue(Resource resource)
     {
-        if ((JobRequests.GetJobId(resource) ?? ScheduleRecords.GetJobId(resource)) is { } id)
+        if (ScheduleRecords.GetJobId(resource) is { } id)
         {
             _work.Add(id);
         }

@@ -39,7 +39,7 @@ internal static class JobSlotPlanner
 
         if (Array.Find(current.All, static t => t.ObservedState() == TaskState.Complete) is not { } completed)
         {
-            return PlanNewVersion(job, key, current) ?? SlotPlanner.Plan(job, key, current, mayReplace, head, time, options);
+            return SlotPlanner.Plan(job, key, current, mayReplace, head, time, options);
         }
 
         // A node that was lost can report the end of its task after the task was replaced. Then the work must not be done twice.
@@ -50,28 +50,6 @@ internal static class JobSlotPlanner
             surplus is null ? null : SlotPlanner.Write(surplus, TaskState.Shutdown),
             null
         );
-    }
-
-    // The task of a program needs a node with its version of the program. After a deployment, there is no such node. So a task that still waits
-    // for a node gets the new spec. Otherwise its run would never end.
-    private static SlotDecision? PlanNewVersion(Service job, SlotKey key, SlotTasks current)
-    {
-        if (
-            !JobRuns.StartsOnRequest(job.Spec)
-            || current.Runnable is not [{ NodeId: "" } task]
-            || Equals(task.SpecVersion, job.SpecVersion)
-        )
-        {
-            return null;
-        }
-
-        return new SlotDecision(new SlotInfo(SlotState.Active, "", false), task, Replace, null);
-
-        void Replace(IStoreTransaction tx)
-        {
-            tx.SetDesiredState(task.Id, TaskState.Remove);
-            tx.CreateTask(job.Id, key, task.DesiredState, RestartBackoff.GetRestarts(task));
-        }
     }
 
     // The tasks of two runs must not run at the same time. So the slot stays in use until the tasks of earlier runs have stopped.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { byName, number } from '../format.js';
 import { findCrashLoop, isJob, nodeState, serviceState, taskState } from './states.js';
+import { findWorkNotices } from './work.js';
 
 /** Describes a service together with its tasks. While a task is restarted again and again, most of the time it runs. */
 export function healthOf(cluster, service) {
@@ -30,11 +31,11 @@ export function summarize(cluster) {
 }
 
 /**
- * Finds the nodes and services that need attention, or that change now.
+ * Finds the nodes, services and work that need attention, or that change now.
  * @returns {{kind: string, type: string, id: string, name: string, text: string}[]} Problems first.
  */
-export function findNotices(cluster) {
-  const notices = [];
+export function findNotices(cluster, work = {}) {
+  const notices = findWorkNotices(work);
   for (const node of cluster.nodes.values()) {
     const state = nodeState(node);
     // An operator has paused or drained an idle node.

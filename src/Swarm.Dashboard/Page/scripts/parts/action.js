@@ -2,6 +2,7 @@
 // The dialog of a change. It shows what will happen before the user confirms it.
 
 import { post } from '../api.js';
+import { pollAgain } from '../details.js';
 import { h, render } from '../dom.js';
 import { changeList } from './changes.js';
 import { showMessage } from './toast.js';
@@ -11,13 +12,13 @@ const fields = {
   scale: { name: 'replicas', label: 'Number of tasks', type: 'number', read: (text) => /^\d+$/.test(text) ? Number(text) : null },
   image: { name: 'image', label: 'Image', type: 'text', read: (text) => text.trim() || null },
 };
-const dangerous = new Set(['drain', 'demote']);
+const dangerous = new Set(['drain', 'demote', 'cancel', 'delete', 'revoke']);
 
 let current = null;
 
 /**
  * Opens the dialog.
- * @param {{kind: string, id: string, revision?: number}} request The change.
+ * @param {{kind: string, id: string, revision?: number, key?: string}} request The change.
  * @param {string} title The title until the server has described the change.
  * @param {string} value The first value of the field, for a change that needs one.
  */
@@ -61,6 +62,7 @@ async function confirm(action) {
   try {
     const result = await post('actions', { ...complete(action), version: action.preview.version });
     showMessage(result.message);
+    pollAgain();
     if (action === current) document.getElementById('dialog').close();
   } catch (error) {
     if (number !== action.number) return;
@@ -104,7 +106,7 @@ function draw() {
         action.isBusy ? 'Computing the effects…' : action.hint)),
       action.error && h('p', { class: 'error', role: 'alert' }, action.error)),
     h('div', { class: 'foot' },
-      h('button', { type: 'button', onclick: () => document.getElementById('dialog').close() }, 'Cancel'),
+      h('button', { type: 'button', onclick: () => document.getElementById('dialog').close() }, action.request.kind === 'cancel' ? 'Close' : 'Cancel'),
       h('button', { type: 'submit', class: dangerous.has(action.request.kind) ? 'danger' : 'primary', disabled: !shown || action.isBusy },
         shown?.button ?? 'Continue'))));
 }

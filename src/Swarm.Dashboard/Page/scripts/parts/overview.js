@@ -25,7 +25,7 @@ export function overview() {
     h('section', { class: 'panel load' }, h('header', null, h('h2', null, 'Load in the last 24 hours')), loaded(known, load)),
     panel('Updates', updates()),
     panel('Certificates', loaded(known, (data) => items(data.certificates, certificate, 'No certificate is known.'))),
-    panel('Next jobs', loaded(known, (data) => items(data.jobs.filter(exists), job, 'No job has a schedule.'))),
+    panel('Next jobs', loaded(known, (data) => items(nextJobs(data), job, 'No job has a schedule.'))),
     h('div', { class: 'last' },
       h('section', { class: 'panel' },
         h('header', null, h('h2', null, 'Last changes'), h('a', { class: 'small', href: to('changes') }, 'All changes')),
@@ -103,8 +103,16 @@ function certificate({ kind, name, expiresAt, problem }) {
   ];
 }
 
-const job = ({ service, at, schedule, problem, history = [] }) => [
-  serviceLink(service),
+function nextJobs({ jobs }) {
+  const ofServices = jobs.filter(exists).map((row) => ({ ...row, link: serviceLink(row.service) }));
+  const ofApplications = (polled('work').data ?? []).filter((work) => work.schedule).map(({ id, name, isPaused, schedule }) => ({
+    ...schedule, link: h('a', { href: to('work', id) }, name), at: isPaused ? null : schedule.next, schedule: schedule.rule,
+  }));
+  return [...ofServices, ...ofApplications].sort((a, b) => !a.problem - !b.problem || !a.at - !b.at || new Date(a.at ?? 0) - new Date(b.at ?? 0));
+}
+
+const job = ({ link, at, schedule, problem, history = [] }) => [
+  link,
   problem ? stateOf({ kind: 'busy', text: 'problem' })
     : at ? h('time', { class: 'muted', datetime: at, title: `${dateTime(at)}: ${schedule}` }, until(at))
       : h('span', { class: 'muted' }, 'paused'),

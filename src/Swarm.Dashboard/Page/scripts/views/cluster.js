@@ -2,6 +2,7 @@
 // The first page: what runs, what needs attention, the picture of the cluster, and its last day.
 
 import { app } from '../app.js';
+import { polled } from '../details.js';
 import { h } from '../dom.js';
 import { byName, count, list } from '../format.js';
 import { findNotices, healthOf, severityOf, summarize } from '../model/summary.js';
@@ -32,7 +33,7 @@ export function clusterView() {
     title: 'Cluster',
     content: [
       heading({ title: 'Cluster', words: summarize(cluster) }),
-      notices(findNotices(cluster)),
+      notices(findNotices(cluster, polled('work'))),
       h('div', { class: 'cluster', key: 'cluster' },
         h('section', { class: 'panel services' },
           h('header', null, h('h2', null, 'Services')),

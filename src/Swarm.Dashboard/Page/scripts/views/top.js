@@ -8,7 +8,7 @@ import { refresh } from '../refresh.js';
 import { removeSession } from '../session.js';
 
 const tabs = [['', 'Cluster', 'cluster'], ['stacks', 'Stacks', 'stacks'], ['services', 'Services', 'services'], ['nodes', 'Nodes', 'nodes']];
-const others = [['networks', 'Networks'], ['secrets', 'Secrets'], ['volumes', 'Volumes'], ['changes', 'Changes']];
+const others = [['work', 'Work'], ['networks', 'Networks'], ['secrets', 'Secrets'], ['volumes', 'Volumes'], ['changes', 'Changes']];
 const themes = { '': 'light', light: 'dark', dark: '' };
 const themeNames = { '': 'Colours of the browser', light: 'Light colours', dark: 'Dark colours' };
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
@@ -16,15 +16,15 @@ internal sealed class NextRunPlan
     // The clocks of two managers differ by less than this. It is not a problem if the new leader is a little behind.
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(1);
 
-    private readonly Service _job;
-    private readonly IStoreReader _head;
+    private readonly IScheduledJob _job;
+    private readonly ScheduleStatus _stored;
     private readonly DateTimeOffset _now;
 
     /// <summary>Decides the next step.</summary>
-    public NextRunPlan(Service job, ScheduleStatus stored, IStoreReader head, DateTimeOffset now)
+    public NextRunPlan(IScheduledJob job, ScheduleStatus stored, DateTimeOffset now)
     {
         _job = job;
-        _head = head;
+        _stored = stored;
         _now = now;
         Status = stored.Clone();
         if (ReadSchedule(out string? problem) is { } schedule)
@@ -41,8 +41,11 @@ internal sealed class NextRunPlan
     /// <summary>Gets the status to store.</summary>
     public ScheduleStatus Status { get; }
 
-    /// <summary>Gets whether a run must start now, in the transaction that stores <see cref="Status"/>.</summary>
-    public bool StartsNow { get; private set; }
+    /// <summary>Gets whether <see cref="Status"/> differs from the stored status.</summary>
+    public bool HasChanged => !Status.Equals(_stored);
+
+    /// <summary>Gets the run that must start now, in the transaction that stores <see cref="Status"/>. Null if there is none.</summary>
+    public PlannedRun? Starting { get; private set; }
 
     /// <summary>Gets the time of the next decision. Null if there is no planned time.</summary>
     public DateTimeOffset? Due { get; private set; }
@@ -50,16 +53,40 @@ internal sealed class NextRunPlan
     /// <summary>Gets whether the end of the current run changes the decision.</summary>
     public bool WaitsForEnd { get; private set; }
 
+    /// <summary>Counts the new entries of the history, and logs the problems. Call it after the write.</summary>
+    public void Report(IControllerContext context, string jobName)
+    {
+        List<string> warnings = [];
+        foreach (PlannedRun entry in Status.History.Where(entry => !_stored.History.Contains(entry)))
+        {
+            context.CountEvent(entry.Outcome == Outcome.Running ? "run" : entry.Outcome.ToString().ToLowerInvariant());
+            if (entry.Outcome is Outcome.Failed or Outcome.Skipped or Outcome.Missed)
+            {
+                warnings.Add(ScheduleRecords.Describe(entry));
+            }
+        }
+
+        if (Status.Problem.Length > 0 && Status.Problem != _stored.Problem && !warnings.Contains(Status.Problem))
+        {
+            warnings.Add(Status.Problem);
+        }
+
+        if (warnings.Count > 0)
+        {
+            context.Log($"the schedule of the job {jobName}: {ForeignText.Clean(string.Join("; ", warnings))}");
+        }
+    }
+
     private JobSchedule? ReadSchedule(out string? problem)
     {
-        if (JobSchedule.TryRead(_job.Spec.Annotations, out JobSchedule? schedule, out problem))
+        if (JobSchedule.TryRead(_job.Labels, out JobSchedule? schedule, out problem))
         {
             return schedule;
         }
 
         // The leader that has accepted the job knew its time zone. Its last offset is right until the next change of daylight saving time.
         TimeZoneInfo offset = TimeZoneInfo.CreateCustomTimeZone("offset", TimeSpan.FromMinutes(Status.UtcOffsetMinutes), null, null);
-        if (Status.Rule == JobSchedule.Describe(_job.Spec) && JobSchedule.TryRead(_job.Spec.Annotations, out schedule, out _, offset))
+        if (Status.Rule == JobSchedule.DescribeLabels(_job.Labels) && JobSchedule.TryRead(_job.Labels, out schedule, out _, offset))
         {
             problem = $"the leader starts the runs with the last known offset from UTC, because {problem}";
             return schedule;
@@ -73,7 +100,7 @@ internal sealed class NextRunPlan
 
     private void EndRun(ScheduleHistory history)
     {
-        if (history.Running is { } entry && JobProgress.HasRunEnded(_job, entry.Run, _head, out string? error))
+        if (history.Running is { } entry && _job.HasEnded(entry, out string? error))
         {
             (entry.Outcome, entry.Reason) = error is null ? (Outcome.Ran, "") : (Outcome.Failed, error);
         }
@@ -95,13 +122,13 @@ internal sealed class NextRunPlan
 
     private DateTimeOffset? FindFirstOpen(JobSchedule schedule, ScheduleHistory history)
     {
-        string rule = JobSchedule.Describe(_job.Spec);
+        string rule = JobSchedule.DescribeLabels(_job.Labels);
         if (Status.Rule != rule)
         {
             // A schedule applies from the last change of the job. So a new schedule starts no run for a time in the past.
             Status.Rule = rule;
             Status.Handled.Clear();
-            return schedule.GetNext(_job.Meta?.UpdatedAt.ToTime() is { } changed && changed < _now ? changed : _now);
+            return schedule.GetNext(_job.ChangedAt is { } changed && changed < _now ? changed : _now);
         }
 
         // If the clock was set back, times before the stored one are still to come.
@@ -112,7 +139,7 @@ internal sealed class NextRunPlan
     // Returns the first time that stays open.
     private DateTimeOffset? HandleDueTimes(JobSchedule schedule, ScheduleHistory history, DateTimeOffset first)
     {
-        bool runs = !JobProgress.Of(_job, _head).HasEnded;
+        bool runs = _job.IsRunning;
         DateTimeOffset busyUntil;
         if (schedule.Overlap == JobOverlap.Replace)
         {
@@ -124,7 +151,7 @@ internal sealed class NextRunPlan
         }
         else
         {
-            busyUntil = GetEndOfRun();
+            busyUntil = _job.GetLastEnd(_now);
         }
 
         DateTimeOffset tooLate = _now - schedule.Deadline;
@@ -132,7 +159,7 @@ internal sealed class NextRunPlan
         for (int count = 1; next is { } planned && planned <= _now; count++)
         {
             next = history.GetNext(planned);
-            bool wasBusy = planned <= busyUntil && (runs || !(planned < _job.JobStatus?.LastExecution.ToTime()));
+            bool wasBusy = planned <= busyUntil && (runs || !(planned < _job.LastRun?.Start));
             if (FindObstacle(schedule, planned, wasBusy, isLate: planned <= tooLate || next <= _now) is ({ } outcome, { } reason))
             {
                 PlannedRun entry = history.Add(planned, outcome, reason);
@@ -142,7 +169,7 @@ internal sealed class NextRunPlan
                     next = history.GetNext(tooLate);
                 }
             }
-            else if (runs && schedule.Overlap == JobOverlap.Wait)
+            else if (_job.LacksHost || (runs && schedule.Overlap == JobOverlap.Wait))
             {
                 Due = next < planned + schedule.Deadline ? next : planned + schedule.Deadline;
                 WaitsForEnd = true;
@@ -159,13 +186,13 @@ internal sealed class NextRunPlan
 
     private (Outcome? Outcome, string? Reason) FindObstacle(JobSchedule schedule, DateTimeOffset planned, bool wasBusy, bool isLate)
     {
-        if (JobSchedule.IsPaused(_job.Spec.Annotations))
+        if (JobSchedule.IsPaused(_job.Labels))
         {
             return (Outcome.Paused, "the schedule was paused");
         }
 
         // A person has started this run, or a leader of an earlier version, which keeps no history.
-        if (_job.JobStatus?.LastExecution.ToTime() is { } started && planned <= started && started <= _now && !IsLastPlannedRun())
+        if (_job.LastRun is { } last && planned <= last.Start && last.Start <= _now && !IsPlanned(last.Number))
         {
             return (Outcome.Skipped, "another run has started at this time or later");
         }
@@ -175,10 +202,15 @@ internal sealed class NextRunPlan
             return (Outcome.Skipped, PreviousRuns);
         }
 
+        if (isLate && _job.LacksHost)
+        {
+            return (Outcome.Missed, "no running host had the code of the job");
+        }
+
         return isLate ? (Outcome.Missed, "the cluster had no leader at this time, or the clock of the leader has jumped") : default;
     }
 
-    private bool IsLastPlannedRun() => Status.History.Any(e => e.Outcome <= Outcome.Failed && e.Run == _job.GetRun());
+    private bool IsPlanned(ulong run) => Status.History.Any(e => e.Outcome <= Outcome.Failed && e.Run == run);
 
     private void Start(ScheduleHistory history, DateTimeOffset planned)
     {
@@ -188,18 +220,9 @@ internal sealed class NextRunPlan
             replaced.Reason = "a later run has stopped it";
         }
 
-        history.Add(planned, Outcome.Running).Run = JobRuns.StartNext(_job, _now.ToTimestamp()).JobIteration.Index;
-        StartsNow = true;
+        Starting = history.Add(planned, Outcome.Running);
+        Starting.Run = _job.NextRunNumber;
     }
-
-    private DateTimeOffset GetEndOfRun() =>
-        _head
-            .TasksByService(_job.Id)
-            .Where(task => task.GetRun() == _job.GetRun())
-            .Select(static task => task.StatusAt())
-            .Where(end => end <= _now)
-            .DefaultIfEmpty()
-            .Max();
 
     private string? FindProblem(JobSchedule schedule, ScheduleHistory history)
     {
@@ -209,6 +232,6 @@ internal sealed class NextRunPlan
                 + "The clock of the leader is behind, or a clock was ahead before";
         }
 
-        return !JobSchedule.IsPaused(_job.Spec.Annotations) && history.FindProblem() is { } entry ? ScheduleRecords.Describe(entry) : null;
+        return !JobSchedule.IsPaused(_job.Labels) && history.FindProblem() is { } entry ? ScheduleRecords.Describe(entry) : null;
     }
 }

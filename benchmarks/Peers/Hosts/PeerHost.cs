@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Peers;
+
+/// <summary>One process of a peer. It reads a command and a number from each line, and responds with one number.</summary>
+internal abstract class PeerHost
+{
+    protected IServiceProvider Services { get; private set; } = null!;
+
+    public async Task RunAsync()
+    {
+        // Only responses may reach the standard output.
+        TextWriter responses = Console.Out;
+        Console.SetOut(Console.Error);
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Logging.SetMinimumLevel(LogLevel.Error).AddConsole();
+        Configure(builder);
+        using IHost host = builder.Build();
+        Services = host.Services;
+        await host.StartAsync();
+
+        // The read blocks, so it must not use the thread pool.
+        while (await Task.Factory.StartNew(Console.ReadLine, TaskCreationOptions.LongRunning) is { } line)
+        {
+            string[] words = line.Split(' ');
+            responses.WriteLine(words[0] == "started" ? 1 : await ExecuteAsync(words[0], int.Parse(words[1])));
+        }
+    }
+
+    protected abstract void Configure(HostApplicationBuilder builder);
+
+    protected abstract Task<double> ExecuteAsync(string command, int count);
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using System.Diagnostics;
+
+namespace Peers;
+
+/// <summary>The commands of <see cref="JobScenario"/>.</summary>
+internal abstract class JobHost : PeerHost
+{
+    private static readonly ConcurrentQueue<double> Latencies = new();
+    private static int _handled;
+    private int _callers;
+
+    public static void Record(Mail request)
+    {
+        if (request.Sent > 0)
+        {
+            Latencies.Enqueue(Stopwatch.GetElapsedTime(request.Sent).TotalMilliseconds);
+        }
+
+        Interlocked.Increment(ref _handled);
+    }
+
+    /// <summary>Runs one caller. It creates the next request when the last one is stored.</summary>
+    protected abstract Task EnqueueAsync(int requests, Func<Mail> create);
+
+    protected override async Task<double> ExecuteAsync(string command, int count)
+    {
+        switch (command)
+        {
+            case "callers":
+                _callers = count;
+                return 0;
+            case "enqueue":
+                await Task.WhenAll(Enumerable.Range(0, _callers).Select(_ => EnqueueAsync(count, static () => new Mail(Sent: 0))));
+                return 0;
+            case "probe":
+                // All processes of a machine have the same monotonic clock.
+                await EnqueueAsync(1, static () => new Mail(Stopwatch.GetTimestamp()));
+                return 0;
+            case "handled":
+                return _handled;
+            case "latency":
+                return Latencies.IsEmpty ? double.NaN : HostGroup.Median(Latencies);
+            default:
+                throw new ArgumentException($"unknown command '{command}'");
+        }
+    }
+}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Wolverine;
+using Wolverine.Postgresql;
+
+namespace Peers;
+
+/// <summary>Wolverine with a durable local queue: PostgreSQL stores each request, and the process of the caller runs it.</summary>
+internal sealed class WolverinePeer(string connection) : JobHost
+{
+    protected override void Configure(HostApplicationBuilder builder) =>
+        builder.UseWolverine(options =>
+        {
+            options.ApplicationAssembly = typeof(MailHandler).Assembly;
+            options.UseRuntimeCompilation();
+            options.PersistMessagesWithPostgresql(connection, "wolverine");
+            options.PublishMessage<Mail>().ToLocalQueue("mail").UseDurableInbox().MaximumParallelMessages(100);
+        });
+
+    protected override async Task EnqueueAsync(int requests, Func<Mail> create)
+    {
+        await using AsyncServiceScope scope = Services.CreateAsyncScope();
+        IMessageBus bus = scope.ServiceProvider.GetRequiredService<IMessageBus>();
+        for (int i = 0; i < requests; i++)
+        {
+            await bus.SendAsync(create());
+        }
+    }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Placement;
+
+namespace Peers;
+
+/// <summary>Orleans with one grain for each key. The first silo keeps the membership table in memory.</summary>
+internal sealed class OrleansPeer(int port, int firstPort) : KeyHost
+{
+    protected override void Configure(HostApplicationBuilder builder)
+    {
+        // These would log a stack trace for each failed call after the kill, which needs CPU time.
+        builder.Logging.AddFilter("Polly", LogLevel.Critical).AddFilter("Orleans.Messaging", LogLevel.Critical);
+        builder.UseOrleans(silo => silo.UseLocalhostClustering(port, gatewayPort: 0, new IPEndPoint(IPAddress.Loopback, firstPort)));
+    }
+
+    protected override Task<int> CountMembersAsync()
+    {
+        ClusterMembershipSnapshot cluster = Services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot;
+        return Task.FromResult(cluster.Members.Values.Count(static member => member.Status == SiloStatus.Active));
+    }
+
+    protected override Task CallAsync(string key) =>
+        Services.GetRequiredService<IGrainFactory>().GetGrain<ITenantGrain>(key).StartAsync().WaitAsync(CallTimeout);
+}
+
+internal interface ITenantGrain : IGrainWithStringKey
+{
+    Task StartAsync();
+}
+
+// The default placement prefers the silo of the caller, but each host must get a third of the keys.
+[RandomPlacement]
+internal sealed class TenantGrain : Grain, ITenantGrain
+{
+    public Task StartAsync() => Task.CompletedTask;
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        KeyHost.RecordStart();
+        return Task.CompletedTask;
+    }
+
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
+    {
+        KeyHost.RecordStop();
+        return Task.CompletedTask;
+    }
+}

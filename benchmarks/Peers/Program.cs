@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.InteropServices;
+using Peers;
+
+if (args is ["host", var name, .. var settings])
+{
+    PeerHost host = name switch
+    {
+        "wolverine" => new WolverinePeer(settings[0]),
+        "hangfire" => new HangfirePeer(settings[0]),
+        "orleans" => new OrleansPeer(int.Parse(settings[0]), int.Parse(settings[1])),
+        "akka" => new AkkaPeer(int.Parse(settings[0]), int.Parse(settings[1])),
+        _ => throw new ArgumentException($"unknown peer '{name}'"),
+    };
+    await host.RunAsync();
+    return 0;
+}
+
+string[] all = ["wolverine", "hangfire", "orleans", "akka"];
+var selected = new List<string>();
+var sizes = new Dictionary<string, int> { ["--keys"] = 10_000, ["--seconds"] = 3 };
+for (int i = 0; i < args.Length; i++)
+{
+    if (all.Contains(args[i]))
+    {
+        selected.Add(args[i]);
+    }
+    else if (sizes.ContainsKey(args[i]) && int.TryParse(args.ElementAtOrDefault(i + 1), out int size) && size > 0)
+    {
+        sizes[args[i]] = size;
+        i++;
+    }
+    else
+    {
+        Console.Error.WriteLine($"Error: cannot use '{args[i]}'. Usage: Peers [--keys N] [--seconds N] [{string.Join('|', all)}]...");
+        return 2;
+    }
+}
+
+// PostgreSQL would survive this process, so a signal must not end it at once.
+using var stop = new CancellationTokenSource();
+using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
+using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
+int exitCode = 0;
+Console.WriteLine("| peer | work | result |\n|---|---|---|");
+foreach (string peer in selected.Count > 0 ? selected : [.. all])
+{
+    try
+    {
+        await (
+            peer is "wolverine" or "hangfire"
+                ? JobScenario.RunAsync(peer, TimeSpan.FromSeconds(sizes["--seconds"]), stop.Token)
+                : KeyScenario.RunAsync(peer, sizes["--keys"], stop.Token)
+        );
+    }
+    catch (Exception) when (stop.IsCancellationRequested)
+    {
+        return 130;
+    }
+    catch (Exception e)
+    {
+        Console.Error.WriteLine($"Error: the measurement of {peer} has failed: {e.Message}");
+        exitCode = 1;
+    }
+}
+
+return exitCode;
+
+void Stop(PosixSignalContext signal)
+{
+    signal.Cancel = true;
+    stop.Cancel();
+}

@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Net.Http.Json;
+using System.Security.Cryptography;
+using Scenarios;
+using Swarm.Api;
+using Swarm.Client;
+using Swarm.Core;
+using Node = Swarm.Api.Objects.Node;
+
+namespace ShopTour;
+
+/// <summary>Runs three processes of the sample Shop under a stream of orders. It kills each of them, and then replaces each with a new host.</summary>
+internal sealed class ShopScenario(string program, string directory, CancellationToken stop)
+{
+    private const int Hosts = 3;
+    private const int Tenants = 10_000;
+
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan OrderInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly HttpClient Http = new();
+
+    private readonly ShopJournal _journal = new();
+    private readonly ConcurrentDictionary<int, Process> _processes = new();
+    private readonly string _secret = RandomNumberGenerator.GetHexString(64);
+
+    // Each old and each new host has a node and a web server.
+    private readonly string[] _addresses = ProcessRun.FindFreeAddresses(4 * Hosts);
+
+    public async Task RunAsync(bool stays)
+    {
+        try
+        {
+            await OpenAsync();
+            using var orders = new PeriodicTimer(OrderInterval);
+            Task<int> ordering = OrderAsync(orders);
+            for (int host = 0; host < Hosts; host++)
+            {
+                await KillAndRestartAsync(host);
+            }
+
+            await ReplaceAllAsync();
+            orders.Dispose();
+            await CheckAsync(await ordering);
+            if (stays)
+            {
+                Console.WriteLine($"Try: curl {GetUri(Hosts, "tenants/tenant-7.example")}\nPress Ctrl-C to stop the cluster.");
+                await Task.Delay(Timeout.InfiniteTimeSpan, stop);
+            }
+        }
+        finally
+        {
+            await Task.WhenAll(_processes.Keys.Select(KillAsync));
+        }
+    }
+
+    private static string GetName(int host) => $"host-{host + 1}";
+
+    private async Task OpenAsync()
+    {
+        Console.WriteLine(
+            $"Three processes of samples/Shop create a cluster. They run a worker for each of {Tenants:N0} tenants, and send a mail for each order."
+        );
+        Enumerable.Range(0, Hosts).ToList().ForEach(host => Start(host, firstPeer: 0));
+        await WaitUntilHealthyAsync();
+        IEnumerable<string> names = Enumerable.Range(0, Tenants).Select(static i => $"tenant-{i}.example");
+        using HttpResponseMessage response = await Http.PutAsJsonAsync(GetUri(0, "tenants"), names, stop);
+        response.EnsureSuccessStatusCode();
+        await WaitForTenantsAsync();
+        Console.WriteLine("All tenants run. From now on, up to 50 orders arrive in each second.");
+    }
+
+    private async Task KillAndRestartAsync(int host)
+    {
+        int tenants = _journal.CountTenants(host);
+        long since = Stopwatch.GetTimestamp();
+        await KillAsync(host);
+
+        // Some of these calls must wait for a new owner.
+        await Task.WhenAll(
+            Enumerable.Range(0, 10).Select(i => Http.GetStringAsync(GetUri((host + 1) % Hosts, $"tenants/tenant-{i}.example"), stop))
+        );
+        await WaitForTenantsAsync();
+        Console.WriteLine(
+            $"kill -9 of {GetName(host)}: {tenants:N0} tenants moved, longest gap {_journal.GetLongestGap(since).TotalSeconds:0.0} s"
+        );
+        Start(host, firstPeer: 0);
+        await WaitUntilHealthyAsync();
+    }
+
+    private async Task ReplaceAllAsync()
+    {
+        await WaitAsync("the tenants spread", () => Task.FromResult(_processes.Keys.Min(_journal.CountTenants) == Tenants / Hosts));
+        Console.WriteLine(
+            "The tenants have spread again. Now each host is replaced by one with a new name, a new port and an empty directory."
+        );
+        int starts = _journal.Starts;
+        for (int old = 0; old < Hosts; old++)
+        {
+            long since = Stopwatch.GetTimestamp();
+            await ReplaceAsync(old);
+            Console.WriteLine(
+                $"{GetName(old + Hosts)} replaces {GetName(old)}: longest gap {_journal.GetLongestGap(since).TotalSeconds:0.0} s"
+            );
+        }
+
+        Console.WriteLine($"The rollout needed {(double)(_journal.Starts - starts) / Tenants:0.00} starts for each tenant.");
+    }
+
+    // These are the steps of docs/embedding.md to add and to remove a machine.
+    private async Task ReplaceAsync(int old)
+    {
+        Start(old + Hosts, firstPeer: old + 1);
+        await WaitUntilHealthyAsync();
+        await using var client = new SwarmClient(GetSocket(old + 1));
+        Node node = (await client.Nodes.ListAsync(cancellationToken: stop)).Single(node => node.Description.Hostname == GetName(old));
+        await client.Nodes.UpdateAsync(node.Id, DrainAndDemote, stop);
+        await WaitAsync("the old host is a worker", async () => (await client.Nodes.GetAsync(node.Id, stop)).Role == NodeRole.Worker);
+        using Process signal = Process.Start("sh", ["-c", $"kill -TERM {_processes[old].Id}"]);
+        await _processes[old].WaitForExitAsync(stop);
+        await KillAsync(old);
+        await client.Nodes.RemoveAsync(node.Id, force: true, stop);
+        await WaitForTenantsAsync();
+        await WaitUntilHealthyAsync();
+
+        static void DrainAndDemote(NodeSpec spec)
+        {
+            spec.Availability = NodeSpec.Types.Availability.Drain;
+            spec.DesiredRole = NodeRole.Worker;
+        }
+    }
+
+    private async Task CheckAsync(int orders)
+    {
+        await WaitAsync("all mails are sent", () => Task.FromResult(_journal.CountLost(orders) == 0))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        int lost = _journal.CountLost(orders);
+        int overlaps = _journal.CountOverlaps();
+        Console.WriteLine($"{orders:N0} orders: lost {lost}, overlaps {overlaps}, mails sent twice {_journal.RepeatedMails}");
+        if (lost + overlaps > 0)
+        {
+            throw new InvalidDataException($"a mail was lost, or a tenant had two owners. The last output:\n{_journal.LastLines}");
+        }
+    }
+
+    // Returns the number of accepted orders.
+    private async Task<int> OrderAsync(PeriodicTimer timer)
+    {
+        int accepted = 0;
+        for (int attempt = 0; await timer.WaitForNextTickAsync(stop); attempt++)
+        {
+            int[] hosts = [.. _processes.Keys];
+            try
+            {
+                using HttpResponseMessage response = await Http.PostAsync(
+                    GetUri(hosts[attempt % hosts.Length], $"orders/{accepted + 1}"),
+                    null,
+                    stop
+                );
+                response.EnsureSuccessStatusCode();
+                accepted++;
+            }
+            catch (HttpRequestException)
+            {
+                // The customer repeats the order on the next host.
+            }
+        }
+
+        return accepted;
+    }
+
+    private Uri GetUri(int host, string path) => new($"http://{_addresses[(2 * Hosts) + host]}/{path}");
+
+    private string GetSocket(int host) => Path.Combine(directory, $"{GetName(host)}.sock");
+
+    private void Start(int host, int firstPeer)
+    {
+        var info = new ProcessStartInfo(program, ["--urls", $"{GetUri(host, "")}"])
+        {
+            RedirectStandardOutput = true,
+            WorkingDirectory = Path.GetDirectoryName(program),
+            Environment =
+            {
+                ["Swarm__Peers"] = string.Join(',', _addresses.Skip(firstPeer).Take(Hosts)),
+                ["Swarm__Secret"] = _secret,
+                ["Swarm__Hostname"] = GetName(host),
+                ["Swarm__Listen"] = _addresses[host],
+                ["Swarm__StateDirectory"] = Path.Combine(directory, GetName(host)),
+                ["Swarm__ListenControlApi"] = GetSocket(host),
+            },
+        };
+        Process process = Process.Start(info)!;
+        _processes[host] = process;
+        process.OutputDataReceived += (_, e) => _journal.OnLine(host, e.Data ?? "");
+        process.BeginOutputReadLine();
+    }
+
+    private async Task KillAsync(int host)
+    {
+        using Process process = _processes[host];
+        _processes.TryRemove(host, out _);
+        process.Kill();
+        long time = Stopwatch.GetTimestamp();
+        await process.WaitForExitAsync(CancellationToken.None);
+        _journal.OnExit(host, time);
+    }
+
+    private Task WaitForTenantsAsync() =>
+        WaitAsync("all tenants run", () => Task.FromResult(_processes.Keys.Sum(_journal.CountTenants) == Tenants));
+
+    private async Task WaitUntilHealthyAsync()
+    {
+        foreach (int host in _processes.Keys)
+        {
+            await WaitAsync($"{GetName(host)} is healthy", async () =>
+                await Http.GetStringAsync(GetUri(host, "health"), stop) == "Healthy"
+            );
+        }
+    }
+
+    private async Task WaitAsync(string what, Func<Task<bool>> condition)
+    {
+        long started = Stopwatch.GetTimestamp();
+        while (Stopwatch.GetElapsedTime(started) < Limit)
+        {
+            try
+            {
+                if (await condition())
+                {
+                    return;
+                }
+            }
+            catch (Exception e) when (e is HttpRequestException or SwarmException)
+            {
+                // A host is starting, or the managers elect a leader.
+            }
+
+            await Task.Delay(CheckInterval, stop);
+        }
+
+        throw new TimeoutException($"this did not happen within {Limit}: {what}. The last output:\n{_journal.LastLines}");
+    }
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting;
+
+namespace Swarm.Samples.Shop;
+
+/// <summary>The request for the mail of one order.</summary>
+internal sealed record SendMail(int Order);
+
+/// <summary>Prints a line instead of sending a mail.</summary>
+internal sealed class MailHandler : IJobHandler<SendMail>
+{
+    private static readonly TimeSpan SendTime = TimeSpan.FromMilliseconds(50);
+
+    public async Task HandleAsync(SendMail request, JobAttempt attempt, CancellationToken cancellationToken)
+    {
+        await Task.Delay(SendTime, cancellationToken);
+        Console.WriteLine($"mail {request.Order}");
+    }
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
+using Swarm.Hosting;
+
+namespace Swarm.Samples.Shop;
+
+/// <summary>The worker of one tenant. It prints its start and its stop, with a clock that all processes of a machine share.</summary>
+internal sealed class TenantSync(KeyContext tenant) : BackgroundService
+{
+    public string Status => $"{tenant.Key} runs in process {Environment.ProcessId}, with the fencing token {tenant.FencingToken}";
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        Console.WriteLine($"start {tenant.Key} {tenant.FencingToken} {Stopwatch.GetTimestamp()}");
+        await Task.Delay(Timeout.InfiniteTimeSpan, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Console.WriteLine($"stop {tenant.Key} {tenant.FencingToken} {Stopwatch.GetTimestamp()}");
+    }
+}

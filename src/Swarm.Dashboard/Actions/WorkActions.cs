@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Dashboard.Contract;
+using Swarm.Dashboard.Rows;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Dashboard.Actions;
+
+/// <summary>Plans the actions of jobs, keyed work, leader-only work and locks. Thread-safe.</summary>
+/// <param name="client">Calls the leader.</param>
+internal sealed class WorkActions(WorkOperations client)
+{
+    /// <summary>Plans an action. Changes nothing.</summary>
+    /// <returns>The plan. Null if this is no action of work.</returns>
+    /// <exception cref="SwarmException">The action is not possible, or a call failed.</exception>
+    public async Task<WorkPlan?> PlanAsync(ActionRequest request, CancellationToken cancellationToken)
+    {
+        return request.Kind switch
+        {
+            "pauseJob" => Pause(await GetJobAsync()),
+            "resumeJob" => Resume(await GetJobAsync()),
+            "runJob" => Run(await GetJobAsync()),
+            "retryFailed" => RetryFailed(await GetJobAsync()),
+            "retry" => Retry(await GetClaimAsync()),
+            "cancel" => Cancel(await GetClaimAsync()),
+            "delete" => Delete(await GetClaimAsync()),
+            "revoke" => Revoke(await GetClaimAsync()),
+            _ => null,
+        };
+
+        // The JSON can contain null for each text.
+        Task<Claim> GetClaimAsync() => client.GetClaimAsync(request.Id ?? "", request.Key ?? "", cancellationToken);
+
+        async Task<WorkSummary> GetJobAsync()
+        {
+            WorkSummary work = await client.ResolveAsync(request.Id ?? "", cancellationToken);
+            Require(work.Kind == WorkKind.Job, $"{ClaimIds.Describe(work.Id)} has no requests. Select a job");
+            return work;
+        }
+    }
+
+    private static void Require(bool condition, string problem)
+    {
+        if (!condition)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, problem);
+        }
+    }
+
+    private static void Require(bool condition, Claim claim, string verb) =>
+        Require(condition, $"you cannot {verb} {ClaimIds.Describe(claim)}. Its state is '{Texts.Of(claim.State)}'");
+
+    // The numbers of a busy job change all the time. With them in the version, nobody could confirm an action.
+    private static ActionPreview Preview(WorkSummary job, string title, string button, string effect, params string[] warnings) =>
+        new(title, button, [effect], warnings, [], job.IsPaused ? "paused" : "active");
+
+    private static ActionPreview Preview(Claim claim, string verb, string button, string effect, params string[] warnings) =>
+        new($"{verb} {ClaimIds.Describe(claim)}?", button, [effect], warnings, [], $"{claim.State} {claim.FencingToken}");
+
+    private static string[] FindObstacles(WorkSummary job) =>
+        job switch
+        {
+            { Hosts: 0 } => ["Nothing starts until a host has this job."],
+            { IsPaused: true } => ["Nothing starts until you resume this job."],
+            _ => [],
+        };
+
+    private WorkPlan Pause(WorkSummary job)
+    {
+        Require(!job.IsPaused, $"{job.Name} is already paused");
+        ActionPreview preview = Preview(job, $"Pause {job.Name}?", "Pause", "Running requests continue. All others wait.");
+        return new WorkPlan(preview, cancel => client.PauseAsync(job.Id, cancel), $"{job.Name} is paused.");
+    }
+
+    private WorkPlan Resume(WorkSummary job)
+    {
+        Require(job.IsPaused, $"{job.Name} is not paused");
+        string effect = $"{Words.Count(job.Waiting, "waiting request")} can start.";
+        ActionPreview preview = Preview(job, $"Resume {job.Name}?", "Resume", effect, FindObstacles(job with { IsPaused = false }));
+        return new WorkPlan(preview, cancel => client.ResumeAsync(job.Id, cancel), $"{job.Name} is no longer paused.");
+    }
+
+    private WorkPlan Run(WorkSummary job)
+    {
+        Require(job.Schedule is not null, $"{job.Name} has no schedule. Enqueue its requests in the application");
+        const string Effect = "Adds one run. It starts after the earlier runs have ended.";
+        ActionPreview preview = Preview(job, $"Run {job.Name} now?", "Run now", Effect, FindObstacles(job));
+        return new WorkPlan(preview, cancel => client.RunAsync(job.Id, cancel), $"Requested a run of {job.Name}.");
+    }
+
+    private WorkPlan RetryFailed(WorkSummary job)
+    {
+        Require(job.Failed > 0, $"{job.Name} has no failed requests");
+        string effect = $"Adds {Words.Count(job.Failed, "failed request")} to the end of the queue.";
+        ActionPreview preview = Preview(job, $"Retry all failed requests of {job.Name}?", "Retry all", effect, FindObstacles(job));
+        return new WorkPlan(preview, cancel => client.RetryFailedAsync(job.Id, cancel), $"Retried the failed requests of {job.Name}.");
+    }
+
+    private WorkPlan Retry(Claim claim)
+    {
+        Require(claim.State is not (State.Running or State.Succeeded), claim, "retry");
+        string effect = claim.State == State.Waiting ? "Ends its delay." : "Adds it to the end of the queue, with all its retries.";
+        ActionPreview preview = Preview(claim, "Retry", "Retry", effect);
+        return new WorkPlan(preview, cancel => client.RetryAsync(claim.Work, claim.Key, cancel), $"Retried {ClaimIds.Describe(claim)}.");
+    }
+
+    private WorkPlan Cancel(Claim claim)
+    {
+        WorkKind? kind = ClaimIds.GetKind(claim.Work);
+        Require(kind is WorkKind.Job or WorkKind.Keyed, "you can cancel only requests and keys");
+        Require(claim.State is State.Waiting or State.Running, claim, "cancel");
+        string effect = claim.State == State.Running ? "Its host is requested to stop it." : "It will not start.";
+        ActionPreview preview =
+            kind == WorkKind.Keyed
+                ? Preview(claim, "Remove", "Remove the key", effect, "Its checkpoint is deleted.")
+                : Preview(claim, "Cancel", "Cancel the request", effect);
+        string done = kind == WorkKind.Keyed ? "Removed" : "Cancelled";
+        return new WorkPlan(preview, cancel => client.CancelAsync(claim.Work, claim.Key, cancel), $"{done} {ClaimIds.Describe(claim)}.");
+    }
+
+    private WorkPlan Delete(Claim claim)
+    {
+        Require(ClaimIds.GetKind(claim.Work) == WorkKind.Job, "you can delete only requests");
+        Require(claim.State != State.Running, claim, "delete");
+        ActionPreview preview = Preview(claim, "Delete", "Delete", "Deletes the request with its data.", "You cannot retry it later.");
+        return new WorkPlan(preview, cancel => client.DeleteAsync(claim.Work, claim.Key, cancel), $"Deleted {ClaimIds.Describe(claim)}.");
+    }
+
+    private WorkPlan Revoke(Claim claim)
+    {
+        const string Warning = "The code on this host can still run. Only the fencing token then protects your data.";
+        Require(claim.State == State.Running, claim, "revoke");
+        string next = ClaimIds.GetKind(claim.Work) switch
+        {
+            _ when claim.Stop == Claim.Types.Stop.Cancel => "It does not start again.",
+            WorkKind.Job => "The request fails.",
+            WorkKind.Lock => "The next waiter gets the lock.",
+            _ => "It starts again, if possible on another host.",
+        };
+        ActionPreview preview = Preview(claim, "Revoke", "Revoke", $"Takes it from its host at once. {next}", Warning);
+        return new WorkPlan(preview, cancel => client.RevokeClaimAsync(claim, cancel), $"Revoked {ClaimIds.Describe(claim)}.");
+    }
+}
+
+/// <summary>An action of work with its preview. Immutable.</summary>
+/// <param name="Preview">The preview.</param>
+/// <param name="ExecuteAsync">Makes the change.</param>
+/// <param name="Result">The text after the change.</param>
+internal sealed record WorkPlan(ActionPreview Preview, Func<CancellationToken, Task> ExecuteAsync, string Result);

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Dashboard.Contract;
+
+/// <summary>One job, one kind of keyed or leader-only work, or all locks.</summary>
+/// <param name="Id">The id, for example <c>job/sendmail</c>.</param>
+/// <param name="Kind">The kind: <c>job</c>, <c>keyed</c>, <c>leaderOnly</c> or <c>lock</c>.</param>
+/// <param name="Name">The name. Work of another kind can have the same name.</param>
+/// <param name="Hosts">The number of running hosts that have the code.</param>
+/// <param name="Waiting">The number of claims that wait.</param>
+/// <param name="Running">The number of claims that have a holder.</param>
+/// <param name="Failed">The number of requests whose last attempt has failed.</param>
+/// <param name="IsPaused">True if no request starts.</param>
+/// <param name="Schedule">The schedule. Null if there is none.</param>
+internal sealed record WorkRow(
+    string Id,
+    string Kind,
+    string Name,
+    long Hosts,
+    long Waiting,
+    long Running,
+    long Failed,
+    bool IsPaused,
+    WorkSchedule? Schedule
+);
+
+/// <summary>The schedule of a job inside an application.</summary>
+/// <param name="Rule">The expression and the time zone.</param>
+/// <param name="Next">The next planned time. Null if there is none.</param>
+/// <param name="Problem">What an operator must know. Null if the schedule works.</param>
+/// <param name="History">What became of the last planned times, in words, newest first.</param>
+internal sealed record WorkSchedule(string Rule, DateTimeOffset? Next, string? Problem, IReadOnlyList<string> History);
+
+/// <summary>One work with some of its claims.</summary>
+/// <param name="Work">The work, with the numbers of all its claims.</param>
+/// <param name="Claims">The first failed, running and waiting claims, or the claim with the requested key.</param>
+internal sealed record WorkDetails(WorkRow Work, IReadOnlyList<ClaimRow> Claims);
+
+/// <summary>A request, a key, leader-only work or a caller of a lock. It never contains an argument, a result or a checkpoint.</summary>
+/// <param name="Id">The id inside the work.</param>
+/// <param name="Key">The key, the id of the request, or the name of the lock. Empty for leader-only work.</param>
+/// <param name="State">The state: <c>waiting</c>, <c>running</c>, <c>failed</c>, <c>succeeded</c> or <c>cancelled</c>.</param>
+/// <param name="Since">The start of the state.</param>
+internal sealed record ClaimRow(string Id, string Key, string State, DateTimeOffset Since)
+{
+    /// <summary>Gets the id of the node that holds the claim, waits for the lock, or on which the request has failed. Otherwise null.</summary>
+    public string? Node { get; init; }
+
+    /// <summary>Gets the end of the delay of a waiting claim. Null if it has none.</summary>
+    public DateTimeOffset? NotBefore { get; init; }
+
+    /// <summary>Gets whether the holder was requested to stop.</summary>
+    public bool IsStopping { get; init; }
+
+    /// <summary>Gets the number of failed attempts in a row.</summary>
+    public uint Failures { get; init; }
+
+    /// <summary>Gets the error of the last attempt. Null if there is none.</summary>
+    public string? Error { get; init; }
+}

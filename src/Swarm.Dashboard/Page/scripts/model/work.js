@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// The states and actions of jobs, keyed work, leader-only work and locks. Values that are 0 are missing in their rows.
+
+import { count } from '../format.js';
+
+/** Describes work. The kinds `bad` and `busy` need attention. */
+export function workState({ kind, hosts, waiting, running, failed, isPaused, schedule }) {
+  const noHost = !hosts && kind !== 'lock' && 'no host has this work';
+  const problems = [failed && count(failed, 'failed request'), noHost, schedule?.problem].filter(Boolean);
+  if (problems.length > 0) return { kind: failed || (noHost && (waiting || schedule)) ? 'bad' : 'busy', text: problems.join('; ') };
+  if (isPaused) return { kind: 'idle', text: 'paused' };
+  // A key that fails waits for its restart.
+  if (waiting && kind === 'keyed') return { kind: 'busy', text: `${count(waiting, 'key')} without an owner` };
+  if (waiting && kind === 'leaderOnly') return { kind: 'busy', text: 'waits for its start' };
+  return running || waiting ? { kind: 'good', text: 'active' } : { kind: 'idle', text: 'idle' };
+}
+
+/** Finds the work that needs attention, in the response of the API. */
+export function findWorkNotices({ data = [], error }) {
+  if (error) return [{ kind: 'busy', type: 'work', id: '', name: 'Work', text: `its state is not known: ${error.message}` }];
+  return data.map((work) => ({ ...workState(work), type: 'work', id: work.id, name: work.name }))
+    .filter(({ kind }) => kind === 'bad' || kind === 'busy');
+}
+
+/** Gets the actions of a claim, as pairs of their kind and their title. */
+export function claimActions({ kind }, { state, notBefore, isStopping }) {
+  const isOpen = state === 'waiting' || state === 'running';
+  return [
+    (state === 'failed' || state === 'cancelled' || notBefore) && ['retry', 'Retry'],
+    kind === 'job' && isOpen && !isStopping && ['cancel', 'Cancel'],
+    kind === 'keyed' && ['cancel', 'Remove'],
+    kind === 'job' && !isOpen && ['delete', 'Delete'],
+    state === 'running' && ['revoke', 'Revoke'],
+  ].filter(Boolean);
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text.Json;
+using Google.Protobuf;
+using Swarm.Api.Ext;
+using Swarm.Core;
+
+namespace Swarm.Hosting;
+
+/// <summary>Loads each new version of a shared config into the configuration of the application.</summary>
+internal sealed class SharedConfigFollower(IServiceProvider services, string name, SharedConfigSource source)
+    : SharedDataFollower(services, name)
+{
+    protected override async Task ApplyAsync(SharedDataCopy copy, bool isNew)
+    {
+        if (isNew)
+        {
+            (string problem, Exception? error) = await RunApplicationCodeAsync(() => Load(copy));
+            SetProblem(problem, error);
+            SetLoaded();
+        }
+    }
+
+    // The health check can be public. So only the log gets the exception, which can contain values.
+    private (string Problem, Exception? Error) Load(SharedDataCopy copy)
+    {
+        if (copy.IsPrivate)
+        {
+            return (
+                $"{Subject} lacks the label {SharedConfigs.Label}=true, so this host keeps its values. Create it with this label",
+                null
+            );
+        }
+
+        try
+        {
+            if (copy.Items.Count == 0)
+            {
+                SharingLog.ConfigMissing(Logger, Config);
+                source.Replace(ByteString.CopyFromUtf8("{}"));
+            }
+            else
+            {
+                (string version, ByteString json) = copy.Items.First();
+                source.Replace(json);
+                SharingLog.ConfigLoaded(Logger, version);
+            }
+
+            return ("", null);
+        }
+        catch (AggregateException e)
+        {
+            return ($"the application has thrown an exception for the new values of {Subject}. Read the log, and correct them", e);
+        }
+        catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or ArgumentException)
+        {
+            return (
+                $"{Subject} is not a valid JSON object, so this host keeps its values. Run 'swarmctl config update {Config} --file FILE'",
+                e
+            );
+        }
+    }
+}

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Grpc.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
+using Swarm.Core;
+
+namespace Swarm.Hosting;
+
+/// <summary>Keeps a local copy of the Data Protection keys, or of one shared config. It starts after the node. Thread-safe.</summary>
+#pragma warning disable CA1001 // A host can stop its services after it has disposed them. The token source has no timer.
+internal abstract class SharedDataFollower : IHostedLifecycleService
+#pragma warning restore CA1001
+{
+    /// <summary>How long the application waits for the cluster. This is enough for an election.</summary>
+    protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
+    // A manager responds to a long poll within 12 seconds.
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(20);
+
+    private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _stop = new();
+    private readonly SwarmNode _node;
+    private readonly IMailboxFactory _mailboxes;
+    private readonly Mailbox _mailbox;
+    private volatile SharedDataCopy? _copy;
+    private volatile string _problem = "";
+    private Task _following = Task.CompletedTask;
+    private Task? _startWait;
+    private bool _isFailing;
+
+    /// <summary>Creates a follower.</summary>
+    /// <param name="services">The services of the application.</param>
+    /// <param name="config">The name of the config. Empty for the keys.</param>
+    protected SharedDataFollower(IServiceProvider services, string config)
+    {
+        Config = config;
+        _node = services.GetRequiredService<SwarmNode>();
+        _mailboxes = services.GetRequiredService<IMailboxFactory>();
+        _mailbox = _mailboxes.Create("sharing");
+        Logger = services.GetRequiredService<ILogger<SwarmNode>>();
+        _node.AddToHealth(this);
+    }
+
+    public string Subject => Config.Length == 0 ? "the Data Protection keys" : $"the config {Config}";
+
+    /// <summary>Gets the last data from the cluster. Null while they are unknown.</summary>
+    public SharedDataCopy? Copy => _copy;
+
+    /// <summary>Gets a task that completes when the application has its first data.</summary>
+    public Task Loaded => _loaded.Task;
+
+    /// <summary>Gets the text for the health check. Empty if all is well.</summary>
+    public string Problem => _problem;
+
+    protected string Config { get; }
+
+    protected ILogger Logger { get; }
+
+    protected TimeProvider Time => _mailbox.Time;
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public virtual Task StartAsync(CancellationToken cancellationToken)
+    {
+        _following = _mailbox.RunAsync(FollowAsync);
+        _mailbox.Observe(_following);
+
+        // While the node waits for other machines, the web server must start, so that the health check can name them.
+        return _node.Status.Phase == SwarmNodePhase.Running ? StartedAsync(cancellationToken) : Task.CompletedTask;
+    }
+
+    public Task StartedAsync(CancellationToken cancellationToken) =>
+        _startWait ??= WaitUntilAsync(() => Loaded.IsCompleted, cancellationToken);
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StopAsync(CancellationToken cancellationToken)
+    {
+        _mailbox.Post(() => _stop.Cancel());
+        return WaitUntilAsync(() => _following.IsCompleted, cancellationToken);
+    }
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Waits until a condition is true, at most for <see cref="Patience"/>. Does not throw.</summary>
+    /// <returns>The last value of the condition.</returns>
+    public async Task<bool> WaitUntilAsync(Func<bool> condition, CancellationToken cancellationToken)
+    {
+        long started = Time.GetTimestamp();
+        while (!condition() && Time.GetElapsedTime(started) < Patience && !cancellationToken.IsCancellationRequested)
+        {
+            await Task.Delay(CheckInterval, Time, CancellationToken.None);
+        }
+
+        return condition();
+    }
+
+    /// <summary>Stores a key in the cluster.</summary>
+    /// <param name="key">The XML of the key.</param>
+    /// <param name="onlyIfVersion">If it is not empty, and the cluster has another version of the keys, nothing is stored.</param>
+    /// <exception cref="SwarmException">The key was rejected, or no leader has responded.</exception>
+    public Task AddKeyAsync(ByteString key, string onlyIfVersion) =>
+        _mailbox.RunAsync(async () =>
+        {
+            var request = new AddSharedKeyRequest { Data = key, OnlyIfVersion = onlyIfVersion };
+            await using var connection = new SharingConnection(_node, Time);
+            await connection.CallAsync(
+                (invoker, end) => new SharedKeys.SharedKeysClient(invoker).AddAsync(request, cancellationToken: end).ResponseAsync,
+                CallTimeout,
+                Patience,
+                _stop.Token
+            );
+        });
+
+    /// <summary>
+    /// Gives the data to the application. Runs after each change, and otherwise about every ten seconds, one call at a time.
+    /// </summary>
+    protected abstract Task ApplyAsync(SharedDataCopy copy, bool isNew);
+
+    protected void SetLoaded() => _loaded.TrySetResult();
+
+    protected void SetProblem(string problem, Exception? error = null)
+    {
+        if (problem.Length > 0 && problem != _problem)
+        {
+            SharingLog.SharedDataUnusable(Logger, problem, error);
+        }
+
+        _problem = problem;
+    }
+
+    /// <summary>Runs code of the application outside of the mailbox, because it can block.</summary>
+    protected async Task<T> RunApplicationCodeAsync<T>(Func<T> code)
+    {
+        T? result = default;
+        await _mailboxes.RunApplicationCodeAsync("shared-data", () =>
+        {
+            result = code();
+            return Task.CompletedTask;
+        });
+        return result!;
+    }
+
+    private async Task FollowAsync()
+    {
+        await using var connection = new SharingConnection(_node, Time);
+        try
+        {
+            while (!_stop.IsCancellationRequested)
+            {
+                bool isNew = await PollAsync(connection);
+                if (_copy is { } copy)
+                {
+                    await ApplyAsync(copy, isNew);
+                }
+            }
+        }
+        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
+        {
+            // The application keeps its copy until it ends.
+        }
+    }
+
+    // Returns whether the copy has changed.
+    private async Task<bool> PollAsync(SharingConnection connection)
+    {
+        string known = _copy?.Version ?? "";
+        TimeSpan timeout = _copy is null ? CallTimeout : PollTimeout;
+        try
+        {
+            SharedDataCopy read = await connection.CallAsync(
+                (invoker, end) => ReadAsync(invoker, known, end),
+                timeout,
+                2 * PollTimeout,
+                _stop.Token
+            );
+            _isFailing = false;
+            if (read.Version != known)
+            {
+                _copy = read;
+                return true;
+            }
+        }
+        catch (SwarmException e)
+        {
+            if (!_isFailing)
+            {
+                SharingLog.SharedDataNotRead(Logger, Subject, e.Message);
+            }
+
+            _isFailing = true;
+        }
+
+        return false;
+    }
+
+    private async Task<SharedDataCopy> ReadAsync(CallInvoker invoker, string knownVersion, CancellationToken end)
+    {
+        var request = new ReadSharedDataRequest { Config = Config, KnownVersion = knownVersion };
+        using AsyncServerStreamingCall<SharedDataCopy> call = new SharedData.SharedDataClient(invoker).Read(
+            request,
+            cancellationToken: end
+        );
+        SharedDataCopy? copy = null;
+        while (await call.ResponseStream.MoveNext(end))
+        {
+            copy = call.ResponseStream.Current;
+        }
+
+        return copy ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the manager has ended the call without a response");
+    }
+}

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+
+namespace Swarm.Hosting;
+
+/// <summary>Log messages of Data Protection keys and shared configs. Event ids and names are part of the public contract.</summary>
+internal static partial class SharingLog
+{
+    [LoggerMessage(EventId = 85, Level = LogLevel.Information, Message = "uses the config {Config}")]
+    public static partial void ConfigLoaded(ILogger logger, string config);
+
+    [LoggerMessage(
+        EventId = 86,
+        Level = LogLevel.Information,
+        Message = "the cluster has no config {Config}, so the other sources of the configuration apply"
+    )]
+    public static partial void ConfigMissing(ILogger logger, string config);
+
+    [LoggerMessage(EventId = 87, Level = LogLevel.Error, Message = "{Problem}")]
+    public static partial void SharedDataUnusable(ILogger logger, string problem, Exception? error);
+
+    [LoggerMessage(
+        EventId = 88,
+        Level = LogLevel.Warning,
+        Message = "cannot read {Subject} from the cluster. The host keeps what it has, and tries again: {Reason}"
+    )]
+    public static partial void SharedDataNotRead(ILogger logger, string subject, string reason);
+
+    [LoggerMessage(
+        EventId = 89,
+        Level = LogLevel.Warning,
+        Message = "the state directory {Directory} is not on a volume. If all managers are replaced at once, the Data Protection keys are "
+            + "lost, with all logins and protected data. Mount a volume there, and create backups"
+    )]
+    public static partial void KeysCanBeLost(ILogger logger, string directory);
+}

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// The gRPC service that sends <see cref="SharedObjects"/> to hosts, with long polling. Each manager executes it. Thread-safe.
+/// </summary>
+internal sealed class SharedDataService(StoreWriter writer, Func<CancellationToken, Task<StoreView>> read, TimeProvider time)
+    : SharedData.SharedDataBase
+{
+    // With its next call, the host notices a manager that has lost the others.
+    private static readonly TimeSpan PollTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan QuorumTimeout = TimeSpan.FromSeconds(2);
+
+    public override async Task Read(
+        ReadSharedDataRequest request,
+        IServerStreamWriter<SharedDataCopy> responseStream,
+        ServerCallContext context
+    )
+    {
+        SharedDataCopy copy = await ReadCurrentAsync(request, context.CancellationToken) ?? ReadWithoutQuorum(request);
+        if (copy.Version == request.KnownVersion)
+        {
+            copy = await WaitForChangeAsync(request, context.CancellationToken);
+        }
+
+        await responseStream.WriteAsync(copy);
+    }
+
+    private static SharedDataCopy Select(IStoreReader state, ReadSharedDataRequest request) =>
+        request.Config.Length == 0 ? SharedObjects.GetKeys(state) : SharedObjects.GetConfig(state, request.Config);
+
+    // Returns null if there is no quorum.
+    private async Task<SharedDataCopy?> ReadCurrentAsync(ReadSharedDataRequest request, CancellationToken cancellationToken)
+    {
+        using var limit = new CancellationTokenSource(QuorumTimeout, time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        try
+        {
+            return Select(await read(end.Token), request);
+        }
+        catch (Exception e) when (e is SwarmException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+
+    // This state can be old. So it must not replace the copy of a host, and it does not prove that there are no data.
+    private SharedDataCopy ReadWithoutQuorum(ReadSharedDataRequest request) =>
+        request.KnownVersion.Length == 0 && Select(writer.Committed, request) is { Items.Count: > 0 } earlier
+            ? earlier
+            : throw new SwarmException(SwarmErrorCode.Unavailable, "the manager reaches no quorum. Start the other managers");
+
+    private async Task<SharedDataCopy> WaitForChangeAsync(ReadSharedDataRequest request, CancellationToken cancellationToken)
+    {
+        using var limit = new CancellationTokenSource(PollTime, time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        using FeedReader feed = writer.Feed.Subscribe(ChangeFeed.DefaultCapacity, [ObjectKind.Secret, ObjectKind.Config]);
+        try
+        {
+            while (await feed.WaitAsync(end.Token) && feed.TryRead(out _))
+            {
+                SharedDataCopy copy = Select(writer.Committed, request);
+                if (copy.Version != request.KnownVersion)
+                {
+                    return copy;
+                }
+            }
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested)
+        {
+            return new SharedDataCopy { Version = request.KnownVersion };
+        }
+
+        throw new SwarmException(SwarmErrorCode.Unavailable, "the manager is stopping. Call another manager");
+    }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Selects the secrets and configs that each node can read. Their data never change, so their ids identify a version.</summary>
+internal static class SharedObjects
+{
+    // Users cannot create a name with a colon.
+    private const string KeyPrefix = "data-protection:";
+
+    /// <summary>
+    /// Gets the name of the secret for a key. It depends on the content, so that a restore adds exactly the missing keys.
+    /// </summary>
+    public static string GetKeyName(ByteString data) => KeyPrefix + Hash(data.Span);
+
+    public static SharedDataCopy GetKeys(IStoreReader state)
+    {
+        Secret[] keys = [.. state.ByNamePrefix<Secret>(KeyPrefix).Where(static secret => secret.Internal)];
+        return new SharedDataCopy
+        {
+            Version = Hash(Encoding.UTF8.GetBytes(string.Join(' ', keys.Select(static key => key.Id)))),
+            Items = { keys.ToDictionary(static key => key.Spec.Annotations.Name, static key => key.Spec.Data) },
+        };
+    }
+
+    public static SharedDataCopy GetConfig(IStoreReader state, string name)
+    {
+        var named = new Config { Spec = new ConfigSpec { Annotations = new Annotations { Name = name } } };
+        if (DataVersions.FindLatest(state, named) is not Config { Id.Length: > 0 } latest)
+        {
+            return new SharedDataCopy { Version = "missing" };
+        }
+
+        if (LabelValues.Find(latest.Spec.Annotations, SharedConfigs.Label) != "true")
+        {
+            return new SharedDataCopy { Version = "private", IsPrivate = true };
+        }
+
+        return new SharedDataCopy { Version = latest.Id, Items = { [latest.Spec.Annotations.Name] = latest.Spec.Data } };
+    }
+
+    private static string Hash(ReadOnlySpan<byte> data) => Convert.ToHexStringLower(SHA256.HashData(data).AsSpan(0, 16));
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Http;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.ServiceDiscovery.Providers;
+
+/// <summary>Sends a request of <see cref="HttpClient"/> to the owner of a key, and repeats it while the key moves.</summary>
+/// <remarks>
+/// This is no provider of endpoints, because the resolver would keep a watcher for each key. Only requests that no owner has handled are repeated,
+/// so this is safe for all methods.
+/// </remarks>
+internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHandlerBuilderFilter
+{
+    private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(250);
+
+    public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) =>
+        builder =>
+        {
+            next(builder);
+            builder.AdditionalHandlers.Insert(0, new Handler(services));
+        };
+
+    private sealed class Handler(IServiceProvider services) : DelegatingHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            request.RequestUri is { Host: KeyAddress.Host } address && services.GetService<IKeyOwnerResolver>() is { } owners
+                ? SendUntilHandledAsync(request, address, owners, cancellationToken)
+                : base.SendAsync(request, cancellationToken);
+
+        // The last kind is the ConnectTimeout of SocketsHttpHandler.
+        private static bool IsUnhandled(Exception error) =>
+            error
+                is SwarmException
+                    or HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
+                    or HttpRequestException { StatusCode: HttpStatusCode.MisdirectedRequest }
+                    or OperationCanceledException { InnerException: TimeoutException };
+
+        private async Task<HttpResponseMessage> SendUntilHandledAsync(
+            HttpRequestMessage request,
+            Uri address,
+            IKeyOwnerResolver owners,
+            CancellationToken cancellationToken
+        )
+        {
+            string claimId = KeyAddress.ReadClaimId(address.UserInfo);
+            request.Headers.Remove(KeyAddress.Header);
+            request.Headers.Add(KeyAddress.Header, address.UserInfo);
+            HttpMethod method = request.Method;
+            long started = owners.Time.GetTimestamp();
+            for (TimeSpan delay = FirstDelay; ; delay = ExponentialBackoff.GetNext(delay, MaxDelay))
+            {
+                try
+                {
+                    Uri owner = await owners.ResolveAsync(claimId, cancellationToken);
+                    request.RequestUri = new Uri(owner.GetLeftPart(UriPartial.Authority) + address.PathAndQuery);
+                    return await SendOnceAsync(request, cancellationToken);
+                }
+                catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
+                {
+                    throw new HttpRequestException(HttpRequestError.NameResolutionError, $"{claimId}: {e.Message}", e);
+                }
+                catch (Exception e) when (IsUnhandled(e))
+                {
+                    // Another method means that the owner has handled the request, and has redirected it.
+                    if (request.Method != method || owners.Time.GetElapsedTime(started) >= owners.FailoverTime)
+                    {
+                        throw new HttpRequestException(
+                            HttpRequestError.ConnectionError,
+                            $"cannot reach the owner of {claimId}: {e.Message}",
+                            e
+                        );
+                    }
+                }
+                finally
+                {
+                    request.RequestUri = address;
+                }
+
+                await Task.Delay(delay, owners.Time, cancellationToken);
+            }
+        }
+
+        private async Task<HttpResponseMessage> SendOnceAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            HttpResponseMessage response = await base.SendAsync(request, cancellationToken);
+            if (response.StatusCode != HttpStatusCode.MisdirectedRequest)
+            {
+                return response;
+            }
+
+            response.Dispose();
+            throw new HttpRequestException(
+                $"the key does not run at {request.RequestUri?.Authority}: it is starting or stopping, or its work has returned",
+                null,
+                HttpStatusCode.MisdirectedRequest
+            );
+        }
+    }
+}

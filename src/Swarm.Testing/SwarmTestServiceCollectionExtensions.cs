@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Swarm.Agent;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Hosting;
+using Swarm.Hosting.Internal;
+using Swarm.Manager;
+using Swarm.Raft.Storage;
+using Swarm.Rpc.Internal;
+using Swarm.Testing;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Prepares an application with <c>AddSwarmNode</c> for a test, for example with <c>WebApplicationFactory</c>.</summary>
+public static class SwarmTestServiceCollectionExtensions
+{
+    /// <summary>
+    /// Makes the node a new cluster of its own, in memory: it has no peers, ports or files. The start of the host ends when the node is
+    /// ready. Call this after <c>AddSwarmNode</c>, for example in <c>ConfigureTestServices</c>.
+    /// </summary>
+    /// <param name="services">The services of the application.</param>
+    /// <param name="clock">Becomes the <see cref="TimeProvider"/> of the application. Default: the registered one.</param>
+    /// <returns>The services.</returns>
+    /// <exception cref="InvalidOperationException">The application has no node.</exception>
+    /// <remarks>
+    /// Delays, retries, restarts, retention and schedules follow this clock. Raft, leases, certificates and timeouts use the real clock.
+    /// So a fake clock can stand still, or advance by a year.
+    /// </remarks>
+    public static IServiceCollection UseSwarmTestNode(this IServiceCollection services, TimeProvider? clock = null)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        if (services.All(static s => s.ServiceType != typeof(SwarmNode)))
+        {
+            throw new InvalidOperationException(
+                "The application has no node. Call UseSwarmTestNode after AddSwarmNode, in ConfigureTestServices."
+            );
+        }
+
+        if (clock is not null)
+        {
+            services.AddSingleton(clock);
+        }
+
+        var mailboxes = new ThreadPoolMailboxFactory();
+        InMemoryHost host = new InMemoryNetwork(new InMemoryNetworkOptions()).AddHost("test", mailboxes.Create("network"));
+        services.AddSingleton<IMailboxFactory>(mailboxes);
+        services.AddSingleton<INodeTransport>(new InMemoryNodeTransport(host, mailboxes.Create("services")));
+        services.AddSingleton<INodeIdentityStore>(new InMemoryNodeIdentityStore());
+        services.AddSingleton<ITaskStateStore>(static _ => new InMemoryTaskStateStore());
+        services.AddSingleton(new ManagerStateDirectory("/state", new SimulatedDisk(seed: 1)));
+        services.RemoveAll<IManagerDiscovery>();
+        services.PostConfigure<SwarmNodeOptions>(RunAlone);
+        return services.AddHostedService(static s => new TestStart(s));
+    }
+
+    private static void RunAlone(SwarmNodeOptions node)
+    {
+        node.Peers = [];
+        node.Secret = null;
+        node.Managers = null;
+        node.JoinAddress = "";
+        node.JoinToken = "";
+        node.Listen = "127.0.0.1:4242";
+        node.Advertise = "";
+        node.ListenControlApi = "";
+        node.IsClusterOptional = false;
+        node.Availability = NodeSpec.Types.Availability.Active;
+
+        // Parallel tests can pause a process for seconds.
+        node.LeaseDuration = ClaimLimits.MaxLeaseDuration;
+    }
+
+    private sealed class TestStart(IServiceProvider services) : IHostedLifecycleService
+    {
+        public Task StartingAsync(CancellationToken cancellationToken)
+        {
+            TimeProvider clock = services.GetRequiredService<TimeProvider>();
+            SwarmManagerOptions manager = services.GetService<SwarmManagerOptions>()
+                ?? services.GetRequiredService<IOptions<SwarmManagerOptions>>().Value;
+            manager.WrapStoreMailbox(mailbox => new ControllerMailbox(mailbox, clock));
+            return Task.CompletedTask;
+        }
+
+        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StartedAsync(CancellationToken cancellationToken) => HostReadiness.WaitAsync(services, cancellationToken);
+
+        public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

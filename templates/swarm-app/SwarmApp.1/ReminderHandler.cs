@@ -1,0 +1,14 @@
+namespace SwarmApp._1;
+
+/// <summary>A request of a job. The cluster stores it as JSON.</summary>
+public sealed record SendReminder(int Order);
+
+/// <summary>Runs each request at least once, on any host. Replace it by your own job.</summary>
+public sealed class ReminderHandler : IJobHandler<SendReminder>
+{
+    public Task HandleAsync(SendReminder request, JobAttempt attempt, CancellationToken cancellationToken)
+    {
+        attempt.Result = $"sent the reminder for order {request.Order}";
+        return Task.CompletedTask;
+    }
+}

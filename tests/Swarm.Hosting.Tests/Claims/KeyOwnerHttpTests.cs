@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
+using Swarm.Core.Internal;
+
+namespace Swarm.Hosting.Tests.Claims;
+
+/// <summary>Calls the owners of keys with real web servers.</summary>
+public sealed class KeyOwnerHttpTests : IDisposable
+{
+    private readonly TemporaryDirectory _temporary = new();
+    private int _calls;
+
+    public void Dispose() => _temporary.Dispose();
+
+    [Fact]
+    public async Task Requests_ReachTheOwner_AlsoWhileItsKeysMove()
+    {
+        await using WebApplication first = await StartAsync("first", join: null);
+        await using WebApplication second = await StartAsync("second", first.Services.GetRequiredService<SwarmNode>());
+        IKeySet<Idle> keys = first.Services.GetRequiredService<IKeySet<Idle>>();
+        using HttpClient http = first.Services.GetRequiredService<IHttpClientFactory>().CreateClient();
+        string[] names = ["acme.com", "ACME.com", "evil.example/@x?y#z", "m\u00fcller \U0001F600"];
+        await keys.SetAsync(names);
+
+        string[] owners = await Task.WhenAll(names.Select(PostAsync));
+        Assert.Equal(names.Select(key => keys.FindOwner(key)!.Hostname), owners);
+        Assert.Contains("second", owners);
+
+        using var misdirected = new HttpRequestMessage(HttpMethod.Post, $"{first.Urls.Single()}/owner");
+        misdirected.Headers.Add(KeyAddress.Header, keys.GetUri(names[Array.IndexOf(owners, "second")]).UserInfo);
+        using HttpResponseMessage rejected = await http.SendAsync(misdirected);
+        Assert.Equal((HttpStatusCode.MisdirectedRequest, names.Length), (rejected.StatusCode, _calls));
+
+        await second.StopAsync();
+        Assert.All(await Task.WhenAll(names.Select(PostAsync)), static owner => Assert.Equal("first", owner));
+
+        HttpRequestException missing = await Assert.ThrowsAsync<HttpRequestException>(() => PostAsync("unknown"));
+        Assert.Equal("key/tenant/unknown: the key does not exist. Add it first", missing.Message);
+        await first.StopAsync();
+
+        async Task<string> PostAsync(string key)
+        {
+            using var content = new StringContent(key);
+            using HttpResponseMessage response = await http.PostAsync(keys.GetUri(key, "/owner"), content);
+            return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
+        }
+    }
+
+    [Theory]
+    [InlineData("https://*:443 http://[::]:8080 http://+:9090", 0, "8080 False")]
+    [InlineData("http://unix:/run/app.sock https://localhost:5001", 0, "5001 True")]
+    [InlineData("http://*:80 https://*:443", 443, "443 True")]
+    [InlineData("http://*:80", 8080, "8080 False")]
+    [InlineData("http://unix:/run/app.sock", 0, " ")]
+    public void Port_IsSelectedFromTheAddresses(string addresses, int option, string expected)
+    {
+        WebEndpoint? selected = OwnWebServer.Select(addresses.Split(' '), option);
+
+        Assert.Equal(expected, $"{selected?.Port} {selected?.IsHttps}");
+    }
+
+    private async Task<WebApplication> StartAsync(string name, SwarmNode? join)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        builder.Services.AddServiceDiscovery().AddSwarmEndpoints().ConfigureHttpClientDefaults(static http => http.AddServiceDiscovery());
+        builder
+            .Services.AddSwarmNode(node =>
+            {
+                node.Hostname = name;
+                node.StateDirectory = _temporary.At(name);
+                node.LeaseDuration = ClaimLimits.MaxLeaseDuration;
+                node.JoinAddress = join?.Manager!.ManagerStatuses.Members[0].Addr ?? "";
+                node.JoinToken = join is null ? "" : NodeKit.WorkerToken(join);
+            })
+            .AddKeyedWork<Idle>("tenant");
+        WebApplication app = builder.Build();
+        app.MapPost("/owner", async (HttpRequest request, IKeySet<Idle> keys) =>
+        {
+            Interlocked.Increment(ref _calls);
+            using var body = new StreamReader(request.Body);
+            return keys.FindLocal(await body.ReadToEndAsync()) is null ? "nobody" : name;
+        });
+        await app.StartAsync();
+
+        // A call waits for the lease of its host.
+        await app.Services.GetRequiredService<IKeySet<Idle>>().ListAsync();
+        return app;
+    }
+
+    private sealed class Idle : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => new TaskCompletionSource().Task.WaitAsync(stoppingToken);
+    }
+}

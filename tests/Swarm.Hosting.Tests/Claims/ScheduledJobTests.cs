@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Hosting.Tests.Hosts;
+using Swarm.Manager;
+using Swarm.Runtime;
+using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
+
+namespace Swarm.Hosting.Tests.Claims;
+
+/// <summary>Tests jobs with planned times on complete hosts. The simulated time starts at midnight, UTC.</summary>
+public sealed class ScheduledJobTests : IDisposable
+{
+    private const string Job = "job/invoices";
+    private const string EachMinute = "* * * * *";
+
+    private readonly ClaimWorld _world = new();
+
+    private IEnumerable<string> Started => _world.Mails.Select(static run => run.To);
+
+    private ScheduleStatus Schedule => ClaimRecords.FindWork(_world.State, Job)!.Schedule;
+
+    private IEnumerable<Outcome> Outcomes => Schedule.History.Select(static entry => entry.Outcome);
+
+    public void Dispose() => _world.Dispose();
+
+    // Hangfire#1738
+    [Fact]
+    public void ThreeHosts_RunATimeOnce_InItsTimeZone()
+    {
+        _world.Application = static node => node.AddJob<Invoices>("invoices", "1 1 * * *", "Europe/Vienna");
+        _world.Start().RunFor(70);
+
+        Assert.Equal(["00:01"], Started);
+        Assert.Equal("2026-01-01T00:01Z", _world.Mails[0].Attempt.Id);
+        Assert.Equal("2026-01-01 00:01 UTC: ran (run 1)", ScheduleRecords.Describe(Assert.Single(Schedule.History)));
+    }
+
+    // Hangfire#728, #1373 and #178; meteor-synced-cron#72
+    [Fact]
+    public void NewSchedule_ReplacesTheOldOne_AndRunsNoPastTime()
+    {
+        Start("1,4 * * * *").RunFor(150);
+
+        Declare("2,3 * * * *");
+        _world.AddHost();
+        _world.RunFor(120);
+
+        Assert.Equal(["00:01", "00:03"], Started);
+    }
+
+    // Hangfire#1591
+    [Fact]
+    public void AllHostsWereOff_OnlyTheLastTimeRuns()
+    {
+        Start(EachMinute);
+
+        Restart(offSeconds: 3_600);
+
+        Assert.Equal(["01:00"], Started);
+        Assert.Equal([Outcome.Missed, Outcome.Ran], Outcomes);
+    }
+
+    // Hangfire#1025
+    [Fact]
+    public void LongRun_SkipsPlannedTimes_AndDelaysATriggeredRun()
+    {
+        _world.OnMail = static run => run.WorkAsync(run.To.Length > 0 ? 90 : 1);
+        Start(EachMinute).RunFor(70);
+
+        _world.Call(0, static async c => await c.Jobs.WaitAsync<Invoices>(await c.Jobs.TriggerAsync<Invoices>()));
+
+        Assert.Equal(["00:01", ""], Started);
+        Assert.True(_world.Mails[1].Started >= _world.Mails[0].Started.AddSeconds(90));
+        Assert.Equal([Outcome.Ran, Outcome.Skipped], Outcomes);
+    }
+
+    // Hangfire.Azure.ServiceBusQueue#14
+    [Fact]
+    public void Restarts_StartNoRun_AndAnInterruptedRunUsesNoRetry()
+    {
+        _world.OnMail = static async run =>
+            await run.WorkAsync(60)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        Start("1 * * * *").RunFor(70);
+
+        Restart();
+        Restart();
+        _world.RunFor(60);
+        Restart();
+
+        Assert.Equal(["00:01", "00:01", "00:01"], Started);
+        Assert.Equal([Outcome.Ran], Outcomes);
+    }
+
+    // Hangfire#2155 and #2196
+    [Fact]
+    public void RemovedFromTheCode_AddsNoRequests_AndSaysWhy()
+    {
+        Start(EachMinute);
+        _world.Application = static node => node.AddLocks();
+
+        Restart();
+        _world.RunFor(130);
+
+        Assert.Empty(_world.Claims(Job));
+        Assert.EndsWith("missed, because no running host had the code of the job", Schedule.Problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void FailedRun_IsAProblem_UntilItsRetrySucceeds()
+    {
+        _world.OnMail = static _ => throw new IOException("no paper");
+        Start("1 * * * *").RunFor(70);
+        Assert.EndsWith("failed (run 1), because IOException: no paper", Schedule.Problem, StringComparison.Ordinal);
+        Assert.Equal("schedule", Assert.Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now)).Key.Kind);
+
+        _world.OnMail = static _ => Task.CompletedTask;
+        _world.Call(0, static c => c.Jobs.RetryAsync<Invoices>("2026-01-01T00:01Z"));
+        _world.RunFor(1);
+
+        Assert.Equal([Outcome.Ran], Outcomes);
+        Assert.Empty(Schedule.Problem);
+    }
+
+    [Fact]
+    public void JobThatAlwaysFails_KeepsOnlyTheRequestsOfItsHistory()
+    {
+        _world.OnMail = static _ => throw new IOException("no paper");
+
+        Start(EachMinute).RunFor(23 * 60);
+
+        Assert.Equal((23, ScheduleHistory.MaxEntries), (_world.Mails.Count, _world.Claims(Job).Length));
+    }
+
+    [Fact]
+    public void Pause_SurvivesARestart_AndItsTimesNeverRun()
+    {
+        Start(EachMinute).Call(0, static c => c.Jobs.PauseAsync<Invoices>());
+        Restart();
+        _world.RunFor(60);
+
+        _world.Call(0, static c => c.Jobs.ResumeAsync<Invoices>());
+        _world.RunFor(60);
+
+        Assert.Equal(["00:02"], Started);
+    }
+
+    [Theory]
+    [InlineData("invoices", "nightly", "UTC", "is not a cron expression")]
+    [InlineData("invoices", EachMinute, "Mars", "is unknown on this machine")]
+    [InlineData("my job", EachMinute, "UTC", "cannot be the name")]
+    public void InvalidValues_AreRejected(string name, string cron, string zone, string expected)
+    {
+        ISwarmBuilder node = new ServiceCollection().AddSwarmNode();
+
+        Assert.Contains(
+            expected,
+            Assert.Throws<ArgumentException>(() => node.AddJob<Invoices>(name, cron, zone)).Message,
+            StringComparison.Ordinal
+        );
+    }
+
+    private void Declare(string cron) =>
+        _world.Application = node => node.AddJob<Invoices>("invoices", cron, configure: static job => job.Retries = 0);
+
+    private ClaimWorld Start(string cron)
+    {
+        Declare(cron);
+        return _world.Start(hosts: 1);
+    }
+
+    private void Restart(double offSeconds = 0)
+    {
+        _world.Stop(_world.Hosts[0]);
+        _world.RunFor(offSeconds);
+        _world.Start(_world.Hosts[0]);
+        _world.RunFor(10);
+    }
+
+    private sealed class Invoices(ClaimWorld world, SimulatedMachine host, JobAttempt attempt) : SimulatedService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
+            new MailHandler(world, host).HandleAsync(new Mail($"{attempt.PlannedTime:HH:mm}"), attempt, stoppingToken);
+    }
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
+
+namespace Swarm.Hosting.Tests.Hosts;
+
+/// <summary>Checks a schedule for each minute: no planned time runs twice, and each one has run or was reported.</summary>
+/// <param name="hasCompleted">Gets whether the code of a run has really completed.</param>
+internal sealed class ScheduleRules(Func<PlannedRun, bool> hasCompleted)
+{
+    // The planned times that have started a run, and all reports about planned times.
+    private readonly Dictionary<DateTimeOffset, PlannedRun> _runs = [];
+    private readonly HashSet<(DateTimeOffset First, DateTimeOffset Last)> _reported = [];
+    private DateTimeOffset? _firstPlanned;
+    private ScheduleStatus? _schedule;
+
+    public string? Observe(ScheduleStatus stored)
+    {
+        _schedule = stored;
+        foreach (PlannedRun entry in stored.History)
+        {
+            DateTimeOffset first = entry.Times.First.ToDateTimeOffset();
+            DateTimeOffset last = entry.Times.Last.ToDateTimeOffset();
+            _reported.Add((first, last));
+            _firstPlanned ??= first;
+            if (entry.Outcome is Outcome.Running or Outcome.Ran or Outcome.Failed)
+            {
+                if (_runs.TryGetValue(first, out PlannedRun? known) && known.Run != entry.Run)
+                {
+                    return $"the planned time {first:u} has started the runs {known.Run} and {entry.Run}";
+                }
+
+                _runs[first] = entry;
+            }
+
+            if (entry.Outcome == Outcome.Ran && !hasCompleted(entry))
+            {
+                return $"the history says that {first:u} ran, but run {entry.Run} has never completed";
+            }
+        }
+
+        return null;
+    }
+
+    public string? FindLostRun(DateTimeOffset faultsEnded, DateTimeOffset now)
+    {
+        DateTimeOffset last = now.AddTicks(-(now.Ticks % TimeSpan.TicksPerMinute));
+        if (last <= faultsEnded || _runs.GetValueOrDefault(last)?.Outcome != Outcome.Ran)
+        {
+            return $"the planned time {last:u} has not run: {_schedule}";
+        }
+
+        for (DateTimeOffset planned = last; planned >= _firstPlanned && planned >= last.Date; planned = planned.AddMinutes(-1))
+        {
+            if (!_reported.Any(range => range.First <= planned && planned <= range.Last))
+            {
+                return $"the planned time {planned:u} has neither run, nor was it reported: {_schedule}";
+            }
+        }
+
+        return null;
+    }
+}
