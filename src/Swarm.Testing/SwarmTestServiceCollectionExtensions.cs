@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Http;
 using Microsoft.Extensions.Options;
 using Swarm.Agent;
 using Swarm.Api;
@@ -46,12 +50,13 @@ public static class SwarmTestServiceCollectionExtensions
         }
 
         var mailboxes = new ThreadPoolMailboxFactory();
-        InMemoryHost host = new InMemoryNetwork(new InMemoryNetworkOptions()).AddHost("test", mailboxes.Create("network"));
+        InMemoryHost host = new InMemoryNetwork(new InMemoryNetworkOptions()).AddHost("127.0.0.1", mailboxes.Create("network"));
         services.AddSingleton<IMailboxFactory>(mailboxes);
         services.AddSingleton<INodeTransport>(new InMemoryNodeTransport(host, mailboxes.Create("services")));
         services.AddSingleton<INodeIdentityStore>(new InMemoryNodeIdentityStore());
         services.AddSingleton<ITaskStateStore>(static _ => new InMemoryTaskStateStore());
         services.AddSingleton(new ManagerStateDirectory("/state", new SimulatedDisk(seed: 1)));
+        services.AddSingleton<IHttpMessageHandlerBuilderFilter, TestServerKeyFilter>();
         services.RemoveAll<IManagerDiscovery>();
         services.PostConfigure<SwarmNodeOptions>(RunAlone);
         return services.AddHostedService(static s => new TestStart(s));
@@ -66,6 +71,7 @@ public static class SwarmTestServiceCollectionExtensions
         node.JoinToken = "";
         node.Listen = "127.0.0.1:4242";
         node.Advertise = "";
+        node.HttpPort = 0;
         node.ListenControlApi = "";
         node.IsClusterOptional = false;
         node.Availability = NodeSpec.Types.Availability.Active;
@@ -82,6 +88,11 @@ public static class SwarmTestServiceCollectionExtensions
             SwarmManagerOptions manager = services.GetService<SwarmManagerOptions>()
                 ?? services.GetRequiredService<IOptions<SwarmManagerOptions>>().Value;
             manager.WrapStoreMailbox(mailbox => new ControllerMailbox(mailbox, clock));
+            if (services.GetService<IServer>() is TestServer server)
+            {
+                server.Features.Set<IServerAddressesFeature>(new ServerAddressesFeature { Addresses = { server.BaseAddress.AbsoluteUri } });
+            }
+
             return Task.CompletedTask;
         }
 

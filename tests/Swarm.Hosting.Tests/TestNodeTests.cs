@@ -79,6 +79,30 @@ public sealed class TestNodeTests
     }
 
     [Fact]
+    public async Task Schedule_ClockStopsAtThePlannedTime_TheRunCanBeAwaited()
+    {
+        await using var shop = new Shop { HasSchedule = true };
+        using HttpClient http = shop.CreateClient();
+
+        for (int day = 1; day <= 3; day++)
+        {
+            shop.Clock.SetUtcNow(new DateTimeOffset(2000, 1, day, 3, 30, 0, TimeSpan.Zero));
+            await shop.Jobs.WaitAsync<Report>($"2000-01-0{day}T03:30Z").WaitAsync(TestLimits.Hang);
+            Assert.Equal("report", await shop.NextAsync());
+        }
+    }
+
+    [Fact]
+    public async Task OwnerOfAKey_IsReachedInTheTestServer()
+    {
+        await using var shop = new Shop();
+        IKeySet<Tenant> tenants = shop.Get<IKeySet<Tenant>>();
+        await tenants.AddAsync("acme");
+
+        Assert.Equal("Healthy", await shop.Get<HttpClient>().GetStringAsync(tenants.GetUri("acme", "/health")));
+    }
+
+    [Fact]
     public async Task Clock_AdvancesByYears_TheHostLosesNothing()
     {
         await using var shop = new Shop();
@@ -135,6 +159,7 @@ public sealed class TestNodeTests
         private void AddApplication(IServiceCollection services)
         {
             services.AddSingleton(_events.Writer).AddFixedIds().AddHealthChecks().AddSwarmNode();
+            services.AddHttpClient().AddServiceDiscovery().AddSwarmEndpoints();
             Runtime.ISwarmBuilder node = services
                 .AddSwarmNode(static node =>
                 {

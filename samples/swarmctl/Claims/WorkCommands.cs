@@ -283,7 +283,10 @@ internal static class WorkCommands
             ("Since", c => Human.Ago(Timestamp.FromDateTimeOffset(DateTimeOffset.FromUnixTimeMilliseconds(c.SinceMs)), now)),
             ("Failures", static c => Format(c.Failures)),
             ("Error", static c => c.Error)
-        );
+        ).AddColumn("Not Before", claims.Select(GetEndOfDelay), claims.Any(static c => c.DelayMs > 0));
+
+    private static string GetEndOfDelay(Claim claim) =>
+        claim.DelayMs > 0 ? Human.FormatTime(DateTimeOffset.FromUnixTimeMilliseconds(claim.SinceMs + claim.DelayMs).ToTimestamp()) : "";
 
     private static Struct ToMessage(WorkSummary work) =>
         Structs.Of(

@@ -57,6 +57,11 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
 
     private static void RequireVersion(ActionRequest request, ActionPreview preview)
     {
+        if (request.Version is null)
+        {
+            throw new SwarmException(SwarmErrorCode.OutOfSequence, "the request has no version. Get a preview first, and send its version");
+        }
+
         if (request.Version != preview.Version)
         {
             throw new SwarmException(SwarmErrorCode.OutOfSequence, Changed);

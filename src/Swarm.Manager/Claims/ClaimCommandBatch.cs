@@ -111,7 +111,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
 
                 break;
             default:
-                throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(sent.Work)} has no action {command.Action}");
+                throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(sent.Work)} has no action {command.Action}. Select a job");
         }
 
         return Success;

@@ -9,8 +9,8 @@ namespace Swarm.ServiceDiscovery.Providers;
 
 /// <summary>Sends a request of <see cref="HttpClient"/> to the owner of a key, and repeats it while the key moves.</summary>
 /// <remarks>
-/// This is no provider of endpoints, because the resolver would keep a watcher for each key. Only requests that no owner has handled are repeated,
-/// so this is safe for all methods.
+/// This is no provider of endpoints, because the resolver would keep a watcher for each key. A request that an owner may have handled is
+/// repeated only with GET and HEAD.
 /// </remarks>
 internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHandlerBuilderFilter
 {
@@ -39,6 +39,8 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
                     or HttpRequestException { StatusCode: HttpStatusCode.MisdirectedRequest }
                     or OperationCanceledException { InnerException: TimeoutException };
 
+        private static bool IsBrokenConnection(Exception error) => error is HttpRequestException { InnerException: IOException };
+
         private async Task<HttpResponseMessage> SendUntilHandledAsync(
             HttpRequestMessage request,
             Uri address,
@@ -63,7 +65,7 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
                 {
                     throw new HttpRequestException(HttpRequestError.NameResolutionError, $"{claimId}: {e.Message}", e);
                 }
-                catch (Exception e) when (IsUnhandled(e))
+                catch (Exception e) when (IsUnhandled(e) || (IsBrokenConnection(e) && (method == HttpMethod.Get || method == HttpMethod.Head)))
                 {
                     // Another method means that the owner has handled the request, and has redirected it.
                     if (request.Method != method || owners.Time.GetElapsedTime(started) >= owners.FailoverTime)
@@ -74,6 +76,11 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
                             e
                         );
                     }
+                }
+                catch (HttpRequestException e) when (IsBrokenConnection(e))
+                {
+                    string message = $"the connection to the owner of {claimId} broke. It may have handled the request: repeat it only if it is idempotent";
+                    throw new HttpRequestException(e.HttpRequestError, message, e);
                 }
                 finally
                 {

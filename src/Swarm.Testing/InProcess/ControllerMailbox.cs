@@ -45,7 +45,7 @@ internal sealed class ControllerMailbox(Mailbox inner, TimeProvider clock) : Wra
     private void CatchUp()
     {
         DateTimeOffset now = clock.GetUtcNow();
-        for (int step = 0; step < MaxSteps && _time.ControllerTimer is { Due: { } due } timer && due < now; step++)
+        for (int step = 0; step < MaxSteps && _time.ControllerTimer is { Due: { } due } timer && due <= now; step++)
         {
             _time.Set(due);
             timer.Fire();

@@ -53,6 +53,23 @@ public sealed class KeyOwnerHttpTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task ConnectionBreaks_OnlyAGetIsRepeated()
+    {
+        await using WebApplication app = await StartAsync("first", join: null);
+        IKeySet<Idle> keys = app.Services.GetRequiredService<IKeySet<Idle>>();
+        using HttpClient http = app.Services.GetRequiredService<HttpClient>();
+        using var content = new StringContent("order");
+        await keys.AddAsync("acme");
+
+        HttpRequestException broken = await Assert.ThrowsAsync<HttpRequestException>(() => http.PostAsync(keys.GetUri("acme", "/breaks"), content));
+        Assert.Contains("key/tenant/acme broke", broken.Message, StringComparison.Ordinal);
+        Assert.Equal(1, _calls);
+
+        await http.GetStringAsync(keys.GetUri("acme", "/breaks"));
+        await app.StopAsync();
+    }
+
     [Theory]
     [InlineData("https://*:443 http://[::]:8080 http://+:9090", 0, "8080 False")]
     [InlineData("http://unix:/run/app.sock https://localhost:5001", 0, "5001 True")]
@@ -88,6 +105,14 @@ public sealed class KeyOwnerHttpTests : IDisposable
             Interlocked.Increment(ref _calls);
             using var body = new StreamReader(request.Body);
             return keys.FindLocal(await body.ReadToEndAsync()) is null ? "nobody" : name;
+        });
+        app.Map("/breaks", (HttpContext http) =>
+        {
+            // HttpClient itself repeats some requests up to three times.
+            if (Interlocked.Increment(ref _calls) <= 6)
+            {
+                http.Abort();
+            }
         });
         await app.StartAsync();
 

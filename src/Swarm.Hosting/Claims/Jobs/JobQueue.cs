@@ -65,7 +65,7 @@ internal sealed class JobQueue(ClaimRunner runner, IEnumerable<ClaimWork> work, 
                     throw new SwarmException(
                         SwarmErrorCode.NotFound,
                         $"{ClaimIds.Describe(GetJob<TRequest>().Offer.Work)} has no request '{id}'. Only a request with EnqueueOptions.Id "
-                            + "stays after its end, for JobOptions.Retention. Set an id, or use RunAsync"
+                            + "stays after its end, for JobOptions.Retention. Set an id, or use RunAsync. A planned run exists from its time on"
                     );
                 case State.Succeeded:
                     return claim.Data.ToStringUtf8();

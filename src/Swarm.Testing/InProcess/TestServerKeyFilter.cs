@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.TestHost;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Http;
+using Swarm.Core.Internal;
+
+namespace Swarm.Testing;
+
+/// <summary>Sends requests for the owner of a key to the test server, which has no port. Other requests use the network.</summary>
+internal sealed class TestServerKeyFilter(IServiceProvider services) : IHttpMessageHandlerBuilderFilter
+{
+    public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) =>
+        builder =>
+        {
+            next(builder);
+            builder.AdditionalHandlers.Add(new Handler(services));
+        };
+
+    private sealed class Handler(IServiceProvider services) : DelegatingHandler
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            if (!request.Headers.Contains(KeyAddress.Header) || services.GetService<IServer>() is not TestServer server)
+            {
+                return await base.SendAsync(request, cancellationToken);
+            }
+
+            using var invoker = new HttpMessageInvoker(server.CreateHandler());
+            return await invoker.SendAsync(request, cancellationToken);
+        }
+    }
+}
