@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.CodeAnalysis;
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -18,8 +17,6 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds work that belongs to one host at a time: leader-only work, keys, requests of jobs, and locks.</summary>
 public static class SwarmBuilderClaimExtensions
 {
-    private const string JsonReflection = "JSON needs reflection here. Use the overload with a JsonTypeInfo.";
-
     /// <summary>
     /// Adds a hosted service that runs on at most one node at a time. All nodes of the cluster can run it: managers and workers. Dependency
     /// injection creates the service again for each term. Its constructor can request a <see cref="LeaderTerm"/>.
@@ -111,8 +108,8 @@ public static class SwarmBuilderClaimExtensions
     /// </param>
     /// <returns>The builder.</returns>
     /// <exception cref="ArgumentException">The name is not valid, or another job has this name or type.</exception>
-    [RequiresUnreferencedCode(JsonReflection)]
-    [RequiresDynamicCode(JsonReflection)]
+    [RequiresUnreferencedCode(RequestJson.NeedsReflection)]
+    [RequiresDynamicCode(RequestJson.NeedsReflection)]
     public static ISwarmBuilder AddJob<TRequest, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
         Action<JobOptions>? configure = null,
@@ -120,13 +117,7 @@ public static class SwarmBuilderClaimExtensions
     )
         where THandler : class, IJobHandler<TRequest>
     {
-        // By default, JSON omits fields, and accepts a missing parameter. A handler would silently get null or 0.
-        var json = new JsonSerializerOptions(JsonSerializerOptions.Default)
-        {
-            IncludeFields = true,
-            RespectRequiredConstructorParameters = true,
-        };
-        return builder.AddJob<TRequest, THandler>((JsonTypeInfo<TRequest>)json.GetTypeInfo(typeof(TRequest)), configure, name);
+        return builder.AddJob<TRequest, THandler>(RequestJson.Create<TRequest>(), configure, name);
     }
 
     /// <summary>Adds a queue of requests with your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
@@ -274,7 +265,7 @@ public static class SwarmBuilderClaimExtensions
         SwarmNodeOptions options = services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value;
         return new ClaimRunner(
             work,
-            new ClaimConnection(node.ConnectToManagerAsync, () => node.OwnManager),
+            new ClaimConnection(node.ConnectToManagerAsync, () => FindOwnManager(node)),
             services.GetRequiredService<IMailboxFactory>(),
             services.GetRequiredService<IIdGenerator>().NewId(),
             new LeaseTimes(options.LeaseDuration),
@@ -286,6 +277,12 @@ public static class SwarmBuilderClaimExtensions
             OnProblem = problem => node.ClaimProblem = problem,
         };
     }
+
+    // A node that has failed renews no lease, so its work stops and moves.
+    private static Grpc.Core.CallInvoker? FindOwnManager(SwarmNode node) =>
+        node.HasFailed
+            ? throw new SwarmException(SwarmErrorCode.Unavailable, "the node has failed. Restart the application")
+            : node.OwnManager;
 
     private static KeyContext CreateKey(ClaimRun run, ClaimRunner runner) =>
         new(run.Claim.Key, run.Claim.FencingToken, run.Claim.Data.ToStringUtf8()) { Holder = (run, runner) };

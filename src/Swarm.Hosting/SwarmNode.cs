@@ -95,6 +95,9 @@ public class SwarmNode : IAsyncDisposable
     /// <inheritdoc cref="NodeLifeRunner.LocalManager"/>
     internal Grpc.Core.CallInvoker? LocalManager => _life.LocalManager;
 
+    /// <summary>Gets whether an unhandled exception has stopped the node.</summary>
+    internal bool HasFailed => _telemetry.UnhandledError.Length > 0;
+
     /// <summary>Sets what is wrong with the lease or the claims of this host, for the health check. Empty if all is well.</summary>
     internal string ClaimProblem
     {

@@ -56,7 +56,9 @@ public static class SwarmTestServiceCollectionExtensions
         services.AddSingleton<INodeIdentityStore>(new InMemoryNodeIdentityStore());
         services.AddSingleton<ITaskStateStore>(static _ => new InMemoryTaskStateStore());
         services.AddSingleton(new ManagerStateDirectory("/state", new SimulatedDisk(seed: 1)));
-        services.AddSingleton<IHttpMessageHandlerBuilderFilter, TestServerKeyFilter>();
+
+        // The first filter adds the last handler.
+        services.Insert(0, ServiceDescriptor.Singleton<IHttpMessageHandlerBuilderFilter, TestServerKeyFilter>());
         services.RemoveAll<IManagerDiscovery>();
         services.PostConfigure<SwarmNodeOptions>(RunAlone);
         return services.AddHostedService(static s => new TestStart(s));

@@ -151,7 +151,7 @@ public sealed class ServiceDiscoveryTests : IAsyncDisposable
         {
             string host = request.RequestUri!.Host;
             calls.Add(host);
-            request.Method = host == "redirects" ? HttpMethod.Get : request.Method;
+            request.RequestUri = host == "redirects" ? new Uri("http://elsewhere.example") : request.RequestUri;
             return host switch
             {
                 "responds" => Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK)),

@@ -275,15 +275,17 @@ internal static class WorkCommands
     }
 
     private static TextTable ClaimTable(WorkSummary work, Claim[] claims, Names names, DateTimeOffset now) =>
-        TextTable.Of(
-            claims,
-            ("Key", c => GetKey(work, c)),
-            ("State", static c => Wire.Name(c.State)),
-            ("Host", c => GetHost(c, names)),
-            ("Since", c => Human.Ago(Timestamp.FromDateTimeOffset(DateTimeOffset.FromUnixTimeMilliseconds(c.SinceMs)), now)),
-            ("Failures", static c => Format(c.Failures)),
-            ("Error", static c => c.Error)
-        ).AddColumn("Not Before", claims.Select(GetEndOfDelay), claims.Any(static c => c.DelayMs > 0));
+        TextTable
+            .Of(
+                claims,
+                ("Key", c => GetKey(work, c)),
+                ("State", static c => Wire.Name(c.State)),
+                ("Host", c => GetHost(c, names)),
+                ("Since", c => Human.Ago(Timestamp.FromDateTimeOffset(DateTimeOffset.FromUnixTimeMilliseconds(c.SinceMs)), now)),
+                ("Failures", static c => Format(c.Failures)),
+                ("Error", static c => c.Error)
+            )
+            .AddColumn("Not Before", claims.Select(GetEndOfDelay), claims.Any(static c => c.DelayMs > 0));
 
     private static string GetEndOfDelay(Claim claim) =>
         claim.DelayMs > 0 ? Human.FormatTime(DateTimeOffset.FromUnixTimeMilliseconds(claim.SinceMs + claim.DelayMs).ToTimestamp()) : "";

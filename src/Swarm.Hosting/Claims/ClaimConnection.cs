@@ -24,7 +24,11 @@ internal sealed class ClaimConnection(Func<int, Task<IRpcConnection>> connect, F
         error switch
         {
             SwarmException known => known,
-            RpcException { StatusCode: StatusCode.DeadlineExceeded } => new SwarmException(SwarmErrorCode.DeadlineExceeded, "the manager has not responded in time", error),
+            RpcException { StatusCode: StatusCode.DeadlineExceeded } => new SwarmException(
+                SwarmErrorCode.DeadlineExceeded,
+                "the manager has not responded in time",
+                error
+            ),
             RpcException failed => RpcErrors.ToSwarmException(failed),
             _ => new SwarmException(SwarmErrorCode.Unavailable, "the connection to the manager was closed", error),
         };

@@ -46,7 +46,7 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 44,
         Level = LogLevel.Error,
-        Message = "{Work} failed. It starts again in {Delay}, on this host or on another one"
+        Message = "{Work} failed. Unless it was removed, it starts again in {Delay}, on this host or on another one"
     )]
     public static partial void WorkFailed(ILogger logger, string work, string delay, Exception error);
 
@@ -78,6 +78,13 @@ internal static partial class ClaimLog
         Message = "stops the leader-only work {Work}, because it moves to another host"
     )]
     public static partial void WorkMoves(ILogger logger, string work);
+
+    [LoggerMessage(
+        EventId = 72,
+        Level = LogLevel.Warning,
+        Message = "{Work} is still in StartAsync after {Seconds} s. Other keys now start before it. Give its connections a timeout"
+    )]
+    public static partial void StartHangs(ILogger logger, string work, double seconds);
 
     [LoggerMessage(
         EventId = 70,

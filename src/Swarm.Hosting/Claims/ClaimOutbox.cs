@@ -193,7 +193,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
 
         string message =
             $"no leader has responded for {MaxOutage.TotalSeconds:0} s ({cause.Message.TrimEnd('.')}). "
-            + "The change may or may not be stored. Repeat the call with the same id or key";
+            + "If the call changes something, this may or may not be stored. Repeat the call with the same id or key";
         foreach (Pending old in _waiting.Where(pending => !pending.IsReport && mailbox.Time.GetElapsedTime(pending.Added) >= MaxOutage))
         {
             old.Response?.TrySetException(new SwarmException(SwarmErrorCode.Unavailable, message, cause));

@@ -27,6 +27,9 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     /// <summary>Gets or sets the time after which the work has ignored its stop request.</summary>
     public DateTimeOffset OverdueAt { get; set; }
 
+    /// <summary>Gets or sets the time at which a timer has first found this key starting.</summary>
+    public DateTimeOffset? StartingSince { get; set; }
+
     public bool IsOverdue { get; set; }
 
     /// <summary>Gets or sets whether the current stream has sent the claim.</summary>

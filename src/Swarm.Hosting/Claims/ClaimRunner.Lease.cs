@@ -176,6 +176,11 @@ internal sealed partial class ClaimRunner
             return $"{Describe(overdue)} ignores its stop request";
         }
 
+        if (_runs.SlowStarts.Count > 0)
+        {
+            return $"{Describe(_runs.SlowStarts)} is still in StartAsync after {ClaimRunsMachine.MaxStartTime.TotalSeconds:0} s";
+        }
+
         return _lease.IsHeld ? _rejection : $"this host has no lease, so it runs no keys, requests or leader-only work: {_problem}";
     }
 

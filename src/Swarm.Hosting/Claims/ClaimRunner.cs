@@ -222,7 +222,13 @@ internal sealed partial class ClaimRunner : IHostedService
 
     private void OnTimer()
     {
+        bool hadSlowStarts = _runs.SlowStarts.Count > 0;
         _runs.OnTimer(_clock.Now);
+        if (!hadSlowStarts && _runs.SlowStarts.Count > 0)
+        {
+            ClaimLog.StartHangs(Logger, Describe(_runs.SlowStarts), ClaimRunsMachine.MaxStartTime.TotalSeconds);
+        }
+
         Step();
     }
 
@@ -321,8 +327,20 @@ internal sealed partial class ClaimRunner : IHostedService
 
     private async Task RunAsync(ClaimRun run)
     {
-        // The lease can have expired since the decision to start.
-        ClaimCommand report = run.Stop is null ? await run.Work.RunAsync(run, this) : run.CreateReport(ClaimAction.Released);
+        ClaimCommand report;
+        try
+        {
+            // The lease can have expired since the decision to start.
+            report = run.Stop is null ? await run.Work.RunAsync(run, this) : run.CreateReport(ClaimAction.Released);
+        }
+        catch (Exception e)
+        {
+            // The text of an exception and the loggers are code of the application, too. One request must not stop all hosts in turn.
+            var error = new InvalidOperationException($"{e.GetType().Name} was thrown while its error was read or logged");
+            report = run.CreateFailure(error, run.Claim.Failures + 1, SwarmDefaults.RestartDelay);
+            report.IsFinal = true;
+        }
+
         _runs.OnEnded(run, report);
         PostStep();
     }

@@ -13,12 +13,16 @@ namespace Swarm.Hosting;
 /// <remarks>An ended run stays until the stream has removed its claim. So a claim that is sent again does not run twice with the same token.</remarks>
 internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes times)
 {
+    /// <summary>After this time, a key that is starting no longer delays other keys.</summary>
+    public static readonly TimeSpan MaxStartTime = TimeSpan.FromSeconds(30);
+
     private const int MaxKeysInHandover = 250;
 
     private readonly Dictionary<string, StartQueue> _work = work.ToDictionary(static w => w.Offer.Work, static w => new StartQueue(w));
     private readonly Dictionary<string, ClaimRun> _assigned = new(StringComparer.Ordinal);
     private readonly HashSet<ClaimRun> _executing = [];
     private readonly HashSet<ClaimRun> _stopping = [];
+    private readonly HashSet<ClaimRun> _slowStarts = [];
     private readonly HashSet<ClaimRun> _inHandover = [];
     private Queue<ClaimRun> _keysToHandOver = [];
     private DateTimeOffset? _shutdownAt;
@@ -32,6 +36,9 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
     /// <summary>Gets the runs that ignore their stop request.</summary>
     public IEnumerable<ClaimRun> Overdue => _stopping.Where(static run => run.IsOverdue);
+
+    /// <summary>Gets the keys that are still starting after <see cref="MaxStartTime"/>.</summary>
+    public IReadOnlyCollection<ClaimRun> SlowStarts => _slowStarts;
 
     public void OnStreamOpened()
     {
@@ -97,6 +104,16 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
             }
         }
 
+        foreach (ClaimRun run in _work.Values.Where(static q => q.Work.Kind == WorkKind.Keyed).SelectMany(static q => q.Starting).ToList())
+        {
+            run.StartingSince ??= now;
+            if (now - run.StartingSince >= MaxStartTime)
+            {
+                OnStarted(run);
+                _slowStarts.Add(run);
+            }
+        }
+
         foreach (ClaimRun run in _stopping.Where(run => !run.IsOverdue && now >= run.OverdueAt))
         {
             run.IsOverdue = true;
@@ -106,11 +123,12 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
     public void OnStarted(ClaimRun run)
     {
+        _slowStarts.Remove(run);
         if (run.Stage == RunStage.Starting)
         {
             run.Stage = RunStage.Running;
             StartQueue queue = _work[run.Claim.Work];
-            queue.Starting--;
+            queue.Starting.Remove(run);
             StartNext(queue);
         }
     }
@@ -189,7 +207,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     {
         // A request that ends during the stop of the host can still need a lock.
         bool isClosed = _shutdownAt is not null && queue.Work.Kind != WorkKind.Lock;
-        while ((isClosed || queue.Starting < queue.Work.MaxStarting) && queue.Waiting.TryDequeue(out ClaimRun? run))
+        while ((isClosed || queue.Starting.Count < queue.Work.MaxStarting) && queue.Waiting.TryDequeue(out ClaimRun? run))
         {
             if (run.Stage == RunStage.Queued && isClosed)
             {
@@ -198,7 +216,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
             else if (run.Stage == RunStage.Queued)
             {
                 run.Stage = RunStage.Starting;
-                queue.Starting++;
+                queue.Starting.Add(run);
                 _executing.Add(run);
                 Outputs.Enqueue(new RunOutput.Start(run));
             }
@@ -226,7 +244,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
         public Queue<ClaimRun> Waiting { get; } = new();
 
-        public int Starting { get; set; }
+        public HashSet<ClaimRun> Starting { get; } = [];
     }
 }
 

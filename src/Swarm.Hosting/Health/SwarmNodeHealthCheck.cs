@@ -12,7 +12,7 @@ namespace Swarm.Hosting;
 /// certificate could not be renewed, and less than a quarter of its lifetime is left. Or a cluster with
 /// <see cref="SwarmNodeOptions.Peers"/> has fewer managers than it should have. Or a manager is not reachable, or the cluster has
 /// two managers. Or a service that the program declares cannot be written. Or the host has no lease for its keys and requests, or
-/// such work ignores its stop request. Or a shared config or a Data Protection key cannot be used.
+/// such work hangs in its start or ignores its stop request. Or a shared config or a Data Protection key cannot be used.
 /// Unhealthy: all other cases.
 /// The description lists each problem. The data contain the state of the session, the leader, the certificate and each executor.
 /// </remarks>

@@ -54,7 +54,7 @@ internal sealed class SharedConfigFollower(IServiceProvider services, string nam
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or ArgumentException)
         {
             return (
-                $"{Subject} is not a valid JSON object, so this host keeps its values. Run 'swarmctl config update {Config} --file FILE'",
+                $"{Subject} is not a valid JSON object with unique keys, so this host keeps its values. Run 'swarmctl config update {Config} --file FILE'",
                 e
             );
         }

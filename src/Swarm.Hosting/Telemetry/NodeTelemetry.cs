@@ -137,6 +137,9 @@ internal sealed class NodeTelemetry : IDisposable
     public void ExecutorDescribed(string executor, string problem) =>
         ImmutableInterlocked.Update(ref _executors, static (all, one) => all.SetItem(one.executor, one.problem), (executor, problem));
 
+    /// <summary>Gets the first exception that a part has not handled. Empty if there was none.</summary>
+    public string UnhandledError => Volatile.Read(ref _unhandledError) ?? "";
+
     public SwarmNodeStatus Status()
     {
         SessionState session = _session;
@@ -171,7 +174,7 @@ internal sealed class NodeTelemetry : IDisposable
             ClaimProblem = ClaimProblem,
             MissingSharedData = SharedData.FirstOrDefault(static data => !data.Loaded.IsCompleted)?.Subject ?? "",
             SharedDataProblem = string.Join("; ", SharedData.Select(static data => data.Problem).Where(static text => text.Length > 0)),
-            UnhandledError = Volatile.Read(ref _unhandledError) ?? "",
+            UnhandledError = UnhandledError,
             OwnAddress = options.Advertise.Length > 0 ? options.Advertise : options.Listen,
         };
     }

@@ -61,6 +61,7 @@ internal static class HostedWork
         }
         finally
         {
+            await StopRemainingWorkAsync(service, end);
             switch (service)
             {
                 case IAsyncDisposable disposable:
@@ -70,6 +71,26 @@ internal static class HostedWork
                     disposable.Dispose();
                     break;
             }
+        }
+    }
+
+    // After an exception in StartAsync or StopAsync, ExecuteAsync can still run. Its successor must not start before its end.
+    private static async Task StopRemainingWorkAsync(IHostedService service, CancellationTokenSource end)
+    {
+        if (service is not BackgroundService { ExecuteTask: { IsCompleted: false } remaining })
+        {
+            return;
+        }
+
+        try
+        {
+#pragma warning disable CA1849 // CancelAsync would use the thread pool, where a simulation cannot follow.
+            end.Cancel();
+#pragma warning restore CA1849
+        }
+        finally
+        {
+            await remaining.ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -111,7 +111,10 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
 
                 break;
             default:
-                throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(sent.Work)} has no action {command.Action}. Select a job");
+                throw new SwarmException(
+                    SwarmErrorCode.InvalidArgument,
+                    $"{ClaimIds.Describe(sent.Work)} has no action {command.Action}. Select a job"
+                );
         }
 
         return Success;
@@ -292,6 +295,11 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         if (stored.State == State.Succeeded)
         {
             throw WrongState(stored, "has succeeded. To run it again, delete it and enqueue it");
+        }
+
+        if (stored.Stop == Stop.Cancel)
+        {
+            throw WrongState(stored, "was cancelled, but still runs. Retry it after its end");
         }
 
         if (stored.State == State.Waiting)

@@ -21,7 +21,9 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
         builder =>
         {
             next(builder);
-            builder.AdditionalHandlers.Insert(0, new Handler(services));
+
+            // The last handler sees redirects, and finds the owner again for each retry of a resilience handler.
+            builder.AdditionalHandlers.Add(new Handler(services));
         };
 
     private sealed class Handler(IServiceProvider services) : DelegatingHandler
@@ -51,24 +53,30 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
             string claimId = KeyAddress.ReadClaimId(address.UserInfo);
             request.Headers.Remove(KeyAddress.Header);
             request.Headers.Add(KeyAddress.Header, address.UserInfo);
-            HttpMethod method = request.Method;
+            bool isSafe = request.Method == HttpMethod.Get || request.Method == HttpMethod.Head;
             long started = owners.Time.GetTimestamp();
             for (TimeSpan delay = FirstDelay; ; delay = ExponentialBackoff.GetNext(delay, MaxDelay))
             {
+                Uri target = address;
                 try
                 {
                     Uri owner = await owners.ResolveAsync(claimId, cancellationToken);
-                    request.RequestUri = new Uri(owner.GetLeftPart(UriPartial.Authority) + address.PathAndQuery);
+                    target = new Uri(owner.GetLeftPart(UriPartial.Authority) + address.PathAndQuery);
+                    request.RequestUri = target;
                     return await SendOnceAsync(request, cancellationToken);
+                }
+                catch (Exception) when (!ReferenceEquals(request.RequestUri, target))
+                {
+                    // The owner has handled the request, and has redirected it.
+                    throw;
                 }
                 catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
                 {
                     throw new HttpRequestException(HttpRequestError.NameResolutionError, $"{claimId}: {e.Message}", e);
                 }
-                catch (Exception e) when (IsUnhandled(e) || (IsBrokenConnection(e) && (method == HttpMethod.Get || method == HttpMethod.Head)))
+                catch (Exception e) when (IsUnhandled(e) || (IsBrokenConnection(e) && isSafe))
                 {
-                    // Another method means that the owner has handled the request, and has redirected it.
-                    if (request.Method != method || owners.Time.GetElapsedTime(started) >= owners.FailoverTime)
+                    if (owners.Time.GetElapsedTime(started) >= owners.FailoverTime)
                     {
                         throw new HttpRequestException(
                             HttpRequestError.ConnectionError,
@@ -79,7 +87,8 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
                 }
                 catch (HttpRequestException e) when (IsBrokenConnection(e))
                 {
-                    string message = $"the connection to the owner of {claimId} broke. It may have handled the request: repeat it only if it is idempotent";
+                    string message =
+                        $"the connection to the owner of {claimId} broke. It may have handled the request: repeat it only if it is idempotent";
                     throw new HttpRequestException(e.HttpRequestError, message, e);
                 }
                 finally

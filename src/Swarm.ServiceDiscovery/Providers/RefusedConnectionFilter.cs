@@ -12,6 +12,8 @@ internal sealed class RefusedConnectionFilter(IServiceProvider services) : IHttp
     // Service discovery selects the endpoints in turn, but other requests take turns, too. So a request can get the same endpoint again.
     private const int MaxAttempts = 16;
 
+    private static readonly HttpRequestOptionsKey<bool> Redirected = new("Swarm.Redirected");
+
     public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) =>
         builder =>
         {
@@ -19,22 +21,41 @@ internal sealed class RefusedConnectionFilter(IServiceProvider services) : IHttp
 
             // The handler of service discovery must come later, so that it selects an endpoint for each attempt.
             builder.AdditionalHandlers.Insert(0, new Handler(services));
+            builder.AdditionalHandlers.Add(new RedirectDetector());
         };
+
+    // The handler of service discovery restores the address of a request. So only a later handler sees a redirect.
+    private sealed class RedirectDetector : DelegatingHandler
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            Uri? target = request.RequestUri;
+            try
+            {
+                return await base.SendAsync(request, cancellationToken);
+            }
+            catch (HttpRequestException) when (!ReferenceEquals(request.RequestUri, target))
+            {
+                request.Options.Set(Redirected, true);
+                throw;
+            }
+        }
+    }
 
     private sealed class Handler(IServiceProvider services) : DelegatingHandler
     {
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            HttpMethod method = request.Method;
             for (int attempt = 1; ; attempt++)
             {
                 try
                 {
                     return await base.SendAsync(request, cancellationToken);
                 }
-                catch (HttpRequestException e) when (IsRefusal(e) && attempt < MaxAttempts && request.Method == method)
+                catch (HttpRequestException e)
+                    when (IsRefusal(e) && attempt < MaxAttempts && !request.Options.TryGetValue(Redirected, out _))
                 {
-                    // Another method means that a task has handled the request, and has redirected it.
+                    // A task that has redirected the request has also handled it.
                     if (!await HasSeveralEndpointsAsync(request.RequestUri?.Host ?? "", cancellationToken))
                     {
                         throw;

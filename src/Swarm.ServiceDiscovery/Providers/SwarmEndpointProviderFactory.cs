@@ -21,6 +21,12 @@ internal sealed class SwarmEndpointProviderFactory(ISwarmEndpoints endpoints, IO
     {
         ArgumentNullException.ThrowIfNull(query);
 
+        if (query.ServiceName == KeyAddress.Host)
+        {
+            provider = new KeyAddressProvider();
+            return true;
+        }
+
         bool isName = CanBeService(query.ServiceName);
         provider = isName ? new SwarmEndpointProvider(endpoints, CreateQuery(query), query.IncludedSchemes.Count > 1) : null;
         return isName;

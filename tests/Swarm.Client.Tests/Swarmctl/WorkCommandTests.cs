@@ -71,7 +71,17 @@ public sealed class WorkCommandTests
     public async Task WorkPs_DelayedRequest_ShowsItsTime()
     {
         await using TestManager manager = await StartAsync();
-        await manager.WriteAsync(static tx => ClaimRecords.Write(tx, new Claim { Work = "job/mail", Key = "d", DelayMs = TimeSpan.MillisecondsPerDay }));
+        await manager.WriteAsync(static tx =>
+            ClaimRecords.Write(
+                tx,
+                new Claim
+                {
+                    Work = "job/mail",
+                    Key = "d",
+                    DelayMs = TimeSpan.MillisecondsPerDay,
+                }
+            )
+        );
 
         Assert.Matches("\nd +WAITING .* 1970-01-02", (await manager.CtlAsync("work", "ps", "mail")).Succeeded().Output);
     }

@@ -62,11 +62,27 @@ public sealed class KeyOwnerHttpTests : IDisposable
         using var content = new StringContent("order");
         await keys.AddAsync("acme");
 
-        HttpRequestException broken = await Assert.ThrowsAsync<HttpRequestException>(() => http.PostAsync(keys.GetUri("acme", "/breaks"), content));
+        HttpRequestException broken = await Assert.ThrowsAsync<HttpRequestException>(() =>
+            http.PostAsync(keys.GetUri("acme", "/breaks"), content)
+        );
         Assert.Contains("key/tenant/acme broke", broken.Message, StringComparison.Ordinal);
         Assert.Equal(1, _calls);
 
         await http.GetStringAsync(keys.GetUri("acme", "/breaks"));
+        await app.StopAsync();
+    }
+
+    [Fact]
+    public async Task OwnerRedirectsToAClosedPort_TheRequestIsNotRepeated()
+    {
+        await using WebApplication app = await StartAsync("first", join: null);
+        IKeySet<Idle> keys = app.Services.GetRequiredService<IKeySet<Idle>>();
+        using HttpClient http = app.Services.GetRequiredService<HttpClient>();
+        await keys.AddAsync("acme");
+
+        await Assert.ThrowsAsync<HttpRequestException>(() => http.PostAsync(keys.GetUri("acme", "/redirects"), null));
+
+        Assert.Equal(1, _calls);
         await app.StopAsync();
     }
 
@@ -88,7 +104,10 @@ public sealed class KeyOwnerHttpTests : IDisposable
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Services.AddServiceDiscovery().AddSwarmEndpoints().ConfigureHttpClientDefaults(static http => http.AddServiceDiscovery());
+        builder
+            .Services.AddServiceDiscovery()
+            .AddSwarmEndpoints()
+            .ConfigureHttpClientDefaults(static http => http.AddServiceDiscovery().AddHttpMessageHandler(static () => new RetryPosition()));
         builder
             .Services.AddSwarmNode(node =>
             {
@@ -106,6 +125,7 @@ public sealed class KeyOwnerHttpTests : IDisposable
             using var body = new StreamReader(request.Body);
             return keys.FindLocal(await body.ReadToEndAsync()) is null ? "nobody" : name;
         });
+        app.Map("/redirects", () => Results.Redirect($"http://127.0.0.1:1/{Interlocked.Increment(ref _calls)}", preserveMethod: true));
         app.Map("/breaks", (HttpContext http) =>
         {
             // HttpClient itself repeats some requests up to three times.
@@ -119,6 +139,16 @@ public sealed class KeyOwnerHttpTests : IDisposable
         // A call waits for the lease of its host.
         await app.Services.GetRequiredService<IKeySet<Idle>>().ListAsync();
         return app;
+    }
+
+    // A resilience handler is at this position. With the address of a host, its retries could not follow the key.
+    private sealed class RetryPosition : DelegatingHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            Assert.Equal(request.Content is null && request.RequestUri!.AbsolutePath == "/owner", request.RequestUri!.IsLoopback);
+            return base.SendAsync(request, cancellationToken);
+        }
     }
 
     private sealed class Idle : BackgroundService

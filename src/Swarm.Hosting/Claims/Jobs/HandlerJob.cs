@@ -19,6 +19,14 @@ internal sealed class HandlerJob<TRequest>(string id, JobOptions options, JsonTy
     public ByteString Serialize(TRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
+        if (json is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null } && request.GetType() != Type && !Type.IsValueType)
+        {
+            throw new ArgumentException(
+                $"A {request.GetType().Name} would arrive as a {Type.Name}, without its own members. Add [JsonDerivedType] to {Type.Name}.",
+                nameof(request)
+            );
+        }
+
         byte[] data = JsonSerializer.SerializeToUtf8Bytes(request, json);
         if (data.Length > ClaimLimits.MaxArgumentBytes)
         {

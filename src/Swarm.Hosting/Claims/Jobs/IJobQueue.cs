@@ -76,7 +76,7 @@ public interface IJobQueue
     /// <param name="id">The id of the request.</param>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
-    /// <exception cref="Core.SwarmException">NotFound: the request does not exist. FailedPrecondition: it has succeeded.</exception>
+    /// <exception cref="Core.SwarmException">NotFound: the request does not exist. FailedPrecondition: it has succeeded, or still runs after its cancellation.</exception>
     Task RetryAsync<TRequest>(string id, CancellationToken cancellationToken = default);
 
     /// <summary>Deletes a request, if it exists. Its id can then be used again.</summary>
