@@ -103,10 +103,11 @@ public static class SwarmBuilderWorkExtensions
     }
 
     /// <summary>
-    /// Lets the service that was added last scale by itself, on a value of the program. The value is the total of the service, for example the
+    /// Lets a service of this application scale by itself, on a value of the program. The value is the total of the service, for example the
     /// length of a queue that all copies share. The number of replicas of <see cref="AddWork"/> is the minimum, and can be 0.
     /// </summary>
     /// <param name="builder">The builder.</param>
+    /// <param name="name">The name from an earlier call of <see cref="AddWork"/> or <c>DeclareService</c>.</param>
     /// <param name="total">
     /// Reads the value. Each host calls it every 5 seconds, also without a copy of the work. The highest value of all hosts counts. If no host
     /// has a value, because the function throws or returns NaN, the service keeps its copies. For a declared service with containers or
@@ -116,32 +117,40 @@ public static class SwarmBuilderWorkExtensions
     /// <param name="maxReplicas">The maximum number of copies. Default: the range of the service if it has one, otherwise 10.</param>
     /// <returns>The builder.</returns>
     /// <exception cref="ArgumentNullException"><paramref name="builder"/> or <paramref name="total"/> is null.</exception>
-    /// <exception cref="InvalidOperationException">No service was added before.</exception>
-    /// <exception cref="SwarmException">
-    /// A number is not valid, the maximum is below the minimum, the service has more than 8 targets, or the service is not replicated.
-    /// </exception>
-    public static ISwarmBuilder ScaleOn(this ISwarmBuilder builder, Func<double> total, double perReplica, int? maxReplicas = null)
-    {
-        ArgumentNullException.ThrowIfNull(total);
-        return builder.ScaleOn((_, _) => Task.FromResult(total()), perReplica, maxReplicas);
-    }
-
-    /// <summary>
-    /// Lets the service that was added last scale by itself, on a value that the program reads with its services, for example from a database.
-    /// <see cref="ScaleOn(ISwarmBuilder, Func{double}, double, int?)"/> has the rules.
-    /// </summary>
-    /// <param name="builder">The builder.</param>
-    /// <param name="total">Reads the value. It gets a new scope of the host's services, and has 4 seconds.</param>
-    /// <param name="perReplica">The part of the value for one copy. Must be greater than 0.</param>
-    /// <param name="maxReplicas">The maximum number of copies. Default: the range of the service if it has one, otherwise 10.</param>
-    /// <returns>The builder.</returns>
-    /// <exception cref="ArgumentNullException"><paramref name="builder"/> or <paramref name="total"/> is null.</exception>
-    /// <exception cref="InvalidOperationException">No service was added before.</exception>
+    /// <exception cref="InvalidOperationException">No service with this name was added before.</exception>
     /// <exception cref="SwarmException">
     /// A number is not valid, the maximum is below the minimum, the service has more than 8 targets, or the service is not replicated.
     /// </exception>
     public static ISwarmBuilder ScaleOn(
         this ISwarmBuilder builder,
+        string name,
+        Func<double> total,
+        double perReplica,
+        int? maxReplicas = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(total);
+        return builder.ScaleOn(name, (_, _) => Task.FromResult(total()), perReplica, maxReplicas);
+    }
+
+    /// <summary>
+    /// Lets a service of this application scale by itself, on a value that the program reads with its services, for example from a database.
+    /// <see cref="ScaleOn(ISwarmBuilder, string, Func{double}, double, int?)"/> has the rules.
+    /// </summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="name">The name from an earlier call of <see cref="AddWork"/> or <c>DeclareService</c>.</param>
+    /// <param name="total">Reads the value. It gets a new scope of the host's services, and has 4 seconds.</param>
+    /// <param name="perReplica">The part of the value for one copy. Must be greater than 0.</param>
+    /// <param name="maxReplicas">The maximum number of copies. Default: the range of the service if it has one, otherwise 10.</param>
+    /// <returns>The builder.</returns>
+    /// <exception cref="ArgumentNullException"><paramref name="builder"/> or <paramref name="total"/> is null.</exception>
+    /// <exception cref="InvalidOperationException">No service with this name was added before.</exception>
+    /// <exception cref="SwarmException">
+    /// A number is not valid, the maximum is below the minimum, the service has more than 8 targets, or the service is not replicated.
+    /// </exception>
+    public static ISwarmBuilder ScaleOn(
+        this ISwarmBuilder builder,
+        string name,
         Func<IServiceProvider, CancellationToken, Task<double>> total,
         double perReplica,
         int? maxReplicas = null
@@ -149,10 +158,14 @@ public static class SwarmBuilderWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(total);
-        ServiceDescriptor last = builder.Services.LastOrDefault(static s => s.ServiceType == typeof(ServiceDeclaration))
-            ?? throw new InvalidOperationException("ScaleOn has no service to scale. Call it directly after AddWork or DeclareService.");
+        ServiceDescriptor declared = builder.Services.LastOrDefault(s =>
+            s.ImplementationInstance is ServiceDeclaration service && service.Name == name
+        )
+            ?? throw new InvalidOperationException(
+                $"ScaleOn finds no service '{name}'. Call it after AddWork or DeclareService with this name."
+            );
         string metric = "";
-        ServiceDeclaration changed = ((ServiceDeclaration)last.ImplementationInstance!).With(spec =>
+        ServiceDeclaration changed = ((ServiceDeclaration)declared.ImplementationInstance!).With(spec =>
         {
             string[] others = LabelValues.Find(spec.Annotations, ScalingSettings.OnLabel)?.Split(',') ?? [];
             metric = others.Length == 0 ? spec.Annotations.Name : $"{spec.Annotations.Name}.{others.Length + 1}";
@@ -162,7 +175,7 @@ public static class SwarmBuilderWorkExtensions
                 .ScaleOn([.. others, FormattableString.Invariant($"{ScalingTarget.MetricPrefix}{metric}:{perReplica:0.#########}")]);
             return Build(service, spec.Annotations.Name, nameof(ScaleOn));
         });
-        builder.Services[builder.Services.IndexOf(last)] = ServiceDescriptor.Singleton(changed);
+        builder.Services[builder.Services.IndexOf(declared)] = ServiceDescriptor.Singleton(changed);
         builder.Services.AddSingleton(services => new ApplicationMetric(metric, async cancellationToken =>
         {
             await using AsyncServiceScope scope = services.CreateAsyncScope();
@@ -171,7 +184,7 @@ public static class SwarmBuilderWorkExtensions
         return builder;
     }
 
-    internal static ServiceSpec Build(ServiceBuilder service, string name, string method = nameof(AddWork))
+    private static ServiceSpec Build(ServiceBuilder service, string name, string method = nameof(AddWork))
     {
         try
         {

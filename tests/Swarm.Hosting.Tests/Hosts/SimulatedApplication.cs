@@ -48,7 +48,7 @@ internal sealed class SimulatedApplication
             .AddWork<Worker>("web", replicas: 4, configure: static s => s.Network(Network).Label(GatewayLabels.Host, HostName))
             .AddWork<Worker>("database", configure: static s => s.Work(static w => w.Name("database").ClusterVolume(Volume)))
             .AddWork<Worker>(Scaled)
-            .ScaleOn(() => Load, LoadPerReplica);
+            .ScaleOn(Scaled, () => Load, LoadPerReplica);
     }
 
     public void Crash(string machine)

@@ -23,6 +23,18 @@ public sealed class AddWorkTests : IDisposable
     public void Dispose() => _temporary.Dispose();
 
     [Fact]
+    public void ScaleOn_ChangesOnlyTheNamedService()
+    {
+        ISwarmBuilder node = new ServiceCollection().AddSwarmNode().AddWork<IHostedService>("first").AddWork<IHostedService>("last");
+
+        node.ScaleOn("first", static () => 1, perReplica: 1);
+
+        IEnumerable<ServiceDeclaration> declared = node.Services.Select(static s => s.ImplementationInstance).OfType<ServiceDeclaration>();
+        Assert.Equal("first", Assert.Single(declared, static d => d.Spec.Annotations.Labels.ContainsKey("swarm.scale.on")).Name);
+        Assert.Throws<InvalidOperationException>(() => node.ScaleOn("other", static () => 1, perReplica: 1));
+    }
+
+    [Fact]
     public async Task AddWork_RunsEachCopyWithItsTask_AndDisposesIt()
     {
         string[] started = [];
