@@ -92,7 +92,13 @@ public sealed class DependencyTests
             || References(package).Exists(static r => r.Contains("AspNetCore", StringComparison.Ordinal));
 
         Assert.Equal(
-            package is "Swarm.Hosting" or "Swarm.Agent.Networking" or "Swarm.Gateway" or "Swarm.EngineApi" or "Swarm.Dashboard",
+            package
+                is "Swarm.Hosting"
+                    or "Swarm.Agent.Networking"
+                    or "Swarm.Gateway"
+                    or "Swarm.EngineApi"
+                    or "Swarm.Dashboard"
+                    or "Swarm.Testing",
             usesAspNet
         );
     }
