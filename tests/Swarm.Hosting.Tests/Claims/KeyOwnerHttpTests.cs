@@ -86,6 +86,26 @@ public sealed class KeyOwnerHttpTests : IDisposable
         await app.StopAsync();
     }
 
+    [Fact]
+    public async Task OwnerHasNoWebServer_TheCallerGivesUpWithTheReason()
+    {
+        using var world = new ClaimWorld();
+        world.Start(hosts: 1).Call(0, static c => c.Keys.AddAsync("acme"));
+        world.RunFor(1);
+        var host = new Caller(world.Leader.Program.Services);
+        await using ServiceProvider services = new ServiceCollection()
+            .AddHttpClient()
+            .AddSwarmEndpoints()
+            .AddSingleton<IKeyOwnerResolver>(new WithoutFailoverTime(host.Services.GetRequiredService<IKeyOwnerResolver>()))
+            .BuildServiceProvider();
+
+        HttpRequestException error = await Assert.ThrowsAsync<HttpRequestException>(() =>
+            services.GetRequiredService<HttpClient>().GetStringAsync(host.Keys.GetUri("acme"))
+        );
+
+        Assert.Matches("^cannot reach the owner of key/tenant/acme: .* has not reported a web server", error.Message);
+    }
+
     [Theory]
     [InlineData("https://*:443 http://[::]:8080 http://+:9090", 0, "8080 False")]
     [InlineData("http://unix:/run/app.sock https://localhost:5001", 0, "5001 True")]
@@ -149,6 +169,16 @@ public sealed class KeyOwnerHttpTests : IDisposable
             Assert.Equal(request.Content is null && request.RequestUri!.AbsolutePath == "/owner", request.RequestUri!.IsLoopback);
             return base.SendAsync(request, cancellationToken);
         }
+    }
+
+    private sealed class WithoutFailoverTime(IKeyOwnerResolver real) : IKeyOwnerResolver
+    {
+        public TimeProvider Time => real.Time;
+
+        public TimeSpan FailoverTime => TimeSpan.Zero;
+
+        public ValueTask<Uri> ResolveAsync(string claimId, CancellationToken cancellationToken) =>
+            real.ResolveAsync(claimId, cancellationToken);
     }
 
     private sealed class Idle : BackgroundService

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
@@ -280,6 +281,40 @@ public sealed class KeyedWorkTests : IDisposable
         Assert.Equal(250, _world.Tenants.Count(static run => run.Stop.IsCancellationRequested));
         _world.RunFor(2);
         Assert.Equal(600, _world.Tenants.Count(static run => run.Stop.IsCancellationRequested));
+    }
+
+    [Fact]
+    public void Call_ThatIsLateOrForAnotherLeader_DoesNotAddARemovedKeyAgain()
+    {
+        ulong term = _world.Start(hosts: 1).Leader.Node.Manager!.Writer.LeadingTerm;
+        Add(term, number: 2);
+        _world.Call(0, static c => c.Keys.RemoveAsync("acme"));
+
+        Assert.Contains("is late", Assert.Throws<RpcException>(() => Add(term, number: 1)).Message, StringComparison.Ordinal);
+        Assert.Contains("is late", Assert.Throws<RpcException>(() => Add(term - 1, number: 3)).Message, StringComparison.Ordinal);
+        Assert.Empty(_world.Call(0, static c => c.Keys.ListAsync()));
+
+        void Add(ulong ofTerm, ulong number)
+        {
+            var call = new ClaimCommands
+            {
+                Sequence = new()
+                {
+                    Term = ofTerm,
+                    Sender = "test",
+                    Number = number,
+                },
+                Commands =
+                {
+                    new ClaimCommand
+                    {
+                        Action = ClaimCommand.Types.Action.Add,
+                        Claim = new() { Work = "key/tenant", Key = "acme" },
+                    },
+                },
+            };
+            _world.Call(0, c => new ClaimRoute(c.Node.OwnManager!).Client.WriteAsync(call).ResponseAsync);
+        }
     }
 
     [Fact]

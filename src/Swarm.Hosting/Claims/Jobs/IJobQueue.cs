@@ -13,7 +13,7 @@ public interface IJobQueue
 {
     /// <summary>Stores a request, and does not wait until it runs.</summary>
     /// <typeparam name="TRequest">The type that selects the job.</typeparam>
-    /// <param name="request">The request. Its JSON can have at most 32 KiB.</param>
+    /// <param name="request">The request. Its JSON can have at most 32 KiB. A derived type needs <c>JsonDerivedType</c>.</param>
     /// <param name="options">The id, the group and the delay. Default: none of them.</param>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>The id of the request, after a quorum has stored it.</returns>
@@ -22,7 +22,7 @@ public interface IJobQueue
 
     /// <summary>Stores a request, and waits for its end.</summary>
     /// <typeparam name="TRequest">The type that selects the job.</typeparam>
-    /// <param name="request">The request. Its JSON can have at most 32 KiB.</param>
+    /// <param name="request">The request. Its JSON can have at most 32 KiB. A derived type needs <c>JsonDerivedType</c>.</param>
     /// <param name="options">The id, the group and the delay. Default: none of them.</param>
     /// <param name="cancellationToken">Ends the wait. The request still runs.</param>
     /// <returns>The <see cref="JobAttempt.Result"/>.</returns>
