@@ -16,6 +16,7 @@ builder.Services.AddHttpClient().AddServiceDiscovery().AddSwarmEndpoints();
 builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning).AddFilter("System.Net.Http", LogLevel.Warning);
 WebApplication app = builder.Build();
 app.MapHealthChecks("/health");
+app.MapSwarmProbes();
 
 // The id makes the request idempotent, so a customer can repeat it on another host.
 app.MapPost("/orders/{order}", (int order, IJobQueue jobs, CancellationToken stop) =>

@@ -54,6 +54,7 @@ public sealed class SwarmAgent : IAsyncDisposable
 
     // Removes the work of all tasks that the node does not have. Null until a manager has sent the tasks of the node.
     private Task? _reconciled;
+    private Task? _drained;
     private Task? _stopped;
     private readonly TimeSpan _drainTimeout;
     private bool _shuttingDown;
@@ -148,6 +149,12 @@ public sealed class SwarmAgent : IAsyncDisposable
     /// <param name="drain">True to stop the tasks.</param>
     /// <returns>Completes when the agent has stopped.</returns>
     public Task StopAsync(bool drain) => _mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(drain));
+
+    /// <summary>Announces the shutdown and stops all tasks, like <see cref="StopAsync"/>. The session stays open until that call.</summary>
+    /// <returns>Completes when the tasks have stopped.</returns>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task DrainAsync() => _mailbox.RunAsync(() => _stopped ?? (_drained ??= DrainInMailboxAsync()));
 
     /// <summary>Connects again and keeps the same session. Call this method after the node's certificate was renewed.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -244,13 +251,18 @@ public sealed class SwarmAgent : IAsyncDisposable
         _session.Start();
     }
 
+    private async Task DrainInMailboxAsync()
+    {
+        _shuttingDown = true;
+        await _session.AnnounceShutdownAsync(_drainTimeout);
+        await _tasks.DrainAsync();
+    }
+
     private async Task StopInMailboxAsync(bool drain)
     {
-        if (drain)
+        if (drain || _drained is not null)
         {
-            _shuttingDown = true;
-            await _session.AnnounceShutdownAsync(_drainTimeout);
-            await _tasks.DrainAsync();
+            await (_drained ??= DrainInMailboxAsync());
             await _reporter.WhenAllReportedAsync();
             await _volumes.ReleaseUnusedAsync();
             await _tasks.RemoveUnwantedAsync();

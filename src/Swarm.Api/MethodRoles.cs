@@ -123,6 +123,7 @@ public static class MethodRoles
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.RaftLink/", "Messages");
         Add(table, Readers, "/swarm.ext.v1.Rebalancing/", "GetPlan", "GetStatus");
         Add(table, Writers, "/swarm.ext.v1.Rebalancing/", "Start", "Stop");
+        Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Recovery/", "ForceNewCluster");
         Add(table, Writers, "/swarm.ext.v1.Revisions/", "RollBack");
         Add(table, Nodes, "/swarm.ext.v1.Scaling/", "Report");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ServedNodes/", "Report", "Write");

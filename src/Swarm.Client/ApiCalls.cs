@@ -44,6 +44,8 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     internal Api.Ext.Claims.ClaimsClient Claims { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
+    internal Api.Ext.Recovery.RecoveryClient Recovery { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+
     internal TimeProvider Time { get; } = time ?? TimeProvider.System;
 
     /// <summary>Waits for the response to a call.</summary>

@@ -202,10 +202,35 @@ internal static partial class HostingLog
     [LoggerMessage(
         EventId = 92,
         Level = LogLevel.Warning,
-        Message = "the state directory {Directory} is not on a volume, so it is deleted with this container. "
-            + "If most managers lose their directories, the cluster stops. Mount a volume there"
+        Message = "the state directory {Directory} is not on a volume, so this node is ephemeral: it leaves the cluster when it stops. If all hosts "
+            + "end at once, the keys and waiting requests are lost. Mount a volume there, or accept this with SwarmNodeOptions.IsEphemeral = true"
     )]
     public static partial void NoVolume(ILogger logger, string directory);
+
+    [LoggerMessage(
+        EventId = 96,
+        Level = LogLevel.Warning,
+        Message = "no host has a cluster, so this node creates an empty one. If there was a cluster before, its keys and waiting requests are lost: "
+            + "add them again. A volume for the state directory prevents this"
+    )]
+    public static partial void EmptyCluster(ILogger logger);
+
+    [LoggerMessage(
+        EventId = 97,
+        Level = LogLevel.Information,
+        Message = "this manager stops. It waits up to {Wait} until another node has taken its place"
+    )]
+    public static partial void HandoverBegins(ILogger logger, string wait);
+
+    [LoggerMessage(EventId = 98, Level = LogLevel.Warning, Message = "this manager stops before another node has taken its place. {Result}")]
+    public static partial void HandoverIncomplete(ILogger logger, string result);
+
+    [LoggerMessage(
+        EventId = 99,
+        Level = LogLevel.Information,
+        Message = "the node could not remove itself from the cluster, so the leader does it later: {Reason}"
+    )]
+    public static partial void NotRemoved(ILogger logger, string reason);
 
     [LoggerMessage(
         EventId = 93,

@@ -31,6 +31,8 @@ internal static class NodeConfiguration
         [nameof(SwarmNodeOptions.Hostname)] = static (options, key) => options.Hostname = ReadText(key),
         [nameof(SwarmNodeOptions.HttpPort)] = static (options, key) => options.HttpPort = ReadNumber(key),
         [nameof(SwarmNodeOptions.IsClusterOptional)] = static (options, key) => options.IsClusterOptional = ReadSwitch(key),
+        [nameof(SwarmNodeOptions.IsEphemeral)] = static (options, key) =>
+            options.IsEphemeral = ReadText(key).Length == 0 ? null : ReadSwitch(key),
         [nameof(SwarmNodeOptions.JoinAddress)] = static (options, key) => options.JoinAddress = ReadText(key),
 
         [nameof(SwarmNodeOptions.JoinToken)] = static (options, key) => options.JoinToken = ReadText(key),
@@ -40,6 +42,7 @@ internal static class NodeConfiguration
         [nameof(SwarmNodeOptions.Managers)] = static (options, key) =>
             options.Managers = ReadText(key).Length == 0 ? null : ReadNumber(key),
         [nameof(SwarmNodeOptions.MinFencingToken)] = static (options, key) => options.MinFencingToken = ReadLargeNumber(key),
+        [nameof(SwarmNodeOptions.MinPeers)] = static (options, key) => options.MinPeers = ReadNumber(key),
         [nameof(SwarmNodeOptions.Peers)] = static (options, key) => options.Peers = ReadPeers(key),
         [nameof(SwarmNodeOptions.Rebalance)] = static (options, key) => options.Rebalance = ReadWord<RebalanceMode>(key),
         [nameof(SwarmNodeOptions.Secret)] = static (options, key) => options.Secret = ReadText(key),

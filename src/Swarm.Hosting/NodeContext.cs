@@ -33,6 +33,28 @@ internal sealed class NodeContext
         ForcesNewCluster = options.ForceNewCluster;
         dependencies.Manager.ExternalAuthority ??= new CfsslAuthority(() => Credentials.Current);
         Peers = dependencies.Peers is { } peers ? new PeerFormation(this, peers) : null;
+        IsEphemeral =
+            Peers is not null
+            && (options.IsEphemeral ?? (dependencies.Identity is NodeStateDirectory directory && ContainerStorage.IsTemporary(directory.Path)));
+    }
+
+    /// <summary>Gets whether the state directory is deleted with this host. Always false without peers. Thread-safe.</summary>
+    public bool IsEphemeral { get; }
+
+    /// <summary>Gets the path of the control socket of the manager part. Empty if it has none. Thread-safe.</summary>
+    public string ControlSocket
+    {
+        get
+        {
+            bool needsDefault = Options.ListenControlApi.Length == 0 && IsEphemeral && OperatingSystem.IsLinux();
+            if (!needsDefault || Dependencies.Identity is not NodeStateDirectory directory)
+            {
+                return Options.ListenControlApi;
+            }
+
+            string path = Path.Combine(directory.Path, "swarm.sock");
+            return System.Text.Encoding.UTF8.GetByteCount(path) <= SwarmNodeOptions.MaxSocketPath ? path : "";
+        }
     }
 
     /// <summary>Gets or sets the options of the node in its current cluster. Thread-safe.</summary>
@@ -46,7 +68,7 @@ internal sealed class NodeContext
     public SwarmNodeOptions Configured => _configured;
 
     /// <summary>Gets whether to stop the tasks when the node stops. The application can change this option until then.</summary>
-    public bool StopsTasks => _configured.StopTasksOnShutdown;
+    public bool StopsTasks => _configured.StopTasksOnShutdown || IsEphemeral;
 
     public SwarmNodeDependencies Dependencies { get; }
 
@@ -132,8 +154,9 @@ internal sealed class NodeContext
     /// <exception cref="SwarmException">The addresses cannot be saved.</exception>
     public void SaveAddresses(SwarmNodeOptions options)
     {
+        // A peer selects its addresses at each start, because its machine can get other ones.
         NodeAddressOptions addresses = AddressesOf(options);
-        Dependencies.Identity.SaveAddresses(addresses == AddressesOf(_configured) ? null : addresses);
+        Dependencies.Identity.SaveAddresses(Peers is not null || addresses == AddressesOf(_configured) ? null : addresses);
     }
 
     /// <summary>Uses the addresses with which the node entered its cluster.</summary>

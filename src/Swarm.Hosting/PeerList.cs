@@ -62,14 +62,9 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
         }
 
         IEnumerable<IPAddress> addresses = await ResolveAsync(_entries[0], cancellationToken);
-        return
-        [
-            .. addresses
-                .Select(address => new IPEndPoint(address, FirstPort).ToString())
-                .Distinct()
-                .Order(StringComparer.Ordinal)
-                .Take(SwarmNodeOptions.MaxManagers),
-        ];
+
+        // Each address can be the only manager. The size of a DNS response limits their number.
+        return [.. addresses.Select(address => new IPEndPoint(address, FirstPort).ToString()).Distinct().Order(StringComparer.Ordinal)];
     }
 
     /// <summary>Gets the other peers. Each of them can be a manager.</summary>
@@ -98,6 +93,11 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
                 $"several entries of SwarmNodeOptions.Peers belong to this machine: {string.Join(", ", own.Select(static o => o.Entry))}. "
                     + "Give each program its own StateDirectory, and set Listen to the IP address and the port of its entry."
             );
+        }
+
+        if (own.Length == 0 && DnsName is not null && GuessOwnEntry(options, found.SelectMany(static p => p.Addresses)) is { } unlisted)
+        {
+            own = [(unlisted, await ResolveAsync(unlisted, cancellationToken))];
         }
 
         if (own is not [var (entry, addresses)])
@@ -137,7 +137,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
         // Clients of tasks need an IP address. Many systems resolve their own name to a loopback address, which other machines cannot use.
         IPAddress? advertised = FindLiteral(entry)
             ?? Array.Find(addresses, a => !IPAddress.IsLoopback(a) && (!isIPv6 || IsIPv6(a)) && local.Value.Contains(a))
-            ?? others.Select(FindSource).OfType<IPAddress>().FirstOrDefault();
+            ?? others.Select(network.FindSource).OfType<IPAddress>().FirstOrDefault();
         return new OwnPeer(entry, listen, advertised is null ? "" : new IPEndPoint(advertised, port).ToString());
     }
 
@@ -180,19 +180,21 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
         return addresses.Any(a => IPAddress.IsLoopback(a) || local.Value.Contains(a));
     }
 
-    // Gets the address with which this machine reaches another machine. This sends no packet.
-    private static IPAddress? FindSource(IPAddress peer)
+    // A cache of DNS can be older than this host. The host needs its entry only to create a cluster, and not to join one.
+    private string? GuessOwnEntry(SwarmNodeOptions options, IEnumerable<IPAddress> peers)
     {
-        try
+        if (options.Advertise.Length > 0)
         {
-            using var socket = new Socket(peer.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-            socket.Connect(peer, DefaultPort);
-            return (socket.LocalEndPoint as IPEndPoint)?.Address;
+            return options.Advertise;
         }
-        catch (SocketException)
+
+        if (options.HasListenPort && FindLiteral(options.Listen) is { } listen && !NodeAddresses.IsWildcard(listen))
         {
-            return null;
+            return options.Listen;
         }
+
+        IPAddress? source = peers.Select(network.FindSource).OfType<IPAddress>().FirstOrDefault();
+        return source is null ? null : new IPEndPoint(source, options.HasListenPort ? PortOf(options.Listen) : FirstPort).ToString();
     }
 
     private static string Normalize(string? peer)

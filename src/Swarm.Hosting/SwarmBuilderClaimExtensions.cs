@@ -273,6 +273,7 @@ public static class SwarmBuilderClaimExtensions
         )
         {
             MinFencingToken = options.MinFencingToken,
+            HostStopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping,
             FindWebEndpoint = new OwnWebServer(services, options.HttpPort).Find,
             OnProblem = problem => node.ClaimProblem = problem,
         };

@@ -38,6 +38,7 @@ public class SwarmNode : IAsyncDisposable
         _context = new NodeContext(options, dependencies);
         _telemetry = new NodeTelemetry(_context);
         _life = new NodeLifeRunner(_context, _telemetry);
+        dependencies.Manager.ForceNewCluster = () => _context.Mailbox.Post(RecoverAsync);
         if (dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
         {
             mailboxes.UnhandledException += OnUnhandledException;
@@ -73,7 +74,7 @@ public class SwarmNode : IAsyncDisposable
     /// <summary>
     /// Gets a client for the control API of the cluster. The application and its tasks can use it. On a manager, the client calls the
     /// manager in this process. On a worker, it calls any manager. The calls then fail with PermissionDenied unless the cluster allows them
-    /// with the setting <see cref="WorkerClients.Label"/>.
+    /// with the setting <see cref="WorkerClients.Label"/>. Nodes with <see cref="SwarmNodeOptions.Peers"/> need no setting.
     /// </summary>
     public virtual SwarmClient Client => _life.Client;
 
@@ -94,6 +95,15 @@ public class SwarmNode : IAsyncDisposable
 
     /// <inheritdoc cref="NodeLifeRunner.LocalManager"/>
     internal Grpc.Core.CallInvoker? LocalManager => _life.LocalManager;
+
+    /// <summary>Gets the number of managers for which a new node waits before it is ready. Null if the node has no peers that change roles.</summary>
+    internal int? ManagersOfPeers => _context.Configured.Peers.Count > 0 ? _context.Configured.Managers : null;
+
+    /// <inheritdoc cref="NodeContext.IsEphemeral"/>
+    internal bool IsEphemeral => _context.IsEphemeral;
+
+    /// <inheritdoc cref="PeerFormation.Founders"/>
+    internal int Founders => _context.Peers?.Founders ?? 0;
 
     /// <summary>Gets whether an unhandled exception has stopped the node.</summary>
     internal bool HasFailed => _telemetry.UnhandledError.Length > 0;
@@ -349,7 +359,8 @@ public class SwarmNode : IAsyncDisposable
 
     /// <summary>
     /// Stops the node permanently. Also stops its tasks if <see cref="SwarmNodeOptions.StopTasksOnShutdown"/> is true. If the node is
-    /// starting, the start is cancelled first. A second call waits for the first.
+    /// starting, the start is cancelled first. A leader transfers its leadership. A manager with <see cref="SwarmNodeOptions.Peers"/> waits up
+    /// to 20 s until another node has taken its vote, and an ephemeral node leaves its cluster. A second call waits for the first.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait. The node still stops.</param>
     /// <returns>Completes when all parts of the node have stopped.</returns>
@@ -369,6 +380,9 @@ public class SwarmNode : IAsyncDisposable
         _life.Dispose();
         _telemetry.Dispose();
     }
+
+    /// <inheritdoc cref="Handover.Begin"/>
+    internal void BeginHandover() => _context.Mailbox.Post(_life.BeginHandover);
 
     /// <summary>Lets the health check report shared data that are missing or not usable.</summary>
     internal void AddToHealth(SharedDataFollower follower) => _telemetry.SharedData.Enqueue(follower);
@@ -392,6 +406,19 @@ public class SwarmNode : IAsyncDisposable
         )
         {
             _context.Mailbox.Post(() => _life.OnFault(e.Exception));
+        }
+    }
+
+    // The operator has got the response, and waits for a leader.
+    private async Task RecoverAsync()
+    {
+        try
+        {
+            await ForceNewClusterAsync();
+        }
+        catch (Exception e) when (e is SwarmException or OperationCanceledException)
+        {
+            HostingLog.OutsideCluster(_context.Logger, _life.State, e.Message);
         }
     }
 

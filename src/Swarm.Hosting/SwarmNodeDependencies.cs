@@ -77,4 +77,7 @@ public sealed class SwarmNodeDependencies
 
     /// <summary>Gets the factory for loggers. Default: no logging.</summary>
     public ILoggerFactory Loggers { get; init; } = NullLoggerFactory.Instance;
+
+    /// <summary>Gets or sets how long a peer waits at its stop for another node to take its vote. Platforms usually kill a host after 30 s.</summary>
+    internal TimeSpan HandoverTimeout { get; set; } = TimeSpan.FromSeconds(20);
 }

@@ -29,6 +29,9 @@ internal sealed class SwarmNodeHostedService(
     public Task StartAsync(CancellationToken cancellationToken)
     {
         ManagerExtensions.CheckControllers(services);
+
+        // The web server stops first, and can need all the time that the platform gives to the host.
+        lifetime.ApplicationStopping.Register(node.BeginHandover);
         node.OnPromoted = () => node.Observe(DeclareInBackgroundAsync());
         _start = StartUnlessStoppedAsync(cancellationToken);
         bool hasWebServer = services.GetService<IServiceProviderIsService>()?.IsService(typeof(IServer)) == true;
@@ -69,6 +72,7 @@ internal sealed class SwarmNodeHostedService(
 
         try
         {
+            await declarer.WaitForFoundersAsync(node, cancellationToken);
             await declarer.DeclareAsync(node.Client.Services, cancellationToken);
         }
         catch (SwarmException)

@@ -23,6 +23,9 @@ public sealed class SwarmNodeOptions
     /// <summary>The maximum number of managers that a node stores: 64.</summary>
     internal const int MaxManagers = 64;
 
+    /// <summary>The default of <see cref="MinPeers"/>.</summary>
+    internal const int DefaultMinPeers = 3;
+
     private const int MinSecretLength = 32;
     private bool _hasManagers;
 
@@ -68,6 +71,27 @@ public sealed class SwarmNodeOptions
     /// </summary>
     /// <value>Default: null. With <see cref="Peers"/>, at least 32 characters. Without them, it must be null or empty.</value>
     public string? Secret { get; set; }
+
+    /// <summary>
+    /// Gets or sets how many addresses the DNS name in <see cref="Peers"/> must have before the hosts create a cluster. It has no effect on a
+    /// cluster that exists.
+    /// </summary>
+    /// <value>Default: 3. From 1 to 64.</value>
+    /// <remarks>
+    /// A lower number risks a split brain: if DNS lists only new hosts for a moment, they create a second cluster beside the first one.
+    /// </remarks>
+    public int MinPeers { get; set; } = DefaultMinPeers;
+
+    /// <summary>
+    /// Gets or sets whether the state directory is deleted with this host, as in a container without a volume. Such a node leaves its cluster
+    /// when it stops normally, and another node takes its vote. If it is killed, the cluster replaces it within seconds. Needs
+    /// <see cref="Peers"/>.
+    /// </summary>
+    /// <value>
+    /// Default: null. The node is then ephemeral if it runs in a Linux container, and its directory is on the file system of the container,
+    /// in memory, or in an <c>emptyDir</c> of Kubernetes. Set true for virtual machines that a deployment replaces.
+    /// </value>
+    public bool? IsEphemeral { get; set; }
 
     /// <summary>
     /// Gets or sets the address of a manager to join, as HOST:PORT. Leave it empty if the node creates a cluster or has already joined.
@@ -133,7 +157,10 @@ public sealed class SwarmNodeOptions
     }
 
     /// <summary>Gets or sets the path of the control socket of a manager. Empty: no socket. A worker has no control socket.</summary>
-    /// <value>Default: empty. At most <see cref="MaxSocketPath"/> bytes.</value>
+    /// <value>
+    /// Default: empty. At most <see cref="MaxSocketPath"/> bytes. An ephemeral manager on Linux then uses <c>swarm.sock</c> in its state
+    /// directory, because it cannot start again with other options to recover its cluster.
+    /// </value>
     public string ListenControlApi { get; set; } = "";
 
     /// <summary>Gets or sets the unlock key of the cluster (SWMKEY-1-…). A locked manager needs it to start.</summary>
@@ -316,6 +343,15 @@ public sealed class SwarmNodeOptions
             );
         }
 
+        Require(MinPeers is >= 1 and <= MaxManagers, $"SwarmNodeOptions.MinPeers must be from 1 to {MaxManagers}.");
+        Require(
+            MinPeers == DefaultMinPeers || Peers.Count == 1,
+            "SwarmNodeOptions.MinPeers has an effect only if Peers is one DNS name. Remove MinPeers, or set Peers to such a name."
+        );
+        Require(
+            IsEphemeral != true || Peers.Count > 0,
+            "SwarmNodeOptions.IsEphemeral needs Peers, with which a new host finds the cluster. Set Peers and Secret, or remove IsEphemeral."
+        );
         if (JoinAddress.Length > 0)
         {
             foreach (string address in JoinAddresses)

@@ -73,6 +73,9 @@ public sealed record SwarmNodeStatus(
     /// <summary>Gets the addresses of the <see cref="Managers"/> that are not reachable, or cannot vote yet.</summary>
     internal IReadOnlyList<string> MissingManagers { get; init; } = [];
 
+    /// <summary>Gets what an operator can do if the node has no leader or no session. Empty if there is no advice.</summary>
+    internal string RecoveryAdvice { get; init; } = "";
+
     /// <summary>Gets the reason why the services that the program declares are not written yet. Empty if there is none.</summary>
     internal string DeclarationProblem { get; init; } = "";
 

@@ -70,6 +70,11 @@ public static class SwarmServiceCollectionExtensions
             services.AddSingleton(static s =>
                 ActivatorUtilities.CreateInstance<ServiceDeclarer>(s, s.GetRequiredService<IMailboxFactory>().Time)
             );
+            services.AddSingleton(static s => new NodeProbes(
+                s.GetRequiredService<SwarmNode>(),
+                s.GetService<ClaimRunner>() is { } claims ? () => claims.HasLease : static () => true,
+                s.GetRequiredService<IHostApplicationLifetime>()
+            ));
             services.AddHostedService<SwarmNodeHostedService>();
             StoppableWebServer.AddTo(services);
         }
@@ -139,6 +144,12 @@ public static class SwarmServiceCollectionExtensions
             Agent = CreateAgentOptions(services, options),
         };
 
+        // The rest of the time is for the stop of the node's parts.
+        if (GetShutdownTimeout(services) * 2 / 3 is { } limit && limit < dependencies.HandoverTimeout)
+        {
+            dependencies.HandoverTimeout = limit;
+        }
+
         // A worker must report wrong options now, and not at its promotion.
         dependencies.Consensus.Validate();
         manager.ValidateLimits();
@@ -170,14 +181,17 @@ public static class SwarmServiceCollectionExtensions
 
         // After the shutdown timeout of the host, the process ends and everything that still runs is killed. Stop the tasks after 90 % of
         // this time, so that the node can still report to the manager.
-        TimeSpan shutdownTimeout = services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout ?? Timeout.InfiniteTimeSpan;
-        if (shutdownTimeout > TimeSpan.Zero && shutdownTimeout * 0.9 < agent.DrainTimeout)
+        if (GetShutdownTimeout(services) * 0.9 is { } limit && limit < agent.DrainTimeout)
         {
-            agent.DrainTimeout = shutdownTimeout * 0.9;
+            agent.DrainTimeout = limit;
         }
 
         return agent;
     }
+
+    // Null if the host has no limit.
+    private static TimeSpan? GetShutdownTimeout(IServiceProvider services) =>
+        services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout is { Ticks: > 0 } timeout ? timeout : null;
 
     private static SwarmException NoExecutor() =>
         new(SwarmErrorCode.InvalidArgument, "the node has no executor. Add at least one to the result of AddSwarmNode(…).");

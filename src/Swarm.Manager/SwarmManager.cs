@@ -31,6 +31,7 @@ public sealed class SwarmManager : IAsyncDisposable
     private readonly NetworksService _networks;
     private readonly ManagerGroup _group;
     private readonly CertificateIssuer _issuer;
+    private readonly bool _hasPeers;
     private readonly Mailbox _mailbox;
     private readonly HealthService _health = new();
     private readonly CancellationTokenSource _stopping = new();
@@ -73,6 +74,7 @@ public sealed class SwarmManager : IAsyncDisposable
         bootstrap?.Validate();
         _mailbox = mailboxes.Create("manager");
         _issuer = issuer;
+        _hasPeers = options.HasPeers;
         Consensus = consensus;
 
         ManagerContext context = CreateContext(options, nodeId, mailboxes, ids, seed, loggers ?? NullLoggerFactory.Instance);
@@ -131,6 +133,11 @@ public sealed class SwarmManager : IAsyncDisposable
     /// </summary>
     public DateTimeOffset? NoLeaderSince => _group.NoLeaderSince;
 
+    /// <summary>Names the managers that are missing for a leader, and says what to do. Empty unless the quorum is lost.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string QuorumAdvice => _group.QuorumAdvice;
+
     /// <summary>Knows whether this new cluster has taken the place of a member of another cluster.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -180,7 +187,8 @@ public sealed class SwarmManager : IAsyncDisposable
 
     /// <summary>
     /// Gets the role of a worker that calls the methods for clients. The cluster setting <see cref="WorkerClients.Label"/> defines it.
-    /// A worker that may run a gateway can always read. Servers of this manager need the role to check their callers.
+    /// Without the setting, a peer of this manager has all rights of a client, and a worker that may run a gateway can read. Servers of this
+    /// manager need the role to check their callers.
     /// </summary>
     /// <param name="nodeId">The id of the worker.</param>
     /// <returns>The role. <see cref="CallerRole.None"/> if the worker may not call these methods.</returns>
@@ -196,11 +204,14 @@ public sealed class SwarmManager : IAsyncDisposable
             throw new SwarmException(SwarmErrorCode.Unavailable, "this manager is starting. Try again in a moment, or use another manager");
         }
 
+        // The leader can promote each peer at any time. So these rights give it nothing that it could not get.
+        Node? node = Writer.Committed.Get<Node>(nodeId);
         return cluster.GetWorkerClients() switch
         {
             WorkerClients.Full => CallerRole.Client,
             WorkerClients.ReadOnly => CallerRole.ReadOnlyClient,
-            _ => GatewayLabels.IsAllowedOn(Writer.Committed.Get<Node>(nodeId)) ? CallerRole.ReadOnlyClient : CallerRole.None,
+            _ when _hasPeers && node?.IsPeer() == true => CallerRole.Client,
+            _ => GatewayLabels.IsAllowedOn(node) ? CallerRole.ReadOnlyClient : CallerRole.None,
         };
     }
 
@@ -439,6 +450,11 @@ public sealed class SwarmManager : IAsyncDisposable
         manager.OwnServices.Add(Api.Health.BindService(_health));
         manager.OwnServices.Add(Ext.Peer.BindService(new PeerService(Version, capabilities) { NodeId = manager.NodeId }));
         manager.OwnServices.AddRange(manager.Options.Services);
+        if (manager.Options.ForceNewCluster is { } forceNewCluster)
+        {
+            manager.OwnServices.Add(Ext.Recovery.BindService(new RecoveryService(manager, _group, forceNewCluster)));
+        }
+
         return
         [
             .. _group.ForwardToLeader(new SecuredServices(this, manager.LeaderServices)),

@@ -55,6 +55,19 @@ public sealed class SwarmManagerOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IVolumePlugins? VolumePlugins { get; set; }
 
+    /// <summary>Whether the node of this manager has peers. Other peers can then use the control API, also as workers. Default: false.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool HasPeers { get; set; }
+
+    /// <summary>
+    /// Begins to start this manager again as the only one, when an operator requests it. It must return immediately. Default: null, which
+    /// means that this manager has no such call.
+    /// </summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Action? ForceNewCluster { get; set; }
+
     /// <summary>The timeout for a call to a storage plugin. The leader repeats the call. More than zero. Default: 1 min.</summary>
     public TimeSpan VolumeCallTimeout { get; set; } = TimeSpan.FromMinutes(1);
 

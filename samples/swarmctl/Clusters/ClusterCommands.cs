@@ -22,6 +22,7 @@ internal static class ClusterCommands
             ClusterCaCommand.Build(cli, Name()),
             Inspect(cli),
             List(cli),
+            Recover(cli),
             UnlockKey(cli),
             Update(cli)
         );
@@ -124,6 +125,15 @@ internal static class ClusterCommands
             );
         });
     }
+
+    private static Command Recover(Cli cli) =>
+        cli.CreateCommand("recover", "Let this manager continue alone, after a majority of the managers is lost forever", [], async run =>
+        {
+            IReadOnlyList<string> former = await run.Client.Clusters.RecoverAsync(run.Cancellation);
+            run.Output.WriteLine("The cluster has a leader again, and this node is its only manager.");
+            run.Output.WriteLine($"These nodes are no longer managers: {string.Join(", ", former)}.");
+            run.Output.WriteLine("If one of them still has its state directory, stop it, and start it again with an empty directory.");
+        });
 
     private static Command UnlockKey(Cli cli)
     {

@@ -3,6 +3,7 @@ using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
+using Swarm.Core;
 using Swarm.Rpc;
 using static Swarm.Client.Internal.ApiCalls;
 using Filters = Swarm.Api.ListClustersRequest.Types.Filters;
@@ -13,6 +14,8 @@ namespace Swarm.Client;
 public class ClusterOperations : ObjectOperations<Cluster, Filters>
 {
     private static readonly TimeSpan _rootInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _recoveryInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan _recoveryTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected ClusterOperations()
@@ -84,6 +87,39 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
 
             progress?.Report(current);
             await Task.Delay(_rootInterval, Calls.Time, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Recovers a cluster whose managers have lost their quorum. The manager that this client calls becomes the only manager, with the
+    /// complete state of its log. Its process continues. Use this only if the missing managers cannot return: if they still run behind a
+    /// partition, there are two clusters afterwards (split brain). Changes that only they had are lost.
+    /// </summary>
+    /// <param name="cancellationToken">Stops the wait. The recovery continues.</param>
+    /// <returns>The host names of the former managers, when the cluster has a leader again.</returns>
+    /// <exception cref="SwarmException">
+    /// FailedPrecondition: the cluster has a leader, or may be electing one. Nothing was changed. Other codes: a call failed, or there is no
+    /// leader after two minutes.
+    /// </exception>
+    public virtual async Task<IReadOnlyList<string>> RecoverAsync(CancellationToken cancellationToken = default)
+    {
+        Api.Ext.ForceNewClusterResponse response = await CallAsync(
+            Calls.Recovery.ForceNewClusterAsync(new(), cancellationToken: cancellationToken),
+            "this manager must be started again with --force-new-cluster"
+        );
+        long started = Calls.Time.GetTimestamp();
+        while (true)
+        {
+            await Task.Delay(_recoveryInterval, Calls.Time, cancellationToken);
+            try
+            {
+                await ListAsync(null, cancellationToken);
+                return response.FormerManagers;
+            }
+            catch (SwarmException) when (Calls.Time.GetElapsedTime(started) < _recoveryTimeout)
+            {
+                // The manager is starting its parts again.
+            }
         }
     }
 

@@ -15,7 +15,7 @@ internal static class ContainerStorage
                 || File.Exists("/run/.containerenv")
                 || Environment.GetEnvironmentVariable("DOTNET_RUNNING_IN_CONTAINER") == "true"
                 || Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null;
-            return isContainer && IsTemporary(directory, File.ReadAllLines("/proc/self/mounts"));
+            return isContainer && IsTemporary(directory, File.ReadAllLines("/proc/self/mountinfo"));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -23,19 +23,30 @@ internal static class ContainerStorage
         }
     }
 
-    /// <summary>Checks whether a directory is on the root file system, or in memory.</summary>
+    /// <summary>Checks whether a directory is on the root file system, in memory, or in an emptyDir of Kubernetes.</summary>
     /// <param name="directory">An absolute path.</param>
-    /// <param name="mounts">Lines in the format of fstab(5). A later mount hides an earlier mount at the same place.</param>
-    public static bool IsTemporary(string directory, IEnumerable<string> mounts) =>
-        mounts
-            .Select(static line => line.Split(' '))
-            .Where(static fields => fields.Length > 2)
-            .Select(static fields => (Place: fields[1].Replace(@"\040", " ", StringComparison.Ordinal).TrimEnd('/') + "/", Type: fields[2]))
+    /// <param name="mounts">Lines in the format of proc_pid_mountinfo(5). A later mount hides an earlier mount at the same place.</param>
+    public static bool IsTemporary(string directory, IEnumerable<string> mounts)
+    {
+        Mount? mount = mounts
+            .Select(Parse)
+            .OfType<Mount>()
             .Where(mount => (directory + "/").StartsWith(mount.Place, StringComparison.Ordinal))
             .OrderBy(static mount => mount.Place.Length)
-            .LastOrDefault()
-            is
-                ("/", _)
-                or
-                (_, "tmpfs");
+            .LastOrDefault();
+        return mount is not null
+            && (mount.Place == "/" || mount.Type == "tmpfs" || mount.Source.Contains("/kubernetes.io~empty-dir/", StringComparison.Ordinal));
+    }
+
+    private static Mount? Parse(string line)
+    {
+        if (line.Split(" - ") is not [var before, var after] || before.Split(' ') is not [_, _, _, var source, var place, ..])
+        {
+            return null;
+        }
+
+        return new Mount(source, place.Replace(@"\040", " ", StringComparison.Ordinal).TrimEnd('/') + "/", after.Split(' ')[0]);
+    }
+
+    private sealed record Mount(string Source, string Place, string Type);
 }

@@ -21,6 +21,12 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
     // The ids of the other peers, if all of them confirmed this node as the creator in the previous round.
     private string[]? _confirmed;
 
+    /// <summary>Gets the DNS name whose addresses are the peers. Null if the options list the peers.</summary>
+    public string? DnsName { get; init; }
+
+    /// <summary>Gets the number of peers that a new cluster needs.</summary>
+    public int MinPeers { get; init; } = 2;
+
     /// <summary>Gets the response for other peers. After <see cref="FirstStartStep.Agree"/>, store the list before you read it.</summary>
     public PeerStateResponse State =>
         new()
@@ -54,6 +60,11 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
             return Join(managers);
         }
 
+        if (DnsName is not null && FindDnsProblem() is { } problem)
+        {
+            return new FirstStartStep.Wait(problem);
+        }
+
         // A peer that has agreed cannot change its list. So the other peers of this list must use it, too.
         if (
             _agreed.Count == 0
@@ -66,12 +77,14 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
         }
 
         PeerReply[] others = [.. replies.Where(r => Peers.Contains(r.Address)).Select(Check)];
-        if (others.Length == 0 || !Peers.Contains(address))
+        if (Peers.Count < MinPeers || !Peers.Contains(address))
         {
             return new FirstStartStep.Wait($"no manager responds, and the peers for a new cluster are: {Show(Peers)}. {HowToChangePeers}");
         }
 
-        if (Array.FindAll(others, static r => r.State is null) is { Length: > 0 } missing)
+        // DNS can list a member of a cluster that the agreed peers do not know.
+        IEnumerable<PeerReply> later = DnsName is null ? [] : replies.Where(r => !Peers.Contains(r.Address));
+        if (others.Concat(later).Where(static r => r.State is null).ToArray() is { Length: > 0 } missing)
         {
             // The creator stops responding before it starts its manager.
             return _creatorId.Length > 0 && missing is [{ IsMistake: false } creator] && creator.Address == _agreed[0]
@@ -101,6 +114,23 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
         // The responses of one round are from different moments. The same ids in two rounds prove a moment at which no peer had a cluster.
         _confirmed = [.. others.Select(static r => r.State!.Id)];
         return confirmedBefore?.SequenceEqual(_confirmed) == true ? new FirstStartStep.Create() : new FirstStartStep.Repeat();
+    }
+
+    private string? FindDnsProblem()
+    {
+        if (_agreed.Count == 0 && !_found.Contains(address))
+        {
+            return $"no manager responds, and the DNS name {DnsName} does not list this host ({address}) yet. A cache of DNS can delay this. "
+                + "In Kubernetes, the service needs 'clusterIP: None' and 'publishNotReadyAddresses: true'";
+        }
+
+        if (_found.Count < MinPeers)
+        {
+            return $"a new cluster needs {MinPeers} addresses of the DNS name {DnsName}, but it has {_found.Count}. Start more hosts. "
+                + "A StatefulSet of Kubernetes needs 'podManagementPolicy: Parallel' for this. SwarmNodeOptions.MinPeers allows fewer addresses";
+        }
+
+        return null;
     }
 
     private string HowToChangePeers =>
@@ -133,7 +163,8 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
                     ' ',
                     missing.OrderBy(static r => !r.IsMistake).Take(MaxDetails).Select(static r => $"{r.Address}: {r.Problem}.")
                 )
-                + (_agreed.Count == 0 || _agreed.SequenceEqual(_found) ? "" : $" {HowToChangePeers}."),
+                + (_agreed.Count == 0 || _agreed.SequenceEqual(_found) ? "" : $" {HowToChangePeers}.")
+                + (DnsName is null ? "" : $" {PeerFormation.IfAllManagersAreLost}."),
             missing.Any(static r => r.IsMistake)
         );
 
@@ -152,6 +183,11 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
                 $"the node {state.Address} responds at this address. Check the addresses of the machines",
                 IsMistake: true
             );
+        }
+
+        if (!state.Peers.SequenceEqual(Peers) && DnsName is not null)
+        {
+            return new(reply.Address, null, $"it has got other addresses from DNS ({Show(state.Peers)}). A cache of DNS can cause this for some time");
         }
 
         if (!state.Peers.SequenceEqual(Peers))

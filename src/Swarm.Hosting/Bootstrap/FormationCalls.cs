@@ -23,6 +23,7 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
     private const string OtherSecret = "it has another secret. Set the same SwarmNodeOptions.Secret on all machines";
 
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WaitAfterManager = TimeSpan.FromMilliseconds(500);
 
     // Certificates are valid from one hour before they are issued. Nodes with larger differences would reject each other.
     private static readonly TimeSpan MaxClockDifference = ClusterCa.Backdate / 2;
@@ -37,10 +38,25 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
         Formation.BindService(new FormationService(this, credentials, getState, time, issuer.CreateTokenSecret()));
 
     /// <summary>Requests the state of several peers at the same time.</summary>
+    /// <param name="peers">The addresses.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>One reply for each peer, in the same order.</returns>
-    public async Task<IReadOnlyList<PeerReply>> AskAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken)
+    public Task<IReadOnlyList<PeerReply>> AskAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken) =>
+        AskAsync(peers, Timeout.InfiniteTimeSpan, cancellationToken);
+
+    /// <summary>
+    /// Requests the state of several peers, but waits only a moment longer after a manager has responded. DNS can list hosts that have ended,
+    /// and their addresses do not respond at all.
+    /// </summary>
+    /// <inheritdoc cref="AskAsync(IReadOnlyList{string}, CancellationToken)"/>
+    public Task<IReadOnlyList<PeerReply>> FindManagersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken) =>
+        AskAsync(peers, WaitAfterManager, cancellationToken);
+
+    private async Task<IReadOnlyList<PeerReply>> AskAsync(IReadOnlyList<string> peers, TimeSpan afterManager, CancellationToken cancellationToken)
     {
-        Task<PeerReply>[] calls = [.. peers.Select(peer => AskAsync(peer, cancellationToken))];
+        using var enough = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(enough.Token, cancellationToken);
+        Task<PeerReply>[] calls = [.. peers.Select(AskOneAsync)];
         var replies = new List<PeerReply>();
         foreach (Task<PeerReply> call in calls)
         {
@@ -49,6 +65,17 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
 
         cancellationToken.ThrowIfCancellationRequested();
         return replies;
+
+        async Task<PeerReply> AskOneAsync(string peer)
+        {
+            PeerReply reply = await AskAsync(peer, end.Token);
+            if (reply.State?.JoinToken.Length > 0)
+            {
+                enough.CancelAfter(afterManager);
+            }
+
+            return reply;
+        }
     }
 
     private async Task<PeerReply> AskAsync(string peer, CancellationToken cancellationToken)
@@ -91,6 +118,10 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
         catch (SwarmException e)
         {
             return Explain(peer, e);
+        }
+        catch (OperationCanceledException)
+        {
+            return new PeerReply(peer, null, "no response in time");
         }
     }
 

@@ -16,14 +16,19 @@ namespace Swarm.Hosting;
 /// </summary>
 internal sealed class PeerFormation(NodeContext context, PeerList list)
 {
-    // A DNS name often has only the addresses of the machines that run. Two of them must not create a cluster while the third is off.
-    private const int MinDnsPeers = 3;
+    /// <summary>Says what to do if only workers remain. They do not listen, so they look like missing peers.</summary>
+    public const string IfAllManagersAreLost =
+        "If all managers have lost their state, the keys and waiting requests are lost: start all other hosts again with empty directories";
+
     private const int MinDifferentCharacters = 8;
     private const string CannotJoin = "the cluster exists, but the node cannot join yet";
 
     private static readonly TimeSpan RoundDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxJoinDelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan TemporaryValidity = TimeSpan.FromDays(3650);
+
+    // Caches of DNS usually keep a response for up to 30 s.
+    private static readonly TimeSpan MaxDnsAge = TimeSpan.FromMinutes(1);
 
     private readonly FormationCalls _calls = new(
         context.Options.Secret!.Trim(),
@@ -32,6 +37,11 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         context.Time
     );
     private volatile PeerStateResponse _state = new();
+    private long _started;
+    private bool _hasWarned;
+
+    /// <summary>Gets the number of hosts that have agreed that this node creates the cluster. 0 if it has not created it.</summary>
+    public int Founders { get; private set; }
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
 
@@ -52,6 +62,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     public async Task<NodeCredentials?> JoinAsync(CancellationToken cancellationToken)
     {
         WarnAboutRisks();
+        _started = context.Time.GetTimestamp();
         TimeSpan timeout = context.Options.ClusterTimeout;
         using var limit = new CancellationTokenSource(timeout, context.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
@@ -76,6 +87,12 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
             }
 
             context.ReportWait("all peers have agreed, and this node creates the cluster");
+            Founders = _state.Peers.Count;
+            if (context.IsEphemeral)
+            {
+                HostingLog.EmptyCluster(context.Logger);
+            }
+
             return null;
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
@@ -105,7 +122,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     public async Task<IReadOnlyList<string>> SelectManagersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken)
     {
         string? own = context.Credentials.Current?.Organization;
-        IReadOnlyList<PeerReply> replies = await _calls.AskAsync(peers, cancellationToken);
+        IReadOnlyList<PeerReply> replies = await _calls.FindManagersAsync(peers, cancellationToken);
         return [.. replies.Where(r => r.State is { } s ? s.ClusterId == own : r.IsMistake).Select(static r => r.Address)];
     }
 
@@ -142,10 +159,11 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
             IReadOnlyList<string> all = await list.GetAllAsync(cancellationToken);
             Report(
                 all.Count == 0
-                    ? $"the DNS name {list.DnsName} has no address. Check SwarmNodeOptions.Peers"
+                    ? $"the DNS name {list.DnsName} has no address yet. If this continues, check SwarmNodeOptions.Peers. "
+                        + "In Kubernetes, the service needs 'clusterIP: None' and 'publishNotReadyAddresses: true'"
                     : $"none of the peers {string.Join(", ", all)} is this machine, '{context.Options.NodeName}'. "
                         + "Add it to SwarmNodeOptions.Peers, or set Advertise to its entry",
-                isMistake: true
+                isMistake: all.Count > 0
             );
             await Task.Delay(RoundDelay, context.Time, cancellationToken);
         }
@@ -180,21 +198,26 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     private async Task<FirstStartStep> AskUntilDecidedAsync(string own, CancellationToken cancellationToken)
     {
         // A node without an identity knows no managers. So their place in the store is free for the agreed list.
-        var machine = new FirstStartMachine(Dependencies.Ids.NewId(), own, Dependencies.Identity.LoadManagers());
+        FirstStartMachine machine = CreateMachine(own, Dependencies.Identity.LoadManagers());
+        var absent = new AbsentPeers(MaxDnsAge);
         IReadOnlyList<string> found = await list.GetAllAsync(cancellationToken);
         machine.BeginRound(found);
         _state = machine.State;
         await using IAsyncDisposable server = await ServeAsync(cancellationToken);
         while (true)
         {
-            IReadOnlyList<PeerReply> replies = await _calls.AskAsync(machine.BeginRound(found), cancellationToken);
-            FirstStartStep step =
-                list.DnsName is { } name && found.Count < MinDnsPeers && !replies.Any(static r => r.State?.ClusterId.Length > 0)
-                    ? new FirstStartStep.Wait(
-                        $"a new cluster needs {MinDnsPeers} addresses of the DNS name {name}, but it has {found.Count}. "
-                            + "Start more machines, or list them in SwarmNodeOptions.Peers. One machine alone needs neither Peers nor Secret"
-                    )
-                    : machine.EndRound(replies);
+            // The platform has replaced a peer before the cluster existed. Like a new start of this ephemeral host, this ends its agreement.
+            absent.Update(_state.Peers, found, context.Time.GetElapsedTime(_started));
+            if (context.IsEphemeral && list.DnsName is not null && _state.IsAgreed && absent.HasGone(_state.Peers))
+            {
+                Dependencies.Identity.SaveManagers([]);
+                machine = CreateMachine(own, []);
+            }
+
+            IReadOnlyList<string> others = machine.BeginRound(found);
+            _state = machine.State;
+            IReadOnlyList<PeerReply> replies = await _calls.FindManagersAsync(others, cancellationToken);
+            FirstStartStep step = machine.EndRound([.. replies.Select(reply => _state.IsAgreed ? reply : absent.Check(reply))]);
             switch (step)
             {
                 case FirstStartStep.Join or FirstStartStep.Create:
@@ -213,6 +236,13 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
             }
         }
     }
+
+    private FirstStartMachine CreateMachine(string own, IReadOnlyList<string> agreed) =>
+        new(Dependencies.Ids.NewId(), own, agreed)
+        {
+            DnsName = list.DnsName,
+            MinPeers = list.DnsName is null ? 2 : context.Options.MinPeers,
+        };
 
     // TLS needs a certificate. It has a random key, and has no meaning in the cluster.
     private Task<IAsyncDisposable> ServeAsync(CancellationToken cancellationToken)
@@ -255,11 +285,14 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
 
     private void Report(string reason, bool isMistake)
     {
-        if (reason == context.WaitReason)
+        // After this time, no cache explains the wait.
+        isMistake |= list.DnsName is not null && context.Time.GetElapsedTime(_started) > MaxDnsAge;
+        if (reason == context.WaitReason && isMistake == _hasWarned)
         {
             return;
         }
 
+        _hasWarned = isMistake;
         context.ReportWait(reason);
         if (isMistake)
         {
@@ -278,9 +311,9 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
             HostingLog.WeakSecret(context.Logger, count);
         }
 
-        if (Dependencies.Identity is NodeStateDirectory directory && ContainerStorage.IsTemporary(directory.Path))
+        if (context.IsEphemeral && context.Options.IsEphemeral is null)
         {
-            HostingLog.NoVolume(context.Logger, directory.Path);
+            HostingLog.NoVolume(context.Logger, context.Options.StateDirectory);
         }
     }
 }

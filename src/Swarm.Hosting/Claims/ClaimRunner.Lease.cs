@@ -127,6 +127,7 @@ internal sealed partial class ClaimRunner
         }
 
         OnTimer();
+        _hasLease = _lease.IsHeld;
         OnProblem(FindProblem());
         if (_phase == Phase.Ended)
         {

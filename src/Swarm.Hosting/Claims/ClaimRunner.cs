@@ -32,6 +32,7 @@ internal sealed partial class ClaimRunner : IHostedService
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Phase _phase;
     private bool _isStepPosted;
+    private volatile bool _hasLease;
 
     /// <summary>Creates a runner.</summary>
     /// <param name="work">The work that this host has.</param>
@@ -67,6 +68,9 @@ internal sealed partial class ClaimRunner : IHostedService
     {
         New,
         Running,
+
+        // Other hosts get the work, but the application still makes calls and holds locks.
+        HandingOver,
         Stopping,
         Releasing,
         Ended,
@@ -92,6 +96,12 @@ internal sealed partial class ClaimRunner : IHostedService
     /// <summary>Gets the receiver of the text for the health check. The text is empty if all is well.</summary>
     public Action<string> OnProblem { get; init; } = static _ => { };
 
+    /// <summary>Gets a token that is cancelled when the host begins to stop, before its web server.</summary>
+    public CancellationToken HostStopping { get; init; }
+
+    /// <summary>Gets whether the leader has confirmed the last renewal. Thread-safe.</summary>
+    public bool HasLease => _hasLease;
+
     /// <summary>Starts to request a lease. Thread-safe.</summary>
     public Task StartAsync(CancellationToken cancellationToken)
     {
@@ -101,6 +111,9 @@ internal sealed partial class ClaimRunner : IHostedService
             _problem = "the node has not reached a leader yet";
             Step();
         });
+
+        // A web server that stops waits for its requests, and some of them can wait for a key of this host.
+        HostStopping.Register(() => Mailbox.Post(HandOver));
         return Task.CompletedTask;
     }
 
@@ -179,6 +192,17 @@ internal sealed partial class ClaimRunner : IHostedService
         }
 
         return Task.CompletedTask;
+    }
+
+    private void HandOver()
+    {
+        if (_phase == Phase.Running)
+        {
+            _phase = Phase.HandingOver;
+            _lease.Hurry();
+            _runs.OnHandover(_clock.Now);
+            Step();
+        }
     }
 
     private async Task StopInMailboxAsync(CancellationToken cancellationToken)
@@ -272,7 +296,7 @@ internal sealed partial class ClaimRunner : IHostedService
     private void ContinueShutdown()
     {
         // A service that holds a lock can stop after this one.
-        if (_phase == Phase.Running || _runs.Executing.Any(static run => run is not { IsOverdue: true, Work.Kind: WorkKind.Lock }))
+        if (_phase < Phase.Stopping || _runs.Executing.Any(static run => run is not { IsOverdue: true, Work.Kind: WorkKind.Lock }))
         {
             return;
         }

@@ -25,6 +25,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     private readonly HashSet<ClaimRun> _slowStarts = [];
     private readonly HashSet<ClaimRun> _inHandover = [];
     private Queue<ClaimRun> _keysToHandOver = [];
+    private DateTimeOffset? _handoverAt;
     private DateTimeOffset? _shutdownAt;
     private ulong _index;
 
@@ -85,20 +86,33 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         _index = 0;
     }
 
-    public void OnShutdown(DateTimeOffset now)
+    /// <summary>Begins to stop all work. Locks stay, because the requests of the web server can still need them.</summary>
+    public void OnHandover(DateTimeOffset now)
     {
-        _shutdownAt ??= now;
+        if (_handoverAt is not null)
+        {
+            return;
+        }
+
+        _handoverAt = now;
         _keysToHandOver = new(_assigned.Values.Where(static run => run.Work.Kind == WorkKind.Keyed));
         HandOverKeys(now);
         OnTimer(now);
     }
 
+    /// <summary>Begins to stop all work and all locks.</summary>
+    public void OnShutdown(DateTimeOffset now)
+    {
+        _shutdownAt ??= now;
+        OnHandover(now);
+    }
+
     /// <summary>Checks the grace periods. It reads all runs that stop, so call it a few times in each second, and not after each input.</summary>
     public void OnTimer(DateTimeOffset now)
     {
-        if (_shutdownAt is { } shutdown)
+        if (_handoverAt is not null)
         {
-            foreach (ClaimRun run in _assigned.Values.Where(run => now >= shutdown + run.Work.ShutdownGrace))
+            foreach (ClaimRun run in _assigned.Values.Where(run => now >= GetEndOfGrace(run.Work)))
             {
                 Stop(run, StopReason.Shutdown, now);
             }
@@ -165,6 +179,8 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         }
     }
 
+    private DateTimeOffset? GetEndOfGrace(ClaimWork work) => (work.Kind == WorkKind.Lock ? _shutdownAt : _handoverAt) + work.ShutdownGrace;
+
     // If all keys stopped at once, the last one would have no owner until all others have moved.
     private void HandOverKeys(DateTimeOffset now)
     {
@@ -206,7 +222,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     private void StartNext(StartQueue queue)
     {
         // A request that ends during the stop of the host can still need a lock.
-        bool isClosed = _shutdownAt is not null && queue.Work.Kind != WorkKind.Lock;
+        bool isClosed = _handoverAt is not null && queue.Work.Kind != WorkKind.Lock;
         while ((isClosed || queue.Starting.Count < queue.Work.MaxStarting) && queue.Waiting.TryDequeue(out ClaimRun? run))
         {
             if (run.Stage == RunStage.Queued && isClosed)

@@ -16,6 +16,9 @@ internal sealed class ControlApiInvoker(NodeContext context, Func<CallInvoker?> 
 {
     private volatile ClusterConnection? _others;
 
+    /// <summary>Gets the calls to the other managers, also while the node stops. Null if there are none.</summary>
+    public CallInvoker? Others => managers.Others.Count > 0 ? _others?.Invoker : null;
+
     /// <summary>Allows calls to other managers, with the certificate of the node in its current cluster.</summary>
     public void Open() => _others = new ClusterConnection(context.CreateConnector(), () => managers.Others);
 
@@ -63,7 +66,7 @@ internal sealed class ControlApiInvoker(NodeContext context, Func<CallInvoker?> 
             return ownInvoker;
         }
 
-        if (telemetry.Phase == SwarmNodePhase.Running && managers.Others.Count > 0 && _others?.Invoker is { } otherInvoker)
+        if (telemetry.Phase == SwarmNodePhase.Running && Others is { } otherInvoker)
         {
             return otherInvoker;
         }

@@ -17,7 +17,7 @@ public static class SwarmHealthChecksBuilderExtensions
     /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the health check.</param>
     /// <param name="failureStatus">The status for a node that is not ready. Default: unhealthy.</param>
-    /// <param name="tags">The tags with which endpoints select health checks, for example "ready".</param>
+    /// <param name="tags">The tags with which endpoints select health checks. For readiness, use <c>MapSwarmProbes</c> instead of a tag.</param>
     /// <returns>The builder.</returns>
     public static IHealthChecksBuilder AddSwarmNode(
         this IHealthChecksBuilder builder,

@@ -98,6 +98,12 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             yield return status.Problem.Length > 0 ? $"no session with a manager: {status.Problem}" : "no session with a manager yet";
         }
 
+        bool isCutOff = status.HasManager ? !status.HasLeader : status is { SessionManager: "", Problem.Length: > 0 };
+        if (isCutOff && status.RecoveryAdvice.Length > 0)
+        {
+            yield return status.RecoveryAdvice;
+        }
+
         if (status.MissingSharedData.Length > 0)
         {
             yield return $"this host has not loaded {status.MissingSharedData} yet";

@@ -23,7 +23,8 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     private const UnixFileMode TraverseOnly =
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    private const int MaxManagers = SwarmNodeOptions.MaxManagers;
+    // A DNS name can list far more peers than a cluster has managers.
+    private const int MaxAddresses = 4096;
     private const string LockName = "lock";
     private readonly FileStream _lock;
     private readonly bool _isCreated;
@@ -104,13 +105,13 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         string file = File("managers");
         return Guard<IReadOnlyList<string>>(file, () =>
             System.IO.File.Exists(file)
-                ? [.. System.IO.File.ReadLines(file).Select(l => l.Trim()).Where(l => l.Length > 0).Take(MaxManagers)]
+                ? [.. System.IO.File.ReadLines(file).Select(l => l.Trim()).Where(l => l.Length > 0).Take(MaxAddresses)]
                 : []
         );
     }
 
     /// <inheritdoc/>
-    public void SaveManagers(IReadOnlyList<string> addresses) => Write(File("managers"), addresses.Take(MaxManagers));
+    public void SaveManagers(IReadOnlyList<string> addresses) => Write(File("managers"), addresses.Take(MaxAddresses));
 
     /// <inheritdoc/>
     public int LoadPort()

@@ -219,6 +219,12 @@ internal sealed class AgentRunner(
             options.EngineLabels[ManagerSite.Label] = NodeAddresses.GetOfferedAddress(context.Options.Advertise, context.Options.Listen);
         }
 
+        options.EngineLabels.Remove(PeerNodes.Label);
+        if (context.Peers is not null)
+        {
+            options.EngineLabels[PeerNodes.Label] = context.IsEphemeral ? PeerNodes.Ephemeral : PeerNodes.Persistent;
+        }
+
         // With peers, the entry of the node is in Advertise or in Listen.
         options.EngineLabels.Remove(AdvertisedAddress.Label);
         string configured =

@@ -24,6 +24,9 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
     // An executor that does not respond must not prevent the node from leaving.
     private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(30);
 
+    // The cluster blocks the certificate of each removed node until it expires, and each deployment removes all ephemeral nodes.
+    private static readonly TimeSpan EphemeralCertificateExpiry = TimeSpan.FromDays(7);
+
     private ClusterBootstrap? _bootstrap;
     private bool _isNewCluster;
 
@@ -247,6 +250,11 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
     {
         ClusterSpec spec = ClusterBootstrap.DefaultSpec;
         spec.CaConfig.ExternalCas.AddRange(context.Options.ExternalAuthorities);
+        if (context.IsEphemeral)
+        {
+            spec.CaConfig.NodeCertExpiry = Google.Protobuf.WellKnownTypes.Duration.FromTimeSpan(EphemeralCertificateExpiry);
+        }
+
         SpecValidator.Validate(spec);
         return spec;
     }

@@ -18,6 +18,9 @@ internal abstract record NodeLifeInput
         /// <summary>Gets whether the node can join again by itself, as a new node.</summary>
         public bool HasPeers { get; init; }
 
+        /// <summary>Gets whether the leader removes the node by itself, if it is not reachable for some time.</summary>
+        public bool IsEphemeral { get; init; }
+
         /// <summary>Gets whether the leader promotes a node when a manager is missing.</summary>
         public bool LeaderSelectsManagers { get; init; }
 

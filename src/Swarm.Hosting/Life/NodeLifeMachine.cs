@@ -103,8 +103,9 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
     /// <summary>Gets the time of the next <see cref="NodeLifeInput.Ticked"/>. Null if no timer is needed.</summary>
     public DateTimeOffset? NextDue => _ending is null ? Earlier(Earlier(_startDeadline, JoinsAgainAt), _manager?.NextDue) : null;
 
-    // An operator who removes a running node wants it to stay away. A program that starts again must find its cluster.
-    private DateTimeOffset? JoinsAgainAt => _enter.HasPeers && !_hadSession && !IsLeaving ? _manager?.RemovalIsCertainAt : null;
+    // An operator who removes a running node wants it to stay away. A program that starts again must find its cluster. So must an
+    // ephemeral node after a partition.
+    private DateTimeOffset? JoinsAgainAt => _enter.HasPeers && (!_hadSession || _enter.IsEphemeral) && !IsLeaving ? _manager?.RemovalIsCertainAt : null;
 
     private bool IsLeaving => _call == UserCall.Leave;
 
@@ -253,7 +254,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
     {
         if (now >= JoinsAgainAt)
         {
-            JoinAgain("the node was removed from the cluster while it was off");
+            JoinAgain("the node was removed from the cluster while it was off or not reachable");
             return;
         }
 

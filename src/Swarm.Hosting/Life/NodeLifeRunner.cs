@@ -30,6 +30,7 @@ internal sealed class NodeLifeRunner : IDisposable
     private readonly ClusterEntry _entry;
     private readonly ManagerRunner _manager;
     private readonly AgentRunner _agent;
+    private readonly Handover _handover;
     private readonly ControlApiInvoker _controlApi;
     private readonly SeededRandom _random;
     private CancellationTokenSource _stopping = new();
@@ -64,6 +65,7 @@ internal sealed class NodeLifeRunner : IDisposable
             foundCopy: () => Step(new NodeLifeInput.CopyFound())
         );
         _agent = new AgentRunner(context, _manager, _address, _managers, telemetry, Step);
+        _handover = new Handover(context, _manager, _agent);
         _managers.Found = _agent.AddManagers;
         telemetry.Manager = () => _manager.Manager;
         telemetry.ManagerAddresses = () => _managers.Addresses;
@@ -118,6 +120,7 @@ internal sealed class NodeLifeRunner : IDisposable
         {
             ForcesNewCluster = _context.ForcesNewCluster,
             HasPeers = _context.Peers is not null,
+            IsEphemeral = _context.IsEphemeral,
             LeaderSelectsManagers = _context.Options.Managers is not null,
             WaitsForCluster = _context.WaitsForCluster,
         };
@@ -135,8 +138,22 @@ internal sealed class NodeLifeRunner : IDisposable
     /// <exception cref="OperationCanceledException">The node stopped permanently.</exception>
     public Task PauseAsync() => CallAsync(UserCall.Pause, new NodeLifeInput.Pause(), CancellationToken.None);
 
+    /// <inheritdoc cref="Handover.Begin"/>
+    public void BeginHandover()
+    {
+        if (_machine.Phase == SwarmNodePhase.Running)
+        {
+            _handover.Begin();
+        }
+    }
+
     /// <summary>Stops the node permanently.</summary>
-    public Task StopAsync(bool endTasks) => CallAsync(UserCall.Stop, new NodeLifeInput.Stop(endTasks), CancellationToken.None);
+    public async Task StopAsync(bool endTasks)
+    {
+        BeginHandover();
+        await _handover.WaitAsync();
+        await CallAsync(UserCall.Stop, new NodeLifeInput.Stop(endTasks), CancellationToken.None);
+    }
 
     /// <summary>Stops the parts of the node after an unexpected error.</summary>
     public void OnFault(Exception error) => Step(new NodeLifeInput.Faulted(error));
@@ -249,7 +266,7 @@ internal sealed class NodeLifeRunner : IDisposable
                 _managerStart?.Cancel();
                 break;
             case NodeLifeOutput.StopManager:
-                _context.Mailbox.Observe(StopPartAsync(_manager.StopAsync, new NodeLifeInput.ManagerStopped()));
+                _context.Mailbox.Observe(StopPartAsync(StopManagerAsync, new NodeLifeInput.ManagerStopped()));
                 break;
             case NodeLifeOutput.DeleteManagerData:
                 _context.Mailbox.Observe(RunAsync(DeleteManagerData, static e => new NodeLifeInput.ManagerDataDeleted(e)));
@@ -371,6 +388,12 @@ internal sealed class NodeLifeRunner : IDisposable
         return new NodeLifeInput.ManagerStarted();
     }
 
+    private async Task StopManagerAsync()
+    {
+        await _manager.TransferLeadershipAsync();
+        await _manager.StopAsync();
+    }
+
     private Task<NodeLifeInput> DeleteManagerData()
     {
         _keys.DeleteManagerData();
@@ -424,9 +447,10 @@ internal sealed class NodeLifeRunner : IDisposable
 
         _renewer = null;
         await _addressWatching;
+        bool isRemoved = !deletesState && await _handover.TryRemoveNodeAsync(_controlApi.Others);
         await _controlApi.CloseAsync();
         _keys.Close();
-        if (deletesState)
+        if (deletesState || isRemoved)
         {
             await _entry.DeleteClusterStateAsync();
         }
@@ -486,6 +510,8 @@ internal sealed class NodeLifeRunner : IDisposable
             case NodeLifeOutput.Interrupted interrupted:
                 _telemetry.StateReason = interrupted.Reason;
                 HostingLog.Interrupted(_context.Logger, nodeId, interrupted.Reason);
+                break;
+            case NodeLifeOutput.MemberRemoved when _handover.HasBegun:
                 break;
             case NodeLifeOutput.MemberRemoved:
                 HostingLog.TakenOut(_context.Logger, nodeId);

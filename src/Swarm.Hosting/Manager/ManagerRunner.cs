@@ -38,6 +38,10 @@ internal sealed class ManagerRunner(
     public const string RemoteAddressSetting = "--listen-remote-api (in C#: SwarmNodeOptions.Listen)";
 
     private const ulong FirstManagerStream = 1000;
+
+    // If the successor has just ended, the other managers elect a leader as usual.
+    private static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(2);
+
     private readonly ManagerLogStore _logs = new(context, keys, address, managers);
     private StartedManager? _part;
     private volatile StartedManager? _running;
@@ -75,6 +79,7 @@ internal sealed class ManagerRunner(
         address.Select();
         Dependencies.Manager.AdvertiseAddress = address.Advertised;
         Dependencies.Manager.Managers = context.Options.Managers;
+        Dependencies.Manager.HasPeers = context.Peers is not null;
         ManagerDisk disk = isNewCluster ? _logs.Create() : await OpenLogAsync(stopping, cancellationToken);
         StartedManager part = Create(bootstrap, disk, stopping);
         _part = part;
@@ -118,6 +123,24 @@ internal sealed class ManagerRunner(
         part.Telemetry = telemetry.TaskStarts.FollowAsync(part.Manager, Dependencies.Mailboxes.Create("telemetry"), part.Stopping);
         part.Introducer = WorkerIntroducer.Start(context, address, part.Manager);
         part.PeerChecks = context.Peers?.ReportOtherClustersAsync(part.Stopping) ?? Task.CompletedTask;
+    }
+
+    /// <summary>Lets another manager lead, if this one does. So nobody waits for an election after its stop.</summary>
+    public async Task TransferLeadershipAsync()
+    {
+        if (_running is not { Stopping.IsCancellationRequested: false, Manager: { Writer.IsLeading: true } leader })
+        {
+            return;
+        }
+
+        try
+        {
+            await leader.Membership.TransferLeadershipAsync().WaitAsync(TransferTimeout, context.Time);
+        }
+        catch (Exception e) when (e is SwarmException or TimeoutException)
+        {
+            // This manager no longer leads, or stops as the leader.
+        }
     }
 
     /// <summary>Stops the manager part. The agent and the certificate renewal continue with the other managers.</summary>
@@ -193,7 +216,7 @@ internal sealed class ManagerRunner(
             RemoteAddress = address.Listen,
             RemoteAddressSetting = RemoteAddressSetting,
             RemoteServices = context.Peers is { } peers ? [.. manager.RemoteServices, peers.Serve(manager)] : manager.RemoteServices,
-            ControlSocketPath = context.Options.ListenControlApi.Length > 0 ? context.Options.ListenControlApi : null,
+            ControlSocketPath = context.ControlSocket is { Length: > 0 } socket ? socket : null,
             ControlSocketPathSetting = "--listen-control-api (in C#: SwarmNodeOptions.ListenControlApi)",
             LocalServices = manager.LocalServices,
             IsBlacklisted = manager.IsBlacklisted,

@@ -7,6 +7,7 @@ using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting;
@@ -170,6 +171,7 @@ internal sealed class NodeTelemetry : IDisposable
             Executors = Volatile.Read(ref _executors),
             ExpectedManagers = CountExpectedManagers(options),
             MissingManagers = MissingManagers(),
+            RecoveryAdvice = GetRecoveryAdvice(manager),
             DeclarationProblem = DeclarationProblem,
             ClaimProblem = ClaimProblem,
             MissingSharedData = SharedData.FirstOrDefault(static data => !data.Loaded.IsCompleted)?.Subject ?? "",
@@ -192,11 +194,26 @@ internal sealed class NodeTelemetry : IDisposable
         }
     }
 
-    // A single entry is a DNS name, which has at least three addresses. The number of managers is odd.
+    // A single entry is a DNS name.
     private static int CountExpectedManagers(SwarmNodeOptions options) =>
         options is { Peers.Count: > 0 and var peers, Managers: { } wanted }
-            ? Math.Min(wanted, peers == 1 ? 3 : peers - 1 + (peers % 2))
+            ? HandoverRules.GetTarget(wanted, peers == 1 ? options.MinPeers : peers)
             : 0;
+
+    private string GetRecoveryAdvice(SwarmManager? manager)
+    {
+        if (manager is null)
+        {
+            return _context.IsEphemeral ? PeerFormation.IfAllManagersAreLost : "";
+        }
+
+        if (manager.QuorumAdvice is not { Length: > 0 } advice)
+        {
+            return "";
+        }
+
+        return _context.ControlSocket is { Length: > 0 } socket ? $"{advice}. On this host: swarmctl --socket {socket} cluster recover" : advice;
+    }
 
     private KeyValuePair<string, object?>[] NodeTags() =>
         [new("swarm.node.id", _context.Credentials.Current?.NodeId ?? ""), new("swarm.node.name", _context.Options.NodeName)];

@@ -23,6 +23,24 @@ internal sealed class MachineNetwork
     /// <summary>Gets the function that checks quickly whether this machine has an address.</summary>
     public Func<IPAddress, bool> HasAddress { get; init; } = CanBind;
 
+    /// <summary>Gets the function that finds the address with which this machine reaches another machine. Null if there is no route.</summary>
+    public Func<IPAddress, IPAddress?> FindSource { get; init; } = FindSourceByRoute;
+
+    // This sends no packet, so the port has no meaning.
+    private static IPAddress? FindSourceByRoute(IPAddress peer)
+    {
+        try
+        {
+            using var socket = new Socket(peer.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            socket.Connect(peer, IPEndPoint.MaxPort);
+            return (socket.LocalEndPoint as IPEndPoint)?.Address;
+        }
+        catch (SocketException)
+        {
+            return null;
+        }
+    }
+
     private static bool CanBind(IPAddress address)
     {
         try

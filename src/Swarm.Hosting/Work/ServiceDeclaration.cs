@@ -120,12 +120,29 @@ internal sealed class ServiceDeclaration
     /// <summary>Replaces all settings of a service by the declared settings, if the declaration wins.</summary>
     public void ApplyTo(ServiceSpec stored, ApplicationStart start = default)
     {
-        if (!Replaces(stored, start))
+        // Another manager may have updated the service since it was read.
+        if (Replaces(stored, start))
         {
-            // Another manager has updated the service since it was read.
-            return;
+            Overwrite(stored, start);
         }
+    }
 
+    /// <summary>Checks whether a node has the version of a stored service, and runs or can return.</summary>
+    public bool MayHaveCodeOf(Api.Objects.Node node, ServiceSpec stored) =>
+        !(node.IsEphemeral() && node.Status?.State == NodeStatus.Types.State.Down)
+        && node.Description?.Engine?.Labels.GetValueOrDefault(EngineLabel) == stored.Annotations.Labels[Label].Split(' ')[0];
+
+    /// <summary>Replaces all settings of a service with a higher version, unless another declaration was written since it was read.</summary>
+    public void RollBack(ServiceSpec stored, ServiceSpec read, ApplicationStart start)
+    {
+        if (stored.Annotations.Labels.GetValueOrDefault(Label) == read.Annotations.Labels[Label])
+        {
+            Overwrite(stored, start);
+        }
+    }
+
+    private void Overwrite(ServiceSpec stored, ApplicationStart start)
+    {
         // This counter shows how often an operator has forced a run. Another value would start a run.
         TaskSpec task = JobRuns.IsJob(Spec) ? Spec.Task.WithForceUpdate(stored.Task.ForceUpdate) : Spec.Task;
         ServiceSpec deployed = JobSchedule.KeepPause(DeployedReplicas.Deploy(CreateSpec(start), stored), stored);

@@ -6,6 +6,7 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using GoDuration = Swarm.Core.GoDuration;
+using NodeState = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Hosting;
 
@@ -23,10 +24,26 @@ internal sealed class ServiceDeclarer(
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
 
+    private static readonly TimeSpan FoundersTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan FoundersInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RollbackInterval = TimeSpan.FromSeconds(2);
+
     private ApplicationStart _start = new(time.GetUtcNow(), IsNow: true, environment?.IsDevelopment() == true);
 
     /// <summary>Reports that the start of the program is over. From now on, it wins only against programs that started earlier.</summary>
     public void EndStart() => _start = _start with { IsNow = false };
+
+    /// <summary>Waits for the hosts with which this node has created the cluster. Otherwise all replicas would start on this host.</summary>
+    public async Task WaitForFoundersAsync(SwarmNode node, CancellationToken cancellationToken)
+    {
+        long started = time.GetTimestamp();
+        while (declarations.Any() && CountReady() < node.Founders && time.GetElapsedTime(started) < FoundersTimeout)
+        {
+            await Task.Delay(FoundersInterval, time, cancellationToken);
+        }
+
+        int? CountReady() => node.Manager?.Writer.Committed.All<Node>().Count(static n => n.Status?.State == NodeState.Ready);
+    }
 
     /// <summary>Writes all declared services that win against the services in the cluster.</summary>
     /// <exception cref="SwarmException">A service cannot be written. The message names the service and contains the reason.</exception>
@@ -91,6 +108,8 @@ internal sealed class ServiceDeclarer(
             try
             {
                 await DeclareAsync(node.Client.Services, cancellationToken);
+                node.DeclarationProblem = "";
+                await FollowRollbackAsync(node, cancellationToken);
                 break;
             }
             catch (Exception e)
@@ -108,6 +127,28 @@ internal sealed class ServiceDeclarer(
         node.DeclarationProblem = "";
 
         EndStart();
+    }
+
+    // After a rollback of the platform, no host has the code of the newer version. Ephemeral hosts with that code do not return.
+    private async Task FollowRollbackAsync(SwarmNode node, CancellationToken cancellationToken)
+    {
+        foreach (ServiceDeclaration declaration in declarations.Where(_ => node.IsEphemeral))
+        {
+            while (
+                node.Manager?.Writer.Committed is { } state
+                && state.GetByName<Service>(declaration.Name) is { } stored
+                && declaration.GetStatus(stored.Spec) == DeclarationStatus.Outdated
+            )
+            {
+                if (!state.All<Node>().Any(other => declaration.MayHaveCodeOf(other, stored.Spec)))
+                {
+                    await node.Client.Services.EditAsync(stored.Id, spec => declaration.RollBack(spec, stored.Spec, _start), cancellationToken);
+                    DeclarationLog.ServiceUpdated(logger, declaration.Name, declaration.Version);
+                }
+
+                await Task.Delay(RollbackInterval, time, cancellationToken);
+            }
+        }
     }
 
     private async Task DeclareAsync(ServiceOperations services, ServiceDeclaration declaration, CancellationToken cancellationToken)

@@ -69,6 +69,9 @@ internal static partial class ConsensusLog
     [LoggerMessage(EventId = 221, Level = LogLevel.Warning, Message = "Node {NodeId} ({Hostname}) becomes a worker: {Reason}")]
     public static partial void NodeDemoted(ILogger logger, string nodeId, string hostname, string reason);
 
+    [LoggerMessage(EventId = 224, Level = LogLevel.Information, Message = "Node {NodeId} ({Hostname}) gives up its vote: {Reason}")]
+    public static partial void VoteHandedOver(ILogger logger, string nodeId, string hostname, string reason);
+
     [LoggerMessage(EventId = 222, Level = LogLevel.Warning, Message = "Node {NodeId} ({Hostname}) was removed: {Reason}")]
     public static partial void FormerNodeRemoved(ILogger logger, string nodeId, string hostname, string reason);
 

@@ -63,6 +63,9 @@ internal sealed class ManagerGroup : IOtherManagers
     /// <summary>Gets whether this manager is the leader, or knows the leader.</summary>
     public bool HasLeader => _forwarding.HasLeader;
 
+    /// <inheritdoc cref="QuorumMonitor.Advice"/>
+    public string QuorumAdvice => _forwarding.GetQuorumAdvice();
+
     public DateTimeOffset? NoLeaderSince => _forwarding.NoLeaderSince;
 
     /// <summary>Gets whether the log works. If it has failed, this manager must stop.</summary>

@@ -41,9 +41,11 @@ public static class MembershipRules
         };
 
     /// <summary>Finds the active voter with the most entries, except the leader. Returns 0 if there is none.</summary>
-    public static ulong FindSuccessor(RaftStatus status) =>
+    /// <param name="status">The status of the leader.</param>
+    /// <param name="isAllowed">Selects the members that may become the leader. Default: all.</param>
+    public static ulong FindSuccessor(RaftStatus status, Func<ulong, bool>? isAllowed = null) =>
         status
-            .Members.Where(m => m.Id != status.Id && m.RecentActive && !m.IsLearner)
+            .Members.Where(m => m.Id != status.Id && m.RecentActive && !m.IsLearner && isAllowed?.Invoke(m.Id) != false)
             .OrderByDescending(static m => m.Match)
             .FirstOrDefault()
             .Id;

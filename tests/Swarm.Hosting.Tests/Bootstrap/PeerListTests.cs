@@ -80,16 +80,18 @@ public sealed class PeerListTests
     [InlineData("/database", true)]
     [InlineData("/data/memory/node", true)]
     [InlineData("/my data/node", false)]
+    [InlineData("/empty/node", true)]
     public void StateDirectory_InAContainer_IsTemporaryWithoutAVolume(string directory, bool isTemporary) =>
         Assert.Equal(
             isTemporary,
             ContainerStorage.IsTemporary(
                 directory,
                 [
-                    "overlay / overlay rw 0 0",
-                    "tmpfs /data/memory tmpfs rw 0 0",
-                    "/dev/a /data ext4 rw 0 0",
-                    @"/dev/b /my\040data xfs rw 0 0",
+                    "1 0 0:1 / / rw - overlay overlay rw",
+                    "2 1 0:2 / /data/memory rw shared:1 - tmpfs tmpfs rw",
+                    "3 1 8:1 /volumes/data /data rw - ext4 /dev/a rw",
+                    @"4 1 8:2 / /my\040data rw - xfs /dev/b rw",
+                    "5 1 8:1 /var/lib/kubelet/pods/1/volumes/kubernetes.io~empty-dir/state /empty rw - ext4 /dev/a rw",
                 ]
             )
         );

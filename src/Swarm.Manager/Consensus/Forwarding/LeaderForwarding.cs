@@ -34,8 +34,7 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 
     /// <summary>Says what to do if the missing managers cannot return.</summary>
     public const string HowToRecover =
-        "If they have lost their state, start a remaining manager once with --force-new-cluster "
-        + "(in a host program: SwarmNodeOptions.ForceNewCluster)";
+        "If they have lost their state, run 'swarmctl cluster recover' on one remaining manager (in C#: SwarmNode.ForceNewClusterAsync)";
 
     private readonly Lock _gate = new();
     private readonly ILeaderResolver _resolver;

@@ -35,8 +35,8 @@ public interface IManagerMembership
     Task RemoveAsync(ulong id, bool force = false);
 
     /// <summary>
-    /// Transfers leadership to the reachable voter with the most up-to-date log. Before the transfer, this manager stops accepting commands
-    /// and waits until the entries in flight are committed. If the transfer takes longer than two election timeouts, this manager stops
+    /// Transfers leadership to the reachable voter with the most up-to-date log, unless that voter stops or is demoted. Before the transfer,
+    /// this manager stops accepting commands and waits until the entries in flight are committed. If the transfer takes longer than two election timeouts, this manager stops
     /// leading, and the members elect a new leader.
     /// </summary>
     /// <returns>Completes when this manager is no longer the leader. True if the transfer succeeded in time. False if no other voter is

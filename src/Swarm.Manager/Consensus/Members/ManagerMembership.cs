@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Raft.Internal;
@@ -104,7 +105,7 @@ internal sealed class ManagerMembership : IManagerMembership
     public Task RemoveAsync(ulong id, bool force = false) => RunExclusiveAsync(() => RemoveMemberAsync(id, force));
 
     public Task<bool> TransferLeadershipAsync() =>
-        RunExclusiveAsync(async () => await TransferLeadershipAsync(await _node.GetStatusAsync()));
+        RunExclusiveAsync(async () => await TransferLeadershipAsync(FindStayingSuccessor(await _node.GetStatusAsync())));
 
     private void CheckIsManager(string nodeId)
     {
@@ -192,7 +193,8 @@ internal sealed class ManagerMembership : IManagerMembership
 
         if (id == _node.Id)
         {
-            await TransferLeadershipAsync(status);
+            ulong staying = FindStayingSuccessor(status);
+            await TransferLeadershipAsync(staying != 0 ? staying : MembershipRules.FindSuccessor(status));
             throw new SwarmException(
                 SwarmErrorCode.NotLeader,
                 "this manager has transferred its leadership so that it can be removed. Send the request to the new leader"
@@ -251,9 +253,14 @@ internal sealed class ManagerMembership : IManagerMembership
         return await _node.IsStoredByQuorumAsync(voters, entry) || !_writer.IsLeading;
     }
 
-    private async Task<bool> TransferLeadershipAsync(RaftStatus status)
+    private ulong FindStayingSuccessor(RaftStatus status) =>
+        MembershipRules.FindSuccessor(status, id =>
+            _writer.Committed.Get<Node>(_members.Find(id)?.NodeId ?? "") is { Spec.DesiredRole: NodeRole.Manager } node
+            && !node.HasAnnouncedStop()
+        );
+
+    private async Task<bool> TransferLeadershipAsync(ulong next)
     {
-        ulong next = MembershipRules.FindSuccessor(status);
         if (next == 0 || !_writer.IsLeading)
         {
             return false;

@@ -47,6 +47,12 @@ internal sealed class ManagerCandidates
 
     public static bool IsManager(Node? node) => node?.Spec?.DesiredRole == NodeRole.Manager;
 
+    /// <summary>Checks whether a node is a present worker that offers to become a manager.</summary>
+    public static bool IsCandidate(Node? node) =>
+        node is { Role: NodeRole.Worker, Status.State: NodeState.Ready, Spec.DesiredRole: NodeRole.Worker }
+        && node.Spec.Availability != NodeSpec.Types.Availability.Drain
+        && ManagerSite.GetOfferedAddress(node).Length > 0;
+
     /// <summary>Processes the change of a node. The old node is null for a new node, and the new node is null after a removal.</summary>
     public void OnNodeChanged(Node? old, Node? node)
     {
@@ -119,12 +125,7 @@ internal sealed class ManagerCandidates
 
     private void UpdateCandidate(string id, Node? node)
     {
-        ManagerSite? site =
-            node is { Role: NodeRole.Worker, Status.State: NodeState.Ready, Spec.DesiredRole: NodeRole.Worker }
-            && node.Spec.Availability != NodeSpec.Types.Availability.Drain
-            && ManagerSite.GetOfferedAddress(node) is { Length: > 0 } address
-                ? new ManagerSite(node, address)
-                : null;
+        ManagerSite? site = IsCandidate(node) ? new ManagerSite(node!, ManagerSite.GetOfferedAddress(node!)) : null;
         bool isUsable = site is not null && (!site.IsLoopback || _sites.All(static s => s.IsLoopback));
         Set(_usable, id, isUsable);
         Set(_better, id, isUsable && _sites.Any(m => site!.Overlap(_sites.Where(other => other != m)) < m.Overlap(_sites)));

@@ -28,9 +28,21 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     /// <summary>The time in which a demoted node is not promoted, so that it can leave. It doubles with each failed promotion.</summary>
     public static readonly TimeSpan DemotionPause = TimeSpan.FromMinutes(1);
 
+    /// <summary>The time before an ephemeral manager that is not reachable is replaced. If its host has ended, it never returns.</summary>
+    public static readonly TimeSpan EphemeralDelay = TimeSpan.FromSeconds(10);
+
+    /// <summary>The time after which an ephemeral manager that stops is demoted, also if its successor cannot vote yet.</summary>
+    public static readonly TimeSpan SuccessorWait = TimeSpan.FromSeconds(10);
+
     private const int MaxDoublings = 6;
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
+
+    // A new leader needs a moment to learn which members respond.
+    private static readonly TimeSpan ShortDelay = TimeSpan.FromSeconds(2);
+
+    // An ephemeral manager for which there is no successor can still return from a partition during this time.
+    private static readonly TimeSpan LastDelay = TimeSpan.FromMinutes(1);
 
     // A new leader does not report too few nodes during this time, because the nodes of a new cluster are still joining.
     private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(15);
@@ -41,10 +53,11 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     // If a timer is later than this, the leader was paused. It does not know who was reachable in that time.
     private static readonly TimeSpan MaxTimerDelay = TimeSpan.FromSeconds(10);
 
-    // All three have the node id as key.
+    // All four have the node id as key.
     private readonly TimerQueue<string> _pauses = new();
     private readonly Dictionary<string, int> _failedPromotions = new(StringComparer.Ordinal);
     private Dictionary<string, DateTimeOffset> _awaySince = [];
+    private Dictionary<string, DateTimeOffset> _stoppingSince = [];
 
     private IReadOnlyList<ManagerMember> _members = [];
     private ManagerChange? _inFlight;
@@ -90,6 +103,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
     {
         _candidates?.View = view;
+        bool isUrgent = _stoppingSince.Count > 0;
         foreach (StoreChange change in changes)
         {
             if (change.Old is Node old)
@@ -101,7 +115,14 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             {
                 NextTimer ??= now + CheckInterval;
                 _candidates.OnNodeChanged(change.Old as Node, change.New as Node);
+                isUrgent |= change.New is Node node && node.IsHandingOver();
             }
+        }
+
+        // The platform kills a stopping host after some seconds.
+        if (isUrgent)
+        {
+            Check(now);
         }
     }
 
@@ -129,7 +150,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         if (!isApplied)
         {
             RestartDelaysAfterPause(now);
-            NextTimer = now + RetryDelay;
+            NextTimer = now + (_stoppingSince.Count > 0 ? CheckInterval : RetryDelay);
         }
         else if (change.Kind == ManagerChangeKind.CancelPromotion)
         {
@@ -170,6 +191,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     private void RestartDelays()
     {
         _awaySince.Clear();
+        _stoppingSince.Clear();
         _replacedId = null;
         _improvableSince = null;
     }
@@ -211,6 +233,10 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         }
 
         _awaySince = awaySince;
+        _stoppingSince = managers
+            .Where(n => n.IsHandingOver() && IsHealthy(FindMember(n)))
+            .ToDictionary(static n => n.Id, n => _stoppingSince.GetValueOrDefault(n.Id, now), StringComparer.Ordinal);
+
         // The wait before a removal must not include a time in which the older node was not READY.
         if (_replacedId is not null && _candidates.FindReplacedWorker()?.Id != _replacedId)
         {
@@ -223,7 +249,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             Outputs.Add(_inFlight);
         }
 
-        bool hasDelay = _awaySince.Count > 0 || _improvableSince is not null || _replacedId is not null || _pauses.Next is not null;
+        bool hasDelay = _awaySince.Count + _stoppingSince.Count > 0 || _improvableSince is not null || _replacedId is not null || _pauses.Next is not null;
         bool isIdle = _inFlight is null && !hasDelay && now >= _reportsFrom;
         NextTimer = isIdle ? null : now + CheckInterval;
     }
@@ -233,28 +259,30 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
 
     private ManagerChange? Decide(ManagerCandidates candidates, Node[] managers, DateTimeOffset now)
     {
-        Node? FindSuccessor(Node node) => IsHealthy(FindMember(node)) ? null : candidates.FindSuccessor(node);
-        bool IsLost(Node node) =>
-            FindSuccessor(node) is not null
-            || now - _awaySince.GetValueOrDefault(node.Id, now) >= (FindMember(node) is null ? JoinTimeout : ReplacementDelay);
-
         // A member that is not a manager means that a demotion is in progress.
         ManagerMember[] leaving = [.. _members.Where(m => !managers.Any(n => n.Id == m.NodeId))];
+        Node[] stopping = Array.FindAll(managers, n => _stoppingSince.ContainsKey(n.Id));
+        bool isUrgent = leaving.Length > 0 || stopping.Any(PeerNodes.IsEphemeral);
+        Node[] lost = Array.FindAll(managers, n => FindSuccessor(n) is not null || GetTimeAway(n, now) >= GetMaxTimeAway(n, isUrgent));
         if (leaving.Length > 0)
         {
-            return managers.Any(IsLost) ? CancelBlockedDemotion(candidates, leaving) : null;
+            return lost.Length > 0 ? CancelBlockedDemotion(candidates, leaving) : null;
         }
 
-        Node[] joining = Array.FindAll(managers, n => FindMember(n) is not { IsLearner: false });
-        if (joining.Length > 0)
+        if (Array.Find(lost, IsJoining) is { } failed)
         {
-            return Array.Find(joining, IsLost) is { } failed
-                ? new(
-                    ManagerChangeKind.CancelPromotion,
-                    failed,
-                    "its promotion did not complete. Check its log, and that the managers can reach it"
-                )
-                : null;
+            const string Advice = "its promotion did not complete. Check its log, and that the managers can reach it";
+            return new(ManagerChangeKind.CancelPromotion, failed, failed.HasAnnouncedStop() ? "its host stops" : Advice);
+        }
+
+        if (DemoteStopping(stopping.Where(n => n.IsEphemeral() && now - _stoppingSince[n.Id] >= SuccessorWait)) is { } overdue)
+        {
+            return overdue;
+        }
+
+        if (managers.Any(IsJoining))
+        {
+            return null;
         }
 
         ManagerSite[] sites = [.. managers.Select(n => new ManagerSite(n, FindMember(n)!.Addr))];
@@ -263,27 +291,33 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
 
         // A lost manager counts for the majority but never votes, so its demotion comes first. Without another node, a single lost manager
         // stays: the remaining number would be even, and the manager can still return.
-        Node[] lost = Array.FindAll(managers, IsLost);
         if (Array.Find(lost, n => FindSuccessor(n) is not null) is { } replaced)
         {
             return new(ManagerChangeKind.Demote, replaced, DescribeSuccessor(FindSuccessor(replaced)!));
         }
 
-        if (lost.Length > 1 || (lost.Length == 1 && (available > 0 || managers.Length > wanted || managers.Length % 2 == 0)))
+        bool isSurplus = HandoverRules.IsSurplus(managers.Length, wanted);
+        if (lost is [var first, ..] && (lost.Length > 1 || available > 0 || isSurplus || isUrgent || WillNotReturn(first, now)))
         {
-            return new(ManagerChangeKind.Demote, lost[0], $"it was not reachable for {GoDuration.Format(ReplacementDelay)}");
+            string time = GoDuration.Format(GetMaxTimeAway(first, isUrgent));
+            return new(ManagerChangeKind.Demote, first, $"it was not reachable for {time}");
         }
 
-        int possible = Math.Min(wanted, managers.Length + available);
-        int target = possible % 2 == 0 ? possible - 1 : possible;
+        // The successor votes first, so the cluster survives the loss of a manager at each moment.
+        if (stopping.Length > 0 && available > 0 && managers.Length <= wanted)
+        {
+            return Promote(candidates, sites, missing: 1, $"it replaces {stopping[0].Description?.Hostname}, whose host stops");
+        }
+
+        if (DemoteStopping(stopping.Where(n => n.IsEphemeral() || isSurplus)) is { } handover)
+        {
+            return handover;
+        }
+
+        int target = HandoverRules.GetTarget(wanted, managers.Length + available);
         if (managers.Length < target)
         {
-            // If the target needs a node whose promotion has failed before, try that node first. Another failure then leaves an odd number.
-            _improvableSince = null;
-            ManagerSite[] all = candidates.Read(onlyBetter: false);
-            bool needsRetry = managers.Length + all.Count(c => !HasFailed(c)) < target;
-            Node best = all.Where(c => HasFailed(c) == needsRetry).MinBy(c => Rank(c, sites))!.Node;
-            return new(ManagerChangeKind.Promote, best, $"the cluster has {managers.Length} of {wanted} managers");
+            return Promote(candidates, sites, target - managers.Length, $"the cluster has {managers.Length} of {wanted} managers");
         }
 
         if (DecideRemoval(candidates, now) is { } removal)
@@ -300,6 +334,58 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         bool canImprove = _awaySince.Count == 0 && (managers.Length > target || candidates.HasBetter);
         _improvableSince = canImprove ? _improvableSince ?? now : null;
         return now - _improvableSince >= ChangeDelay ? Improve(sites, candidates, target) : null;
+    }
+
+    private Node? FindSuccessor(Node node) => IsHealthy(FindMember(node)) ? null : _candidates!.FindSuccessor(node);
+
+    private bool IsJoining(Node manager) => FindMember(manager) is not { IsLearner: false };
+
+    // Null if the manager works.
+    private TimeSpan? GetTimeAway(Node manager, DateTimeOffset now) =>
+        _awaySince.TryGetValue(manager.Id, out DateTimeOffset since) ? now - since : null;
+
+    private TimeSpan GetMaxTimeAway(Node manager, bool isUrgent)
+    {
+        bool hasEnded = manager.IsEphemeral() && (manager.Status?.State == NodeState.Down || manager.HasEnded());
+        if (IsJoining(manager) && (hasEnded || (manager.IsPeer() && manager.HasAnnouncedStop())))
+        {
+            return TimeSpan.Zero;
+        }
+
+        if (FindMember(manager) is null)
+        {
+            return JoinTimeout;
+        }
+
+        if (IsJoining(manager) || !manager.IsEphemeral())
+        {
+            return ReplacementDelay;
+        }
+
+        return hasEnded || isUrgent ? ShortDelay : EphemeralDelay;
+    }
+
+    private bool WillNotReturn(Node manager, DateTimeOffset now) => manager.IsEphemeral() && GetTimeAway(manager, now) >= LastDelay;
+
+    // If all managers stop, the leader is the last one. So no further change of leader delays them.
+    private ManagerChange? DemoteStopping(IEnumerable<Node> stopping) =>
+        stopping.OrderBy(n => n.Id == ownNodeId).FirstOrDefault(n => HasQuorum([.. _members.Where(m => m.NodeId != n.Id)])) is { } node
+            ? new(ManagerChangeKind.HandOver, node, "its host stops")
+            : null;
+
+    // If the target needs a node whose promotion has failed before, try that node first. Another failure then leaves an odd number.
+    private ManagerChange Promote(ManagerCandidates candidates, ManagerSite[] sites, int missing, string reason)
+    {
+        _improvableSince = null;
+        ManagerSite[] all = candidates.Read(onlyBetter: false);
+        bool needsRetry = all.Count(c => !HasFailed(c)) < missing;
+
+        // A rollout replaces the newest host last.
+        Node best = all.Where(c => HasFailed(c) == needsRetry)
+            .OrderByDescending(static c => c.Node.IsEphemeral() ? c.Node.Meta?.CreatedAt.ToTime() : null)
+            .MinBy(c => Rank(c, sites))!
+            .Node;
+        return new(ManagerChangeKind.Promote, best, reason);
     }
 
     private ManagerChange? DecideRemoval(ManagerCandidates candidates, DateTimeOffset now)
@@ -369,6 +455,9 @@ internal enum ManagerChangeKind
 {
     Promote,
     Demote,
+
+    /// <summary>The demotion of a manager whose host stops.</summary>
+    HandOver,
     CancelPromotion,
     CancelDemotion,
     Remove,

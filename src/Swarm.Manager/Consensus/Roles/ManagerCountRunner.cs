@@ -87,6 +87,7 @@ internal sealed class ManagerCountRunner : IStartable
                     Action<ILogger, string, string, string> log = change.Kind switch
                     {
                         ManagerChangeKind.Promote or ManagerChangeKind.CancelDemotion => ConsensusLog.NodePromoted,
+                        ManagerChangeKind.HandOver => ConsensusLog.VoteHandedOver,
                         ManagerChangeKind.Remove => ConsensusLog.FormerNodeRemoved,
                         _ => ConsensusLog.NodeDemoted,
                     };

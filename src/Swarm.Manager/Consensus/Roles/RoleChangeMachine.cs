@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -17,6 +18,7 @@ internal sealed class RoleChangeMachine(TimeSpan retryDelay) : ILeaderMachine
     // A member that is off cannot receive the log. After this number of checks without success, the leader checks it less often.
     private const int MaxFrequentChecks = 100;
     private static readonly TimeSpan LearnerCheckInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan HandoverRetryDelay = TimeSpan.FromMilliseconds(250);
 
     private readonly TimerQueue<string> _timers = new();
     private readonly HashSet<string> _inProgress = new(StringComparer.Ordinal);
@@ -142,7 +144,8 @@ internal sealed class RoleChangeMachine(TimeSpan retryDelay) : ILeaderMachine
         }
         else
         {
-            RetryLater(nodeId, now, retryDelay);
+            // A new leader rejects the removal until the other members have responded to it. A host that stops cannot wait long.
+            RetryLater(nodeId, now, _view?.Get<Node>(nodeId)?.IsHandingOver() == true ? HandoverRetryDelay : retryDelay);
         }
     }
 

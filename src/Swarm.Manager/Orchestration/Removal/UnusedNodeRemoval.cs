@@ -2,13 +2,17 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
 
 /// <summary>
-/// Removes nodes that requested a certificate but never opened a session. Their start failed, and a later start with the same token joins
-/// as a new node. Without this controller, they would stay in the list of nodes without a name. Not thread-safe.
+/// Removes nodes that will not be used again. Not thread-safe.
+/// <list type="bullet">
+/// <item>Nodes that requested a certificate but never opened a session. A later start with the same token joins as a new node.</item>
+/// <item>Peers that are workers and stay DOWN. If such a host returns, it joins as a new node.</item>
+/// </list>
 /// </summary>
 /// <remarks>
 /// Their certificates are blocked, because an operator can no longer see these nodes. A manager is demoted first, so that it leaves the
@@ -19,8 +23,19 @@ internal sealed class UnusedNodeRemoval : IController
     /// <summary>The time that a new node has to open its first session: 10 min.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 
+    /// <summary>The time for which an ephemeral peer can be DOWN. It is longer than the stop of a host.</summary>
+    public static readonly TimeSpan EphemeralTimeout = TimeSpan.FromMinutes(1);
+
+    /// <summary>The time for which a peer with a lasting directory can be off after a normal stop.</summary>
+    public static readonly TimeSpan StoppedTimeout = TimeSpan.FromDays(1);
+
     /// <summary>The maximum length of the blacklist. If it is reached, unused nodes stay in the list of nodes.</summary>
     public const int MaxBlacklist = 1_000;
+
+    /// <summary>The same for peers. Each deployment replaces all of them.</summary>
+    public const int MaxBlacklistForPeers = 10_000;
+
+    private static readonly TimeSpan BlacklistCheckInterval = TimeSpan.FromHours(1);
 
     private readonly WorkQueue<string> _work = new();
 
@@ -49,12 +64,12 @@ internal sealed class UnusedNodeRemoval : IController
     // Returns false if the controller cannot write more in this turn.
     private static bool Check(IControllerContext context, string id)
     {
-        if (context.Head.Get<Node>(id) is not { } node || !IsUnused(node) || node.Meta?.CreatedAt.ToTime() is not { } created)
+        if (context.Head.Get<Node>(id) is not { } node || FindWait(node) is not ({ } since, var timeout))
         {
             return true;
         }
 
-        DateTimeOffset due = context.Time.GetStart(created).After(Timeout);
+        DateTimeOffset due = context.Time.GetStart(since).After(timeout);
 
         if (due > context.Now)
         {
@@ -68,15 +83,48 @@ internal sealed class UnusedNodeRemoval : IController
                 || context.TryUpdateOrSkip(node, tx => tx.Update(node.WithSpec(spec.WithDesiredRole(NodeRole.Worker))));
         }
 
-        return context.Head.GetByName<Cluster>(SwarmDefaults.ClusterName) is not { } cluster
-            || cluster.BlacklistedCertificates.Count >= MaxBlacklist
-            || context.TryUpdateOrSkip(node, tx => Remove(tx, node, cluster));
+        if (context.Head.GetByName<Cluster>(SwarmDefaults.ClusterName) is not { } cluster)
+        {
+            return true;
+        }
+
+        if (cluster.BlacklistedCertificates.Count >= (node.IsPeer() ? MaxBlacklistForPeers : MaxBlacklist))
+        {
+            context.SetTimer(node.Id, context.Now + BlacklistCheckInterval);
+            return true;
+        }
+
+        return context.TryUpdateOrSkip(node, tx => Remove(tx, node, cluster));
     }
 
     private static void Remove(IStoreTransaction tx, Node node, Cluster cluster)
     {
         CertificateBlacklist.AddNode(tx, cluster, node.Id);
         tx.Remove<Node>(node.Id);
+        HostnameClaims.Release(tx, node.Id);
+    }
+
+    // Null if the node is in use.
+    private static (DateTimeOffset? Since, TimeSpan Timeout)? FindWait(Node node)
+    {
+        if (IsUnused(node))
+        {
+            return (node.Meta?.CreatedAt.ToTime(), Timeout);
+        }
+
+        if (node is not { Status.State: NodeStatus.Types.State.Down, Role: NodeRole.Worker, Spec.DesiredRole: NodeRole.Worker })
+        {
+            return null;
+        }
+
+        DateTimeOffset? changed = node.Meta?.UpdatedAt.ToTime();
+        if (node.IsEphemeral())
+        {
+            return (changed, EphemeralTimeout);
+        }
+
+        // A machine that has failed stays in the list, for its operator.
+        return node.IsPeer() && node.HasAnnouncedStop() ? (changed, StoppedTimeout) : null;
     }
 
     // Only nodes that joined with a token have a certificate request. The first session sets the description and the address.
@@ -85,7 +133,7 @@ internal sealed class UnusedNodeRemoval : IController
 
     private void Enqueue(Node node)
     {
-        if (IsUnused(node))
+        if (FindWait(node) is not null)
         {
             _work.Add(node.Id);
         }

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Swarm.Core;
+using Swarm.Manager.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>Decides whether the platform must restart this host, and whether the host is ready. Each result is a problem, or empty. Thread-safe.</summary>
+/// <param name="node">The node.</param>
+/// <param name="hasLease">Gets whether this host can get the keys and requests of another host.</param>
+/// <param name="lifetime">Knows whether the host has started, or stops.</param>
+internal sealed class NodeProbes(SwarmNode node, Func<bool> hasLease, IHostApplicationLifetime lifetime)
+{
+    private volatile bool _wasReady;
+
+    /// <summary>Finds a problem that only a restart solves. A restart never brings a quorum back, and deletes the state of an ephemeral host.</summary>
+    public string FindLivenessProblem() => node.Status.UnhandledError;
+
+    /// <summary>Finds the reason why this host is not ready. After it was ready once, the cluster no longer counts.</summary>
+    public async Task<string> FindReadinessProblemAsync(CancellationToken cancellationToken)
+    {
+        if (lifetime.ApplicationStopping.IsCancellationRequested)
+        {
+            return "the host is stopping";
+        }
+
+        if (_wasReady)
+        {
+            return FindLivenessProblem();
+        }
+
+        string problem = FindStartProblem() ?? await FindClusterProblemAsync(cancellationToken);
+        if (problem.Length == 0)
+        {
+            _wasReady = true;
+        }
+
+        return problem;
+    }
+
+    private string? FindStartProblem()
+    {
+        if (SwarmNodeHealthCheck.Check(node.Status, HealthStatus.Unhealthy) is { Status: HealthStatus.Unhealthy } health)
+        {
+            return health.Description;
+        }
+
+        if (!lifetime.ApplicationStarted.IsCancellationRequested)
+        {
+            return "the host is starting";
+        }
+
+        return hasLease() ? null : "this host has no lease yet";
+    }
+
+    private async Task<string> FindClusterProblemAsync(CancellationToken cancellationToken)
+    {
+        if (node.ManagersOfPeers is not { } wanted)
+        {
+            return "";
+        }
+
+        try
+        {
+            return HandoverRules.FindReadinessProblem(await node.Client.Nodes.ListAsync(null, cancellationToken), node.NodeId, wanted);
+        }
+        catch (SwarmException e)
+        {
+            return $"the list of nodes cannot be read: {e.Message}";
+        }
+    }
+}

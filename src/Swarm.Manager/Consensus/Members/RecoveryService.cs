@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+
+namespace Swarm.Manager;
+
+/// <summary>The gRPC service with which an operator lets this manager continue alone, after the loss of the quorum. Thread-safe.</summary>
+/// <param name="manager">The parts of this manager.</param>
+/// <param name="group">Knows whether the quorum is lost.</param>
+/// <param name="forceNewCluster">Starts the manager again as the only member. It returns immediately.</param>
+internal sealed class RecoveryService(ManagerContext manager, ManagerGroup group, Action forceNewCluster) : Recovery.RecoveryBase
+{
+    public override Task<ForceNewClusterResponse> ForceNewCluster(ForceNewClusterRequest request, ServerCallContext context)
+    {
+        if (group.HasLeader)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the cluster has a leader, so it needs no recovery");
+        }
+
+        if (group.QuorumAdvice.Length == 0)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "this manager has not found that the quorum is lost: the managers may be electing a leader. Try again in half a minute"
+            );
+        }
+
+        IEnumerable<string> others = manager
+            .Statuses.Members.Where(member => member.NodeId != manager.NodeId)
+            .Select(member => manager.Writer.Committed.Get<Node>(member.NodeId)?.Description?.Hostname ?? member.NodeId);
+        var response = new ForceNewClusterResponse { FormerManagers = { others } };
+        forceNewCluster();
+        return Task.FromResult(response);
+    }
+}
