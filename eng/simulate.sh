@@ -15,6 +15,8 @@
 #   peers FIRST_SEED SEEDS               first starts of nodes with the same peers; never two clusters (default: 1,000,000 seeds)
 #   raft FIRST_SEED SEEDS [trace]        Raft members, without and with lost directories (default: one seed); trace prints all events.
 #                                        With SWARM_RAFT_SIM_ONLY=WithLostDirectories, it runs only the second kind
+#   rollouts FIRST_SEED SEEDS [ACTIONS]  complete host programs that a model of Kubernetes replaces, adds and removes, under all other faults
+#                                        (default: 20,000 seeds). One seed and ACTIONS: as for managers
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
@@ -74,6 +76,13 @@ simulate_raft() {
   seeds "${1:-1}" "${2:-1}"
   [ "${3:-}" != trace ] || export SWARM_RAFT_SIM_TRACE=1
   build_and_test tests/Swarm.Testing.Tests --filter-method "*RaftSimulationTests.Seeds_${SWARM_RAFT_SIM_ONLY:-}*"
+}
+
+simulate_rollouts() {
+  seeds "${1:-1}" "${2:-20000}"
+  export "${large_generation[@]}"
+  [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
+  build_and_test tests/Swarm.Hosting.Tests --filter-method '*RolloutSimulationTests.RandomActions_*'
 }
 
 run_named simulate "$@"

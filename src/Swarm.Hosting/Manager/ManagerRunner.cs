@@ -135,12 +135,15 @@ internal sealed class ManagerRunner(
 
         try
         {
-            await leader.Membership.TransferLeadershipAsync().WaitAsync(TransferTimeout, context.Time);
+            await TransferAsync().WaitAsync(TransferTimeout, context.Time);
         }
         catch (Exception e) when (e is SwarmException or TimeoutException)
         {
             // This manager no longer leads, or stops as the leader.
         }
+
+        // This task ends in the mailbox of the node. The wait for a task of another mailbox would continue on the thread pool.
+        async Task TransferAsync() => await leader.Membership.TransferLeadershipAsync();
     }
 
     /// <summary>Stops the manager part. The agent and the certificate renewal continue with the other managers.</summary>

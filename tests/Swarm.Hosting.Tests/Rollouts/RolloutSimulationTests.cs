@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting.Tests.Life;
+
+namespace Swarm.Hosting.Tests.Rollouts;
+
+/// <summary><c>eng/simulate.sh rollouts</c> runs any number of seeds, and can repeat one.</summary>
+public sealed class RolloutSimulationTests
+{
+    [Fact]
+    public void RandomActions_KeepTheCluster_OrSayHowToRecoverIt() =>
+        SimulatedScenarios.AssertPass<RolloutAction>(fast: 6, all: 300, static seed => new RolloutScenario(seed));
+}

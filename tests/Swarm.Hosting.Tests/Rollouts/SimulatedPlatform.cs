@@ -1,0 +1,356 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
+using Swarm.Hosting.Tests.Hosts;
+using Swarm.Hosting.Tests.Life;
+using Swarm.Manager;
+using Swarm.Raft;
+using Swarm.Raft.Storage;
+using Swarm.Rpc.Internal;
+using Swarm.Runtime;
+using Swarm.Testing;
+
+namespace Swarm.Hosting.Tests.Rollouts;
+
+/// <summary>
+/// A model of a Deployment or a StatefulSet of Kubernetes, with a headless service. Its pods are complete applications, in one thread with
+/// simulated time. It knows only their readiness, and gives them only a DNS name. The same seed gives the same run.
+/// </summary>
+internal sealed class SimulatedPlatform : ILinkPolicy
+{
+    public static readonly TimeSpan Grace = TimeSpan.FromSeconds(30);
+
+    // A small pool lets a new pod get the address of a former one.
+    private const int Addresses = 24;
+
+    private readonly InMemoryNetwork _connections;
+    private readonly SimulatedCertificateIssuer _issuer;
+    private readonly SeededRandom _random;
+    private readonly Dictionary<string, MachineDirectory> _volumes = [];
+    private readonly Dictionary<string, SimulatedPod> _byAddress = [];
+    private readonly HashSet<string> _isolated = [];
+    private readonly HashSet<string> _silent = [];
+    private readonly List<string> _history = [];
+    private readonly bool _keepsLogs;
+    private (DateTimeOffset Until, IPAddress[] Addresses) _dns;
+    private int _created;
+
+    public SimulatedPlatform(ulong seed, bool keepsLogs)
+    {
+        Loop = new SimulationLoop(seed);
+        _keepsLogs = keepsLogs;
+        Network = new SimulatedNetwork(Loop);
+        _issuer = new SimulatedCertificateIssuer(Loop.ForkRandom());
+        _random = Loop.ForkRandom();
+        _connections = new InMemoryNetwork(
+            new InMemoryNetworkOptions
+            {
+                Policy = this,
+                Issuer = _issuer,
+                FindHost = (caller, name) => name == "127.0.0.1" ? caller : _byAddress.GetValueOrDefault(name)?.Name,
+                PassesObjects = true,
+            }
+        );
+    }
+
+    public SimulationLoop Loop { get; }
+
+    public SimulatedNetwork Network { get; }
+
+    /// <summary>Gets all pods, the oldest first.</summary>
+    public List<SimulatedPod> Pods { get; } = [];
+
+    /// <summary>Gets or sets whether the pods are those of a StatefulSet.</summary>
+    public bool HasVolumes { get; set; }
+
+    /// <summary>Gets or sets whether a pod of a StatefulSet starts only when those before it are ready.</summary>
+    public bool IsOrdered { get; set; }
+
+    public int Replicas { get; set; } = 3;
+
+    public PodTemplate Template { get; set; } = new(Revision: 1, Version: 1);
+
+    /// <summary>Gets or sets the number of additional pods during the rollout of a Deployment, as a share of the replicas.</summary>
+    public double MaxSurge { get; set; } = 0.25;
+
+    public TimeSpan DnsCacheTime { get; set; }
+
+    public TimeSpan TickInterval { get; set; } = new ManagerConsensusOptions().TickInterval;
+
+    public Action<ISwarmBuilder, SimulatedPod> Application { get; set; } = static (_, _) => { };
+
+    /// <summary>Gets the number of programs that needed more than <see cref="Grace"/> for their stop.</summary>
+    public int Overdue { get; private set; }
+
+    public string History => string.Join('\n', _history);
+
+    /// <summary>Gets the pods that the platform has not deleted.</summary>
+    public IEnumerable<SimulatedPod> Active => Pods.Where(static pod => !pod.IsDeleted);
+
+    public bool IsRolledOut => Pods.Count == Replicas && Pods.TrueForAll(pod => pod is { IsReady: true, IsDeleted: false } && pod.Template == Template);
+
+    public void Note(string text) => _history.Add($"{Loop.Now:HH:mm:ss.fff} {text}");
+
+    public IPAddress[] Resolve()
+    {
+        if (Loop.Now >= _dns.Until)
+        {
+            _dns = (Loop.Now + DnsCacheTime, [.. Pods.Select(static pod => pod.Address)]);
+        }
+
+        return _dns.Addresses;
+    }
+
+    /// <summary>Does what the kubelet and the controller do in one turn.</summary>
+    public void Reconcile()
+    {
+        foreach (SimulatedPod pod in Pods.ToArray())
+        {
+            Supervise(pod);
+        }
+
+        if (HasVolumes)
+        {
+            ReconcileStatefulSet();
+        }
+        else
+        {
+            ReconcileDeployment();
+        }
+    }
+
+    /// <summary>Sends SIGTERM.</summary>
+    public void Delete(SimulatedPod pod)
+    {
+        if (pod.IsDeleted)
+        {
+            return;
+        }
+
+        Note($"{pod.Name} is deleted");
+        pod.KilledAt = Loop.Now + Grace;
+        pod.IsReady = false;
+        if (pod.Runs)
+        {
+            pod.Stopped = pod.Host!.Create("stop").RunAsync(pod.Program.StopAsync);
+        }
+    }
+
+    /// <summary>Ends a pod without a signal. Its address no longer responds.</summary>
+    public void Kill(SimulatedPod pod, bool silently)
+    {
+        Note($"{pod.Name} is gone");
+        End(pod, silently);
+        Pods.Remove(pod);
+        _byAddress.Remove($"{pod.Address}");
+        _silent.Add($"{pod.Address}");
+        _isolated.Remove(pod.Name);
+    }
+
+    /// <summary>Kills the program. It starts again in the same pod, with an empty directory unless the pod has a volume.</summary>
+    public void Crash(SimulatedPod pod, bool keepsDirectory)
+    {
+        Note($"the program of {pod.Name} crashes");
+        End(pod, silently: false);
+        pod.Directory = HasVolumes || keepsDirectory ? pod.Directory : MachineDirectory.Create();
+        pod.StartsAt = Loop.Now + UpTo(3);
+    }
+
+    public void Isolate(SimulatedPod pod)
+    {
+        pod.IsIsolated = true;
+        _isolated.Add(pod.Name);
+    }
+
+    public void Heal()
+    {
+        Network.StopFaults();
+        _isolated.Clear();
+        foreach (SimulatedPod pod in Pods)
+        {
+            pod.IsIsolated = false;
+            pod.Host?.ClockOffset = TimeSpan.Zero;
+        }
+    }
+
+    // An address at which nothing listens is its own host name.
+    LinkDecision ILinkPolicy.Decide(string from, string to, int size)
+    {
+        bool isCut = _silent.Contains(to) || _isolated.Contains(from) || _isolated.Contains(_byAddress.GetValueOrDefault(to)?.Name ?? to);
+        return isCut && from != to ? LinkDecision.Drop() : ((ILinkPolicy)Network).Decide(from, to, size);
+    }
+
+    private TimeSpan UpTo(double seconds) => _random.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromSeconds(seconds));
+
+    private void Supervise(SimulatedPod pod)
+    {
+        if (pod.IsDeleted)
+        {
+            bool hasEnded = !pod.Runs || pod.Stopped!.IsCompleted;
+            if (hasEnded || Loop.Now >= pod.KilledAt)
+            {
+                Overdue += hasEnded ? 0 : 1;
+                Assert.Null(pod.Stopped?.Exception);
+                Kill(pod, silently: false);
+            }
+        }
+        else if (Loop.Now >= pod.StartsAt)
+        {
+            Start(pod);
+        }
+        else if (pod.Runs && pod.Probe.IsCompleted && !pod.IsReady)
+        {
+            pod.IsReady = pod.Probe.Result.Length == 0;
+            if (pod.IsReady)
+            {
+                Note($"{pod.Name} is ready");
+            }
+            else
+            {
+                pod.Probe = pod.Host!.Create("probe").RunAsync(() => ProbeAsync(pod));
+            }
+        }
+    }
+
+    private static async Task<string> ProbeAsync(SimulatedPod pod)
+    {
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1), pod.Host!.Time);
+        try
+        {
+            return await pod.Probes.FindReadinessProblemAsync(timeout.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            return "the probe got no response";
+        }
+    }
+
+    private void ReconcileDeployment()
+    {
+        int surge = Active.All(pod => pod.Template == Template) ? 0 : (int)Math.Ceiling(Replicas * MaxSurge);
+        while (Active.Count(pod => pod.Template == Template) < Replicas && Active.Count() < Replicas + surge)
+        {
+            Create($"pod-{++_created}", MachineDirectory.Create());
+        }
+
+        // Kubernetes deletes pods that are not ready first, and then the newest.
+        int needed = Replicas - (Replicas / 4);
+        foreach (SimulatedPod pod in Active.Reverse().OrderBy(static pod => pod.IsReady).ToArray())
+        {
+            bool isSurplus = pod.Template == Template
+                ? Active.Count(other => other.Template == Template) > Replicas
+                : !pod.IsReady || Active.Count(static other => other.IsReady) > needed;
+            if (isSurplus)
+            {
+                Delete(pod);
+            }
+        }
+    }
+
+    private void ReconcileStatefulSet()
+    {
+        string[] names = [.. Enumerable.Range(0, Replicas).Select(static ordinal => $"pod-{ordinal}")];
+        foreach (string name in names.Where(name => Pods.TrueForAll(pod => pod.Name != name)))
+        {
+            if (!IsOrdered || Pods.TrueForAll(static pod => pod.IsReady))
+            {
+                _volumes.TryAdd(name, MachineDirectory.Create());
+                Create(name, _volumes[name]);
+            }
+        }
+
+        // An operator must delete a pod whose version cannot start: Kubernetes waits for it forever.
+        foreach (SimulatedPod pod in Pods.Where(pod => !names.Contains(pod.Name) || (pod.Template.CrashesAtStart && pod.Template != Template)))
+        {
+            Delete(pod);
+        }
+
+        if (Pods.TrueForAll(static pod => pod.IsReady) && Pods.Where(pod => pod.Template != Template).MaxBy(static pod => pod.Name) is { } old)
+        {
+            Delete(old);
+        }
+    }
+
+    private void Create(string name, MachineDirectory directory)
+    {
+        string[] free = [.. Enumerable.Range(1, Addresses + Pods.Count).Select(static i => $"10.0.0.{i}").Where(a => !_byAddress.ContainsKey(a))];
+        string address = free[_random.Next(free.Length)];
+        var pod = new SimulatedPod(name, IPAddress.Parse(address), Template, directory)
+        {
+            StartsAt = Template.CrashesAtStart ? null : Loop.Now + UpTo(3),
+        };
+        Note($"{name} is created at {address}: {Template}");
+        Pods.Add(pod);
+        _byAddress[address] = pod;
+        _silent.Remove(address);
+    }
+
+    private void End(SimulatedPod pod, bool silently)
+    {
+        if (pod.Runs)
+        {
+            pod.Host!.Crash();
+            _connections.Crash(pod.Name, silently);
+            pod.Directory.Disk.CutPower();
+        }
+
+        pod.IsReady = false;
+    }
+
+    private void Start(SimulatedPod pod)
+    {
+        SimulatedHost host = Loop.AddHost(pod.Name);
+        pod.Host = host;
+        pod.StartsAt = null;
+        pod.Probe = Task.FromResult("the program has just started");
+        var dependencies = new SwarmNodeDependencies
+        {
+            Executors = [],
+            Identity = pod.Directory.Identity,
+            Tasks = pod.Directory.Tasks,
+            Transport = new InMemoryNodeTransport(_connections.AddHost(pod.Name, host.Create("network")), host.Create("services")),
+            Issuer = _issuer,
+            Mailboxes = host,
+            Ids = new SeededIdGenerator(_random.Fork()),
+            ManagerState = new ManagerStateDirectory("/state", pod.Directory.Disk)
+            {
+                LogOptions = static path => new RaftDiskOptions { Directory = path, SegmentBytes = RaftDiskOptions.MinSegmentBytes },
+            },
+            Loggers = _keepsLogs ? new SimulatedLoggers(text => Note($"    {pod.Name}: {text}")) : NullLoggerFactory.Instance,
+        };
+        pod.Program = new TestNodeHost(new SwarmNodeOptions { Hostname = pod.Name }, dependencies, node => Configure(node, pod));
+        pod.Started = host.Create("start").RunAsync(() => pod.Program.StartServicesAsync());
+    }
+
+    private void Configure(ISwarmBuilder node, SimulatedPod pod)
+    {
+        node.Services.Configure<SwarmNodeOptions>(options =>
+        {
+            options.Peers = ["shop"];
+            options.Secret = "0123456789abcdef0123456789abcdef";
+            options.IsEphemeral = !HasVolumes;
+        });
+        node.Services.AddSingleton(
+            new MachineNetwork
+            {
+                Resolve = (_, _) => Task.FromResult(pod.IsIsolated ? [] : Resolve()),
+                GetAddresses = () => [pod.Address],
+                HasAddress = pod.Address.Equals,
+                FindSource = _ => pod.Address,
+            }
+        );
+        bool sendsSnapshots = _random.Next(2) == 0;
+        node.Services.AddSingleton(
+            new ManagerConsensusOptions
+            {
+                TickInterval = TickInterval,
+                Node = sendsSnapshots ? new RaftNodeOptions { SnapshotBytes = 32 * 1024, KeepBytes = 1024 } : new RaftNodeOptions(),
+            }
+        );
+        Application(node, pod);
+    }
+}
