@@ -27,6 +27,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     private readonly Dictionary<string, int> _lastOfGroup = [];
     private readonly Dictionary<string, int> _checkpoints = [];
     private readonly Dictionary<string, bool> _tenants = [];
+    private readonly Dictionary<string, DateTimeOffset> _shardEnds = [];
     private readonly HashSet<string> _accepted = [];
     private readonly HashSet<string> _completed = [];
     private readonly List<(SimulatedHost Host, ClaimRunner Runner)> _runners = [];
@@ -37,6 +38,12 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     public string? Violation { get; private set; }
 
     public int Completed => _completed.Count;
+
+    /// <summary>Gets the longest time between the end of a shard and its next start.</summary>
+    public TimeSpan LongestGap { get; private set; }
+
+    /// <summary>Gets the number of calls that have failed on hosts that do not stop.</summary>
+    public int FailedCalls { get; private set; }
 
     private bool IsOpen => loop.Now < _openUntil;
 
@@ -118,15 +125,29 @@ internal sealed class SimulatedShop(SimulationLoop loop)
             Require(!holder.IsNewest || WasPaused(other.Host), $"{name} has started on {host.Name}, but still runs on {other.Host.Name}");
         }
 
+        if (_shardEnds.Remove(name, out DateTimeOffset end) && loop.Now - end > LongestGap)
+        {
+            LongestGap = loop.Now - end;
+        }
+
         _holders.Add(holder);
         return holder;
+    }
+
+    private void Leave(Holder holder)
+    {
+        _holders.Remove(holder);
+        if (holder.Name.StartsWith("key/shard/", StringComparison.Ordinal))
+        {
+            _shardEnds[holder.Name] = loop.Now;
+        }
     }
 
     private sealed record Order(string Group, int Number);
 
     private sealed record Holder(SimulatedShop Shop, string Name, SimulatedHost Host, bool IsNewest) : IDisposable
     {
-        public void Dispose() => Shop._holders.Remove(this);
+        public void Dispose() => Shop.Leave(this);
     }
 
     private sealed record Branch(SimulatedShop Shop, SimulatedHost Host)
@@ -244,6 +265,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
 
                     // The outcome is unknown. So a later request of the group would have no defined order.
                     _failures++;
+                    _shop.FailedCalls += lifetime.ApplicationStopping.IsCancellationRequested ? 0 : 1;
                 }
             }
         }

@@ -77,6 +77,8 @@ internal sealed class SimulatedPlatform : ILinkPolicy
     /// <summary>Gets or sets the number of additional pods during the rollout of a Deployment, as a share of the replicas.</summary>
     public double MaxSurge { get; set; } = 0.25;
 
+    public int MinPeers { get; set; } = SwarmNodeOptions.DefaultMinPeers;
+
     public TimeSpan DnsCacheTime { get; set; }
 
     public TimeSpan TickInterval { get; set; } = new ManagerConsensusOptions().TickInterval;
@@ -332,6 +334,7 @@ internal sealed class SimulatedPlatform : ILinkPolicy
         {
             options.Peers = ["shop"];
             options.Secret = "0123456789abcdef0123456789abcdef";
+            options.MinPeers = MinPeers;
             options.IsEphemeral = !HasVolumes;
         });
         node.Services.AddSingleton(

@@ -1,0 +1,321 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Swarm.Api.Objects;
+using Swarm.Hosting.Tests.Hosts;
+
+namespace Swarm.Hosting.Tests.Rollouts;
+
+/// <summary>What a platform does to the hosts of an application, in simulated time. All options have their defaults.</summary>
+public sealed class RolloutTests
+{
+    // Far less than an election or a lease.
+    private static readonly TimeSpan MaxHandoverGap = TimeSpan.FromSeconds(2);
+
+    private readonly RolloutWorld _world = new(seed: 1);
+
+    private SimulatedPlatform Platform => _world.Platform;
+
+    [Theory]
+    [InlineData(0.25, 0)]
+    [InlineData(0.25, 30)]
+    [InlineData(1, 0)]
+    [InlineData(1, 30)]
+    public void Deployment_RolloutAndRollback_NobodyWaitsForAnElectionOrALease(double maxSurge, int dnsSeconds)
+    {
+        Platform.MaxSurge = maxSurge;
+        Platform.DnsCacheTime = TimeSpan.FromSeconds(dnsSeconds);
+        Start(replicas: 3);
+        PodTemplate first = Platform.Template;
+
+        Change(() => Platform.Template = new PodTemplate(Revision: 2, Version: 2));
+        Change(() => Platform.Template = first);
+
+        AssertNobodyWaited();
+    }
+
+    [Theory]
+    [InlineData(5, 3, 1, 3)]
+    [InlineData(3, 7, 1, 3)]
+    [InlineData(3, 2, 4, 2)]
+    public void Deployment_ChangesItsSize_WithoutACommand(params int[] sizes)
+    {
+        Start(sizes[0]);
+
+        foreach (int size in sizes[1..])
+        {
+            Change(() => Platform.Replicas = size);
+            Assert.Equal(size, _world.State.All<Node>().Count());
+        }
+
+        AssertNobodyWaited();
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void Deployment_PodsAreDeletedAtOnce_TheyWaitForTheirSuccessors(int count)
+    {
+        Start(replicas: 3);
+
+        Change(() => Platform.Pods.Take(count).ToList().ForEach(Platform.Delete));
+
+        Assert.Equal(0, Platform.Overdue);
+    }
+
+    [Fact]
+    public void Deployment_OfOnePod_PassesItsStateOn()
+    {
+        Start(replicas: 3);
+        Change(() => Platform.Replicas = 1);
+
+        Change(() => Platform.Template = new PodTemplate(Revision: 2, Version: 1));
+        Change(() => Platform.Delete(Platform.Pods[0]));
+
+        Assert.Equal(0, Platform.Overdue);
+    }
+
+    [Fact]
+    public void Rollout_WhoseVersionCrashes_ChangesNothing()
+    {
+        Start(replicas: 3);
+        PodTemplate good = Platform.Template;
+        SimulatedPod[] before = [.. Platform.Pods];
+
+        Platform.Template = new PodTemplate(Revision: 2, Version: 2, CrashesAtStart: true);
+        _world.RunFor(TimeSpan.FromMinutes(1));
+
+        Assert.All(before, static pod => Assert.Equal(HealthStatus.Healthy, pod.Health.Status));
+        Change(() => Platform.Template = good);
+        Assert.Equal(before, Platform.Pods);
+    }
+
+    [Fact]
+    public void Rollout_IsUndoneHalfway_TheFormerVersionRunsAgain()
+    {
+        Start(replicas: 3);
+        PodTemplate first = Platform.Template;
+        Platform.Template = new PodTemplate(Revision: 2, Version: 2);
+        _world.Until(() => Platform.Pods.Count(pod => pod.IsReady && pod.Template != first) == 2, "two pods are new");
+
+        Change(() => Platform.Template = first);
+
+        AssertNobodyWaited();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Manager_IsKilled_IsReplacedWithinHalfAMinute_AndItsNodeDisappears(bool isLeader)
+    {
+        Start(replicas: 3);
+
+        Platform.Kill(Platform.Pods.First(pod => (pod == _world.Leader) == isLeader), silently: true);
+        TimeSpan time = _world.Until(() => Platform.IsRolledOut && _world.Voters.Length == 3, "three managers vote");
+
+        Assert.InRange(time.TotalSeconds, 0, 30);
+        Change(static () => { });
+        Assert.Equal(3, _world.State.All<Node>().Count());
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(10)]
+    [InlineData(30)]
+    [InlineData(100)]
+    [InlineData(300)]
+    public void Leader_IsKilledWhileItLeaves_TheOthersContinue(int milliseconds)
+    {
+        Start(replicas: 4);
+        SimulatedPod leader = _world.Leader!;
+
+        Platform.Delete(leader);
+        _world.Loop.RunFor(TimeSpan.FromMilliseconds(milliseconds));
+
+        Change(() => Platform.Kill(leader, silently: true));
+    }
+
+    [Fact]
+    public void TwoOfThreePods_AreKilled_TheSurvivorStaysReady_AndRecoversWithoutARestart()
+    {
+        Start(replicas: 3);
+        SimulatedPod survivor = Platform.Pods[0];
+        Swarm.Testing.SimulatedHost program = survivor.Host!;
+
+        Platform.Pods.Skip(1).ToList().ForEach(pod => Platform.Kill(pod, silently: true));
+        _world.OnFault();
+        _world.RunFor(TimeSpan.FromMinutes(1));
+
+        Assert.Equal(HealthStatus.Unhealthy, survivor.Health.Status);
+        Assert.Contains("run 'swarmctl cluster recover'", survivor.Health.Description, StringComparison.Ordinal);
+        Assert.Equal("", _world.Loop.Run(program.Create("probe"), () => survivor.Probes.FindReadinessProblemAsync(default), TimeSpan.Zero));
+        Assert.All(Platform.Pods, static pod => Assert.Equal("", pod.Probes.FindLivenessProblem()));
+        Assert.DoesNotContain(Platform.Pods.Skip(1), static pod => pod.IsReady);
+        Settle();
+        Assert.True(_world.WasRecovered);
+        Assert.Same(program, survivor.Host);
+        Assert.Null(_world.Shop.FindProblem(_world.State));
+    }
+
+    [Fact]
+    public void Deployment_LosesAllPods_TheLogSaysWhatWasLost()
+    {
+        Start(replicas: 3);
+
+        Platform.Pods.ToList().ForEach(pod => Platform.Kill(pod, silently: true));
+        _world.OnFault();
+        Settle();
+
+        Assert.True(_world.WasRecovered);
+        Assert.Equal(3, Platform.History.Split("its keys and waiting requests are lost: add them again").Length);
+    }
+
+    [Fact]
+    public void AllManagers_AreKilled_NoSecondClusterStartsBesideTheWorkers()
+    {
+        Start(replicas: 5);
+
+        Array.ForEach(_world.Voters, pod => Platform.Kill(pod, silently: true));
+        _world.OnFault();
+        _world.RunFor(TimeSpan.FromMinutes(3));
+
+        Assert.Null(_world.Leader);
+        Assert.All(Platform.Pods, static pod => Assert.Contains("start all other hosts again", pod.Health.Description, StringComparison.Ordinal));
+        Settle();
+    }
+
+    [Fact]
+    public void StatefulSet_ShrinksFromFiveToThree_WhereverItsManagersAre()
+    {
+        Platform.HasVolumes = true;
+        Start(replicas: 5);
+        while (_world.Voters.FirstOrDefault(static pod => pod.Name is "pod-1" or "pod-2") is { } voter && _world.Voters.Count(IsRemoved) < 2)
+        {
+            Change(() => Platform.Delete(voter));
+        }
+
+        Change(() => Platform.Replicas = 3);
+
+        AssertNobodyWaited();
+        _world.Loop.RunFor(TimeSpan.FromMinutes(6));
+        Assert.All(Platform.Pods, static pod => Assert.Equal(HealthStatus.Healthy, pod.Health.Status));
+
+        static bool IsRemoved(SimulatedPod pod) => pod.Name is "pod-3" or "pod-4";
+    }
+
+    [Theory]
+    [InlineData(3, true)]
+    [InlineData(3, false)]
+    [InlineData(5, true)]
+    [InlineData(5, false)]
+    public void StatefulSet_LosesAllPods_KeepsItsState(int replicas, bool withSignal)
+    {
+        Platform.HasVolumes = true;
+        Platform.DnsCacheTime = TimeSpan.FromSeconds(30);
+        Start(replicas);
+
+        Change(() => Platform.Pods.ToList().ForEach(withSignal ? Platform.Delete : pod => Platform.Kill(pod, silently: true)));
+    }
+
+    [Fact]
+    public void StatefulSet_Rollout_NobodyWaitsForAnElectionOrALease()
+    {
+        Platform.HasVolumes = true;
+        Start(replicas: 3);
+
+        Change(() => Platform.Template = new PodTemplate(Revision: 2, Version: 2));
+
+        AssertNobodyWaited();
+    }
+
+    [Fact]
+    public void StatefulSet_StartsItsPodsInOrder_TheFirstPodNamesTheSetting()
+    {
+        Platform.HasVolumes = true;
+        Platform.IsOrdered = true;
+
+        _world.RunFor(TimeSpan.FromSeconds(10));
+
+        Assert.Contains("podManagementPolicy: Parallel", Assert.Single(Platform.Pods).Health.Description, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void MinPeers_IsOne_TheFirstPodCreatesTheCluster()
+    {
+        Platform.HasVolumes = true;
+        Platform.IsOrdered = true;
+        Platform.MinPeers = 1;
+
+        Start(replicas: 3);
+
+        Assert.Equal(3, _world.Voters.Length);
+    }
+
+    [Fact]
+    public void FirstStart_PodsBecomeReady_OnlyWhenThreeManagersVote_AndReplicasAreSpread()
+    {
+        _world.Until(() => Platform.Pods.Exists(static pod => pod.IsReady), "a pod is ready");
+
+        Assert.Equal(3, _world.Voters.Length);
+        Assert.Equal(2, _world.State.All<ClusterTask>().Select(static task => task.NodeId).Distinct().Count());
+    }
+
+    [Fact]
+    public void FirstStart_APodIsReplacedBeforeTheClusterExists_TheOthersDoNotWaitForever()
+    {
+        _world.Until(() => Platform.History.Contains("all peers respond", StringComparison.Ordinal), "the pods agree");
+
+        Platform.Kill(Platform.Pods.MinBy(static pod => $"{pod.Address}:", StringComparer.Ordinal)!, silently: true);
+
+        Settle();
+    }
+
+    [Fact]
+    public void FirstStart_DnsIsOld_TheLogGivesNoAdviceToChangeThePeers()
+    {
+        Platform.DnsCacheTime = TimeSpan.FromSeconds(30);
+        Platform.Replicas = 2;
+        _world.RunFor(TimeSpan.FromSeconds(5));
+
+        Start(replicas: 3);
+
+        Assert.DoesNotContain("SwarmNodeOptions.Peers", Platform.History, StringComparison.Ordinal);
+    }
+
+    private void Start(int replicas)
+    {
+        Platform.Replicas = replicas;
+        Settle();
+        _world.Shop.Open();
+        _world.RunFor(TimeSpan.FromSeconds(5));
+    }
+
+    private void Change(Action change)
+    {
+        _world.Shop.Open();
+        change();
+        _world.Until(() => Platform.IsRolledOut, "the platform has ended");
+        Settle();
+        Assert.False(_world.WasRecovered, Platform.History);
+    }
+
+    private void Settle()
+    {
+        try
+        {
+            _world.Settle();
+        }
+        catch (BrokenRuleException e)
+        {
+            Assert.Fail($"{e.Message}\n{Platform.History}");
+        }
+    }
+
+    private void AssertNobodyWaited()
+    {
+        Assert.True(
+            _world.Shop.LongestGap < MaxHandoverGap && _world.Shop.FailedCalls == 0 && Platform.Overdue == 0 && !Platform.History.Contains("has expired", StringComparison.Ordinal),
+            $"gap {_world.Shop.LongestGap}, {_world.Shop.FailedCalls} failed calls, {Platform.Overdue} killed\n{Platform.History}"
+        );
+    }
+}
