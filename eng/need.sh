@@ -156,6 +156,27 @@ need_current_docker() {
   return 1
 }
 
+# need_kubernetes: downloads Kubernetes and CoreDNS from conda-forge, and Debian's etcd and network plugins, to artifacts/tools/kubernetes.
+need_kubernetes() {
+  local folder=$PWD/artifacts/tools/kubernetes packages=(etcd-server containernetworking-plugins)
+  need openssl openssl iptables iptables && need_engine || return 1
+  [ -x "$folder/usr/bin/etcd" ] && return 0
+  if ! command -v micromamba >/dev/null 2>&1; then
+    echo "Error: the program micromamba is missing, which downloads Kubernetes. Install it, and add it to PATH." >&2
+    return 1
+  fi
+  echo "Downloading: Kubernetes"
+  (
+    rm -rf "$folder" && mkdir -p "$folder/new" && cd "$folder/new" || exit 1
+    micromamba create --yes --prefix "$folder/conda" --override-channels --channel conda-forge kubernetes-{server,node,client}=1.34 coredns || exit 1
+    apt-get download -qq "${packages[@]}" || { apt-get update -qq && apt-get download -qq "${packages[@]}"; } || exit 1
+    for package in *.deb; do dpkg-deb -x "$package" . || exit 1; done
+    mv usr .. && rm -rf "$folder/new"
+  ) >/dev/null 2>&1 && return 0
+  echo "Error: micromamba could not download Kubernetes, or apt-get could not download: ${packages[*]}" >&2
+  return 1
+}
+
 # need_postgresql: installs the programs of Debian's PostgreSQL. It creates no database, so no server starts.
 need_postgresql() {
   local setting=/etc/postgresql-common/createcluster.d/swarm.conf
@@ -196,6 +217,7 @@ need_for_long_tests() {
   need_prometheus
   need_python_client
   need_docker_modules
+  need_kubernetes
 }
 
 # need_dotnet: checks that the .NET SDK of global.json is installed.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Cryptography;
 using Aspire.Hosting.ApplicationModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -48,7 +49,8 @@ public static class SwarmClusterExtensions
         var manager = new SwarmClusterResource(name, options.Program, directory, GetSocket(directory));
         string check = $"{name}-manager";
         builder.Services.AddHealthChecks().AddAsyncCheck(check, cancellationToken => CheckAsync(manager, cancellationToken));
-        string address = FindFreeAddress();
+        string[] addresses = FindFreeAddresses(options.Workers + 1);
+        string address = addresses[0];
         IResourceBuilder<SwarmClusterResource> added = builder
             .AddResource(manager)
             .WithArgs(CreateArguments(manager, address, options))
@@ -58,13 +60,68 @@ public static class SwarmClusterExtensions
             var worker = new ExecutableResource($"{name}-worker-{i}", options.Program, CreateDirectory(builder));
             builder
                 .AddResource(worker)
-                .WithArgs(CreateArguments(worker, FindFreeAddress(), options))
+                .WithArgs(CreateArguments(worker, addresses[i], options))
                 .WithArgs(context => JoinAsync(manager, address, context))
                 .WithParentRelationship(manager)
                 .WaitFor(added);
         }
 
         return added;
+    }
+
+    /// <summary>
+    /// Starts a project that calls <c>AddSwarmNode(configuration.GetSection("Swarm"))</c> several times on this machine, as the hosts of one
+    /// cluster. Each start of the application creates a new cluster. A host that you start again in the dashboard keeps its state.
+    /// </summary>
+    /// <typeparam name="TProject">The project.</typeparam>
+    /// <param name="builder">The application.</param>
+    /// <param name="name">The hosts are named NAME-1, NAME-2 and so on.</param>
+    /// <param name="count">The number of hosts. At least 2.</param>
+    /// <param name="configure">Changes each host, for example with <c>WithReference</c>.</param>
+    /// <returns>The hosts. Each has an endpoint <c>http</c> on a free port. The launch profiles of the project have no effect.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">There are fewer than two hosts.</exception>
+    /// <exception cref="InvalidOperationException">The application is published or deployed.</exception>
+    public static IReadOnlyList<IResourceBuilder<ProjectResource>> AddSwarmPeers<TProject>(
+        this IDistributedApplicationBuilder builder,
+        [ResourceName] string name,
+        int count = 3,
+        Action<IResourceBuilder<ProjectResource>>? configure = null
+    )
+        where TProject : IProjectMetadata, new()
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentOutOfRangeException.ThrowIfLessThan(count, 2);
+        if (!builder.ExecutionContext.IsRunMode)
+        {
+            throw new InvalidOperationException(
+                "AddSwarmPeers works only during development. For a deployment, check builder.ExecutionContext.IsPublishMode, "
+                    + "add the project with AddProject, and set the variables Swarm__Peers and Swarm__Secret."
+            );
+        }
+
+        string[] addresses = FindFreeAddresses(count);
+        string secret = RandomNumberGenerator.GetHexString(64);
+        var hosts = new List<IResourceBuilder<ProjectResource>>();
+        foreach (string address in addresses)
+        {
+            string host = $"{name}-{hosts.Count + 1}";
+            hosts.Add(
+                builder
+                    .AddProject<TProject>(host, launchProfileName: null)
+                    .WithHttpEndpoint()
+                    .WithEnvironment("DOTNET_ENVIRONMENT", builder.Environment.EnvironmentName)
+                    .WithEnvironment("Swarm__Peers", string.Join(',', addresses))
+                    .WithEnvironment("Swarm__Secret", secret)
+                    .WithEnvironment("Swarm__Listen", address)
+                    .WithEnvironment("Swarm__Hostname", host)
+                    .WithEnvironment("Swarm__StateDirectory", Path.Combine(CreateDirectory(builder), "state"))
+                    .WithEnvironment("Swarm__IsEphemeral", "false")
+            );
+            configure?.Invoke(hosts[^1]);
+        }
+
+        return hosts;
     }
 
     private static string[] CreateArguments(ExecutableResource node, string address, SwarmClusterOptions options) =>
@@ -86,11 +143,19 @@ public static class SwarmClusterExtensions
     private static string CreateDirectory(IDistributedApplicationBuilder builder) =>
         builder.FileSystemService.TempDirectory.CreateTempSubdirectory("swarm-").Path;
 
-    private static string FindFreeAddress()
+    // All listeners are open at the same time, so the addresses differ.
+    private static string[] FindFreeAddresses(int count)
     {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return listener.LocalEndpoint.ToString()!;
+        TcpListener[] listeners = [.. Enumerable.Range(0, count).Select(static _ => new TcpListener(IPAddress.Loopback, 0))];
+        try
+        {
+            Array.ForEach(listeners, static listener => listener.Start());
+            return Array.ConvertAll(listeners, static listener => listener.LocalEndpoint.ToString()!);
+        }
+        finally
+        {
+            Array.ForEach(listeners, static listener => listener.Dispose());
+        }
     }
 
     private static async Task<HealthCheckResult> CheckAsync(SwarmClusterResource manager, CancellationToken cancellationToken) =>

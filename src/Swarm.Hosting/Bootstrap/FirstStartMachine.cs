@@ -153,7 +153,7 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
 
         return Array.FindAll(managers, static m => m.State!.JoinToken.Length > 0) is { Length: > 0 } ready
             ? new FirstStartStep.Join(ready)
-            : new FirstStartStep.Wait($"the manager {managers[0].Address} is starting");
+            : new FirstStartStep.Wait($"the manager {managers[0].Address} is starting or leaving");
     }
 
     private FirstStartStep.Wait WaitFor(PeerReply[] missing) =>

@@ -21,6 +21,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         "If all managers have lost their state, the keys and waiting requests are lost: start all other hosts again with empty directories";
 
     private const int MinDifferentCharacters = 8;
+    private const int MaxJoinPolls = 4;
     private const string CannotJoin = "the cluster exists, but the node cannot join yet";
 
     private static readonly TimeSpan RoundDelay = TimeSpan.FromMilliseconds(500);
@@ -38,6 +39,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     );
     private volatile PeerStateResponse _state = new();
     private long _started;
+    private int _joins;
     private bool _hasWarned;
 
     /// <summary>Gets the number of hosts that have agreed that this node creates the cluster. 0 if it has not created it.</summary>
@@ -105,14 +107,16 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     }
 
     /// <summary>Creates the service with which a manager gives the current join token to nodes that know the secret.</summary>
-    public ServerServiceDefinition Serve(SwarmManager manager)
+    /// <param name="manager">The manager part.</param>
+    /// <param name="isDemoted">Gets whether the manager part leaves. New nodes then use the other managers.</param>
+    public ServerServiceDefinition Serve(SwarmManager manager, Func<bool> isDemoted)
     {
         NodeCredentialsSource credentials = context.Credentials;
         return _calls.Serve(credentials, () =>
             new PeerStateResponse
             {
                 ClusterId = credentials.Current!.Organization,
-                JoinToken = manager.Writer.Committed.All<Cluster>().FirstOrDefault()?.RootCa?.JoinTokens?.Worker ?? "",
+                JoinToken = isDemoted() ? "" : manager.Writer.Committed.All<Cluster>().FirstOrDefault()?.RootCa?.JoinTokens?.Worker ?? "",
             }
         );
     }
@@ -269,12 +273,18 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         {
             Token = JoinToken.Parse(managers[0].State!.JoinToken),
             Availability = context.Options.Availability,
-            MaxTries = Math.Max(2, managers.Count),
+
+            // These managers can be replaced at any time. So ask the peers again soon.
+            MaxTries = 2,
+            MaxPolls = MaxJoinPolls,
             RetryDelay = RoundDelay,
         };
         try
         {
-            return await context.JoinAsync([.. managers.Select(static m => m.Address)], join, cancellationToken);
+            // Each attempt begins with another manager, in case one of them cannot reach the leader.
+            int first = _joins++ % managers.Count;
+            string[] addresses = [.. managers.Skip(first).Concat(managers.Take(first)).Select(static m => m.Address)];
+            return await context.JoinAsync(addresses, join, cancellationToken);
         }
         catch (SwarmException e) when (e.Code != SwarmErrorCode.FailedPrecondition)
         {

@@ -163,6 +163,11 @@ internal sealed class AgentRunner(
             {
                 managers.OnSessionLost(_stopping);
             }
+            else if (code == SwarmErrorCode.DeadlineExceeded)
+            {
+                // The other known addresses may not respond either, if the managers have moved.
+                AddManagers([address.Local]);
+            }
         });
     }
 

@@ -71,7 +71,7 @@ internal sealed class NodeLifeRunner : IDisposable
         telemetry.ManagerAddresses = () => _managers.Addresses;
         telemetry.MissingManagers = () => _managers.Missing;
         telemetry.Agent = () => _agent.Agent;
-        _controlApi = new ControlApiInvoker(context, () => _manager.ControlApi, _managers, telemetry);
+        _controlApi = new ControlApiInvoker(context, FindOwnControlApi, _managers, telemetry);
         Client = new SwarmClient(_controlApi, context.Time, SwarmClient.DefaultCallTimeout);
     }
 
@@ -108,7 +108,9 @@ internal sealed class NodeLifeRunner : IDisposable
     // The manager of the current session is reachable. The other known addresses can be old, or belong to nodes that are no longer
     // managers.
     private IReadOnlyList<string> ManagersForRenewal =>
-        !_manager.HasLeader && _telemetry.SessionManager is { Length: > 0 } manager ? [manager] : ManagersToCall;
+        !_manager.HasLeader && _telemetry.SessionManager is { Length: > 0 } manager && !(_manager.IsDemoted && _address.IsOwn(manager))
+            ? [manager]
+            : ManagersToCall;
 
     /// <summary>Loads the identity of the node and starts its parts.</summary>
     /// <param name="otherwise">The action if the node does not belong to a cluster yet.</param>
@@ -221,6 +223,9 @@ internal sealed class NodeLifeRunner : IDisposable
         _isStepping = false;
         _timer.Set(_machine.NextDue);
     }
+
+    // Only a peer keeps its rights after its demotion.
+    private Grpc.Core.CallInvoker? FindOwnControlApi() => _context.Peers is not null && _manager.IsDemoted ? null : _manager.ControlApi;
 
     private void OnManagerAccepted()
     {

@@ -58,7 +58,18 @@ internal sealed class ManagerRunner(
 
     /// <summary>Gets whether the manager part can forward calls to the leader.</summary>
     public bool HasLeader =>
-        _running is { Stopping.IsCancellationRequested: false } part && part.Manager.ManagerStatuses.Members.Any(static m => m.IsLeader);
+        _running is { Stopping.IsCancellationRequested: false } part
+        && part.Manager.ManagerStatuses.Members.Any(static m => m.IsLeader)
+        && !IsDemoted;
+
+    /// <summary>
+    /// Gets whether the manager part leaves, and this node knows other managers. The leader stops accepting the calls that it forwards some
+    /// seconds before it learns of its removal. Thread-safe.
+    /// </summary>
+    public bool IsDemoted =>
+        _running?.Manager is { Writer.IsLeading: false } manager
+        && manager.Writer.Committed.Get<Node>(context.Credentials.Current?.NodeId ?? "")?.Spec?.DesiredRole == NodeRole.Worker
+        && managers.Others.Count > 0;
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
 
@@ -218,7 +229,7 @@ internal sealed class ManagerRunner(
         {
             RemoteAddress = address.Listen,
             RemoteAddressSetting = RemoteAddressSetting,
-            RemoteServices = context.Peers is { } peers ? [.. manager.RemoteServices, peers.Serve(manager)] : manager.RemoteServices,
+            RemoteServices = context.Peers is { } peers ? [.. manager.RemoteServices, peers.Serve(manager, () => IsDemoted)] : manager.RemoteServices,
             ControlSocketPath = context.ControlSocket is { Length: > 0 } socket ? socket : null,
             ControlSocketPathSetting = "--listen-control-api (in C#: SwarmNodeOptions.ListenControlApi)",
             LocalServices = manager.LocalServices,

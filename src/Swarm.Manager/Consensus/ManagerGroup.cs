@@ -49,7 +49,10 @@ internal sealed class ManagerGroup : IOtherManagers
         _forwarding.GetQuorumAdvice = () => statuses.QuorumAdvice;
         context.Parts.Add(statuses.Start, statuses.DisposeAsync);
 
-        var search = new ManagerSearch(consensus, _address, context.CreateMailbox("manager-search"), logger);
+        var search = new ManagerSearch(consensus, _address, context.CreateMailbox("manager-search"), logger)
+        {
+            IsDemoted = () => context.Writer.Committed.Get<Api.Objects.Node>(context.NodeId)?.Spec?.DesiredRole == Api.NodeRole.Worker,
+        };
         context.Parts.Add(search.Start, search.DisposeAsync);
         context.Parts.Add(static () => { }, _forwarding.DisposeAsync);
         AddSettingWatches(context);

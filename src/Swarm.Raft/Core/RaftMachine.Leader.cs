@@ -208,6 +208,12 @@ internal sealed partial class RaftMachine
             _appendsDue = true;
         }
 
+        // The first request can be lost. The successor also ignores it until it has applied a change of the members.
+        if (m.From == TransferTarget && member.Match == Log.LastIndex)
+        {
+            SendTimeoutNow(m.From);
+        }
+
         ConfirmRound(member, m.Context.Span);
     }
 

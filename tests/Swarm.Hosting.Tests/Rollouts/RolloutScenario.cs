@@ -45,6 +45,7 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
         var world = new RolloutWorld(Seed, keepsLogs);
         SimulatedPlatform platform = world.Platform;
         platform.HasVolumes = random.Next(5) == 0;
+        bool hasFaults = random.Next(4) > 0;
         platform.Replicas = Pick(random, 3, 3, 3, 4, 5);
         platform.DnsCacheTime = TimeSpan.FromSeconds(Pick(random, 0, 5, 5, 30));
         platform.TickInterval = TimeSpan.FromMilliseconds(Pick(random, 100, 300, 300));
@@ -60,7 +61,7 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
             world.Until(() => platform.IsRolledOut, "the first pods become ready");
             foreach (SeededRandom choice in Kept.Select(index => choices[index]))
             {
-                RolloutAction action = Choose(choice);
+                RolloutAction action = Choose(choice, hasFaults);
                 platform.Note($"- {action}");
                 effects[$"{action}"] = effects.GetValueOrDefault($"{action}") + 1;
                 world.Shop.Open();
@@ -84,9 +85,10 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
 
     private static T Pick<T>(SeededRandom random, params T[] choices) => choices[random.Next(choices.Length)];
 
-    private static RolloutAction Choose(SeededRandom random)
+    private static RolloutAction Choose(SeededRandom random, bool hasFaults)
     {
-        RolloutAction action = Pick(random, [.. Enum.GetValues<RolloutAction>(), RolloutAction.Scale, RolloutAction.Scale]);
+        IEnumerable<RolloutAction> possible = Enum.GetValues<RolloutAction>().Where(action => hasFaults || action < RolloutAction.KillPod);
+        RolloutAction action = Pick(random, [.. possible, RolloutAction.Scale, RolloutAction.Scale]);
         return action == RolloutAction.KillAllPods && random.Next(4) > 0 ? RolloutAction.KillPod : action;
     }
 

@@ -5,12 +5,9 @@ using Swarm.Hosting.Tests.Hosts;
 
 namespace Swarm.Hosting.Tests.Rollouts;
 
-/// <summary>What a platform does to the hosts of an application, in simulated time. All options have their defaults.</summary>
+/// <summary>What a platform does to the hosts of an application, in simulated time. All options have their defaults, and <see cref="RolloutWorld"/> has the rules.</summary>
 public sealed class RolloutTests
 {
-    // Far less than an election or a lease.
-    private static readonly TimeSpan MaxHandoverGap = TimeSpan.FromSeconds(2);
-
     private readonly RolloutWorld _world = new(seed: 1);
 
     private SimulatedPlatform Platform => _world.Platform;
@@ -29,8 +26,6 @@ public sealed class RolloutTests
 
         Change(() => Platform.Template = new PodTemplate(Revision: 2, Version: 2));
         Change(() => Platform.Template = first);
-
-        AssertNobodyWaited();
     }
 
     [Theory]
@@ -46,8 +41,6 @@ public sealed class RolloutTests
             Change(() => Platform.Replicas = size);
             Assert.Equal(size, _world.State.All<Node>().Count());
         }
-
-        AssertNobodyWaited();
     }
 
     [Theory]
@@ -99,8 +92,6 @@ public sealed class RolloutTests
         _world.Until(() => Platform.Pods.Count(pod => pod.IsReady && pod.Template != first) == 2, "two pods are new");
 
         Change(() => Platform.Template = first);
-
-        AssertNobodyWaited();
     }
 
     [Theory]
@@ -110,7 +101,7 @@ public sealed class RolloutTests
     {
         Start(replicas: 3);
 
-        Platform.Kill(Platform.Pods.First(pod => (pod == _world.Leader) == isLeader), silently: true);
+        Kill(Platform.Pods.First(pod => (pod == _world.Leader) == isLeader));
         TimeSpan time = _world.Until(() => Platform.IsRolledOut && _world.Voters.Length == 3, "three managers vote");
 
         Assert.InRange(time.TotalSeconds, 0, 30);
@@ -132,7 +123,7 @@ public sealed class RolloutTests
         Platform.Delete(leader);
         _world.Loop.RunFor(TimeSpan.FromMilliseconds(milliseconds));
 
-        Change(() => Platform.Kill(leader, silently: true));
+        Change(() => Kill(leader));
     }
 
     [Fact]
@@ -142,8 +133,7 @@ public sealed class RolloutTests
         SimulatedPod survivor = Platform.Pods[0];
         Swarm.Testing.SimulatedHost program = survivor.Host!;
 
-        Platform.Pods.Skip(1).ToList().ForEach(pod => Platform.Kill(pod, silently: true));
-        _world.OnFault();
+        Platform.Pods.Skip(1).ToList().ForEach(Kill);
         _world.RunFor(TimeSpan.FromMinutes(1));
 
         Assert.Equal(HealthStatus.Unhealthy, survivor.Health.Status);
@@ -162,8 +152,7 @@ public sealed class RolloutTests
     {
         Start(replicas: 3);
 
-        Platform.Pods.ToList().ForEach(pod => Platform.Kill(pod, silently: true));
-        _world.OnFault();
+        Platform.Pods.ToList().ForEach(Kill);
         Settle();
 
         Assert.True(_world.WasRecovered);
@@ -175,8 +164,7 @@ public sealed class RolloutTests
     {
         Start(replicas: 5);
 
-        Array.ForEach(_world.Voters, pod => Platform.Kill(pod, silently: true));
-        _world.OnFault();
+        Array.ForEach(_world.Voters, Kill);
         _world.RunFor(TimeSpan.FromMinutes(3));
 
         Assert.Null(_world.Leader);
@@ -196,7 +184,6 @@ public sealed class RolloutTests
 
         Change(() => Platform.Replicas = 3);
 
-        AssertNobodyWaited();
         _world.Loop.RunFor(TimeSpan.FromMinutes(6));
         Assert.All(Platform.Pods, static pod => Assert.Equal(HealthStatus.Healthy, pod.Health.Status));
 
@@ -214,7 +201,7 @@ public sealed class RolloutTests
         Platform.DnsCacheTime = TimeSpan.FromSeconds(30);
         Start(replicas);
 
-        Change(() => Platform.Pods.ToList().ForEach(withSignal ? Platform.Delete : pod => Platform.Kill(pod, silently: true)));
+        Change(() => Platform.Pods.ToList().ForEach(withSignal ? Platform.Delete : Kill));
     }
 
     [Fact]
@@ -224,8 +211,6 @@ public sealed class RolloutTests
         Start(replicas: 3);
 
         Change(() => Platform.Template = new PodTemplate(Revision: 2, Version: 2));
-
-        AssertNobodyWaited();
     }
 
     [Fact]
@@ -265,7 +250,7 @@ public sealed class RolloutTests
     {
         _world.Until(() => Platform.History.Contains("all peers respond", StringComparison.Ordinal), "the pods agree");
 
-        Platform.Kill(Platform.Pods.MinBy(static pod => $"{pod.Address}:", StringComparer.Ordinal)!, silently: true);
+        Kill(Platform.Pods.MinBy(static pod => $"{pod.Address}:", StringComparer.Ordinal)!);
 
         Settle();
     }
@@ -299,6 +284,12 @@ public sealed class RolloutTests
         Assert.False(_world.WasRecovered, Platform.History);
     }
 
+    private void Kill(SimulatedPod pod)
+    {
+        Platform.Kill(pod, silently: true);
+        _world.OnFault();
+    }
+
     private void Settle()
     {
         try
@@ -309,13 +300,5 @@ public sealed class RolloutTests
         {
             Assert.Fail($"{e.Message}\n{Platform.History}");
         }
-    }
-
-    private void AssertNobodyWaited()
-    {
-        Assert.True(
-            _world.Shop.LongestGap < MaxHandoverGap && _world.Shop.FailedCalls == 0 && Platform.Overdue == 0 && !Platform.History.Contains("has expired", StringComparison.Ordinal),
-            $"gap {_world.Shop.LongestGap}, {_world.Shop.FailedCalls} failed calls, {Platform.Overdue} killed\n{Platform.History}"
-        );
     }
 }

@@ -16,7 +16,8 @@ namespace Swarm.Hosting.Tests.Rollouts;
 
 /// <summary>
 /// Runs <see cref="SimulatedShop"/> on a <see cref="SimulatedPlatform"/>, and checks the promise: the cluster survives all that the platform
-/// does, if a majority lives until each handover has ended. Otherwise the health says what to do, and that works.
+/// does, if a majority lives until each handover has ended. Otherwise the health says what to do, and that works. Without faults, nobody
+/// waits for an election or a lease.
 /// </summary>
 internal sealed class RolloutWorld
 {
@@ -25,6 +26,9 @@ internal sealed class RolloutWorld
 
     private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(12);
+
+    // Less than an election or a lease.
+    private static readonly TimeSpan MaxHandoverGap = TimeSpan.FromSeconds(2.5);
 
     // An operator acts if the cluster has had no leader for this time, although nothing is wrong with the platform.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
@@ -36,6 +40,10 @@ internal sealed class RolloutWorld
     private ulong _term;
     private DateTimeOffset _lastFault;
     private bool _wasAtRisk;
+
+    // True as long as there was no fault, and there was always a ready pod that could take the work.
+    private bool _isPlanned = true;
+    private bool _hadReadyPod;
 
     public RolloutWorld(ulong seed, bool keepsLogs = true)
     {
@@ -64,7 +72,11 @@ internal sealed class RolloutWorld
     public StoreView State => Leader!.Node.Manager!.Writer.Committed;
 
     /// <summary>Reports something that the platform has not planned.</summary>
-    public void OnFault() => _lastFault = Loop.Now;
+    public void OnFault()
+    {
+        _lastFault = Loop.Now;
+        _isPlanned = false;
+    }
 
     /// <summary>Lets time pass, and checks the rules that hold at all times.</summary>
     public void RunFor(TimeSpan time)
@@ -113,6 +125,10 @@ internal sealed class RolloutWorld
 
         Platform.Note($"- settled after {(Loop.Now - start).TotalSeconds:0} s");
         _wasAtRisk = false;
+        Require(
+            !_isPlanned || (Shop.LongestGap < MaxHandoverGap && Shop.FailedCalls == 0 && Platform.Overdue == 0),
+            $"without a fault, a key had no owner for {Shop.LongestGap}, {Shop.FailedCalls} calls failed, and {Platform.Overdue} pods did not stop"
+        );
     }
 
     private static void Require(bool holds, string problem)
@@ -165,6 +181,11 @@ internal sealed class RolloutWorld
             _wasAtRisk |= 2 * voters.Count(static pod => pod is { Works: true, IsDeleted: false }) <= _voters.Count;
         }
 
+        // Hosts with volumes keep their votes, so they must not stop together.
+        _isPlanned &= !Platform.HasVolumes || _voters.Count == 0 || 2 * voters.Length > _voters.Count;
+        bool hasReadyPod = Platform.Pods.Exists(static pod => pod.IsReady);
+        _isPlanned &= hasReadyPod || !_hadReadyPod;
+        _hadReadyPod |= hasReadyPod;
         Require(WasRecovered || Shop.Violation is null, Shop.Violation!);
     }
 

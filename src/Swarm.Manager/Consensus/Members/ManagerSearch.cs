@@ -41,6 +41,9 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
     private ExponentialBackoff? _leaderSearch;
     private Task _searching = Task.CompletedTask;
 
+    /// <summary>Gets the function that checks whether the node of this manager must become a worker.</summary>
+    public Func<bool> IsDemoted { get; init; } = static () => false;
+
     /// <summary>Starts to check whether the managers reach each other.</summary>
     public void Start() => _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(Check), null, CheckInterval, CheckInterval);
 
@@ -66,6 +69,14 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
     private async Task CheckAsync()
     {
         bool hasLeader = consensus.Node.Leader != 0;
+
+        // The leader sends nothing to a member that it has removed. Until this manager learns of that, its sessions get no changes.
+        if (hasLeader && consensus.Node.Leader != consensus.RaftId && IsDemoted())
+        {
+            await SearchAsync();
+            return;
+        }
+
         if (hasLeader && !await HasLostMemberAsync())
         {
             _missingSince = null;

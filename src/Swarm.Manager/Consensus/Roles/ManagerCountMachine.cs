@@ -31,14 +31,14 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     /// <summary>The time before an ephemeral manager that is not reachable is replaced. If its host has ended, it never returns.</summary>
     public static readonly TimeSpan EphemeralDelay = TimeSpan.FromSeconds(10);
 
-    /// <summary>The time after which an ephemeral manager that stops is demoted, also if its successor cannot vote yet.</summary>
+    /// <summary>The time after which an ephemeral manager that stops is demoted, also if it has no successor that can vote.</summary>
     public static readonly TimeSpan SuccessorWait = TimeSpan.FromSeconds(10);
 
     private const int MaxDoublings = 6;
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
-    // A new leader needs a moment to learn which members respond.
+    // A new leader needs this time to learn which members respond, and the nodes need it to open their sessions again.
     private static readonly TimeSpan ShortDelay = TimeSpan.FromSeconds(2);
 
     // An ephemeral manager for which there is no successor can still return from a partition during this time.
@@ -309,7 +309,8 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             return Promote(candidates, sites, missing: 1, $"it replaces {stopping[0].Description?.Hostname}, whose host stops");
         }
 
-        if (DemoteStopping(stopping.Where(n => n.IsEphemeral() || isSurplus)) is { } handover)
+        // All nodes learn the address of the successor first. Otherwise, they could know only managers that have gone.
+        if (isSurplus && DemoteStopping(stopping.Where(n => now - _stoppingSince[n.Id] >= ShortDelay)) is { } handover)
         {
             return handover;
         }

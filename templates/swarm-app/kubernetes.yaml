@@ -1,0 +1,86 @@
+# The hosts find each other with the name of this service. It must also list pods that are not ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: dns-name-peers
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app: dns-name
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: dns-name
+spec:
+  selector:
+    app: dns-name
+  ports:
+    - port: 80
+      targetPort: http
+---
+# The pods have no volumes. If all of them end at once, the waiting jobs and the keys are lost.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: dns-name
+spec:
+  replicas: 3
+  selector:
+    matchLabels:
+      app: dns-name
+  template:
+    metadata:
+      labels:
+        app: dns-name
+    spec:
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: dns-name
+          matchLabelKeys: [pod-template-hash]
+      containers:
+        - name: app
+          image: dns-name:1.0.0
+          ports:
+            - name: http
+              containerPort: 8080
+          env:
+            - name: Swarm__Peers
+              value: dns-name-peers
+            - name: Swarm__IsEphemeral
+              value: "true"
+          envFrom:
+            - secretRef:
+                name: dns-name
+          startupProbe:
+            httpGet: { path: /health/live, port: http }
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 120
+          livenessProbe:
+            httpGet: { path: /health/live, port: http }
+            timeoutSeconds: 5
+          readinessProbe:
+            httpGet: { path: /health/ready, port: http }
+            periodSeconds: 2
+            timeoutSeconds: 5
+          # Kubernetes needs a moment until it sends no more requests to a pod that stops.
+          lifecycle:
+            preStop:
+              sleep: { seconds: 3 }
+---
+# The drain of a machine waits until each pod is replaced.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: dns-name
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app: dns-name
