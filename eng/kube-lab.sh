@@ -144,6 +144,7 @@ makeIPTablesUtilChains: false
 volumePluginDir: /var/lib/kubelet/volume-plugins
 evictionHard: {memory.available: 100Mi}
 imageGCHighThresholdPercent: 100
+containerLogMaxSize: 1Gi
 END
   cat >Corefile <<END
 .:53 {

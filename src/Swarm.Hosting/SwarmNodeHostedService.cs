@@ -32,7 +32,7 @@ internal sealed class SwarmNodeHostedService(
 
         // The web server stops first, and can need all the time that the platform gives to the host.
         lifetime.ApplicationStopping.Register(node.BeginHandover);
-        node.OnPromoted = () => node.Observe(DeclareInBackgroundAsync());
+        node.OnPromoted = () => node.Observe(RunUntilStopAsync(declarer.DeclareInBackgroundAsync));
         _start = StartUnlessStoppedAsync(cancellationToken);
         bool hasWebServer = services.GetService<IServiceProviderIsService>()?.IsService(typeof(IServer)) == true;
         return hasWebServer ? Task.WhenAny(_start, node.NeedsOthers).Unwrap() : _start;
@@ -64,6 +64,7 @@ internal sealed class SwarmNodeHostedService(
     {
         declarer.Validate();
         await node.StartAsync(cancellationToken);
+        node.Observe(RunUntilStopAsync(declarer.FollowRollbacksAsync));
         if (node.Manager is null)
         {
             declarer.EndStart();
@@ -79,15 +80,15 @@ internal sealed class SwarmNodeHostedService(
         {
             // The node must continue. After a power failure, the first manager has no leader, and the others need its vote. In a new
             // cluster, an operator can create secrets only while a manager runs.
-            node.Observe(DeclareInBackgroundAsync());
+            node.Observe(RunUntilStopAsync(declarer.DeclareInBackgroundAsync));
         }
     }
 
-    private async Task DeclareInBackgroundAsync()
+    private async Task RunUntilStopAsync(Func<SwarmNode, CancellationToken, Task> work)
     {
         try
         {
-            await declarer.DeclareInBackgroundAsync(node, lifetime.ApplicationStopping);
+            await work(node, lifetime.ApplicationStopping);
         }
         catch (OperationCanceledException)
         {

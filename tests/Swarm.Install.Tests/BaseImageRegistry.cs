@@ -22,6 +22,17 @@ internal sealed partial class BaseImageRegistry : IAsyncDisposable
 {
     private const string ManifestType = "application/vnd.docker.distribution.manifest.v2+json";
 
+    private const int AppUser = 1654;
+
+    private static readonly string[] RuntimeVariables =
+    [
+        "PATH=/usr/share/dotnet:/bin",
+        $"APP_UID={AppUser}",
+        "ASPNETCORE_HTTP_PORTS=8080",
+        "DOTNET_RUNNING_IN_CONTAINER=true",
+        "DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=true",
+    ];
+
     private readonly Dictionary<string, (string Type, byte[] Content)> _files = new(StringComparer.Ordinal);
     private readonly WebApplication _app;
 
@@ -39,10 +50,11 @@ internal sealed partial class BaseImageRegistry : IAsyncDisposable
     public string Image { get; }
 
     /// <summary>Starts the registry.</summary>
-    public static async Task<BaseImageRegistry> StartAsync()
+    /// <param name="withRuntime">True to add the .NET of this machine, and the user and the variables of the image for ASP.NET Core.</param>
+    public static async Task<BaseImageRegistry> StartAsync(bool withRuntime = false)
     {
         var registry = new BaseImageRegistry(TestPorts.Take());
-        registry.AddImage(await CreateLayerAsync());
+        registry.AddImage(await CreateLayerAsync(withRuntime), withRuntime ? RuntimeVariables : []);
         await registry._app.StartAsync();
         return registry;
     }
@@ -66,7 +78,7 @@ internal sealed partial class BaseImageRegistry : IAsyncDisposable
         }
     }
 
-    private void AddImage(byte[] layer)
+    private void AddImage(byte[] layer, string[] variables)
     {
         using var packed = new MemoryStream();
         using (var gzip = new GZipStream(packed, CompressionLevel.Fastest, leaveOpen: true))
@@ -78,7 +90,7 @@ internal sealed partial class BaseImageRegistry : IAsyncDisposable
         {
             ["architecture"] = RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? "arm64" : "amd64",
             ["os"] = "linux",
-            ["config"] = new JsonObject(),
+            ["config"] = new JsonObject { ["Env"] = new JsonArray([.. variables.Select(static variable => JsonValue.Create(variable))]) },
             ["history"] = new JsonArray(new JsonObject { ["created_by"] = "a test" }),
             ["rootfs"] = new JsonObject { ["type"] = "layers", ["diff_ids"] = new JsonArray(Digest(layer)) },
         };
@@ -105,7 +117,7 @@ internal sealed partial class BaseImageRegistry : IAsyncDisposable
         };
     }
 
-    private static async Task<byte[]> CreateLayerAsync()
+    private static async Task<byte[]> CreateLayerAsync(bool withRuntime)
     {
         // .NET loads OpenSSL while it runs. So the libraries of the program "openssl" are necessary, too.
         string runtime = Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "libcoreclr.so");
@@ -122,12 +134,25 @@ internal sealed partial class BaseImageRegistry : IAsyncDisposable
             await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.SymbolicLink, "bin/sh") { LinkName = "busybox" });
             await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.SymbolicLink, "bin/wget") { LinkName = "busybox" });
             await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.SymbolicLink, "var/run") { LinkName = "/run" });
-            await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.Directory, "tmp/"));
+            await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.Directory, "tmp/") { Mode = (UnixFileMode)0b1_111_111_111 });
             using var users = new MemoryStream("root:x:0:0::/:/bin/sh\n"u8.ToArray());
             await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.RegularFile, "etc/passwd") { DataStream = users });
+            await (withRuntime ? AddRuntimeAsync(writer) : Task.CompletedTask);
         }
 
         return tar.ToArray();
+    }
+
+    private static async Task AddRuntimeAsync(TarWriter writer)
+    {
+        string root = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", ".."));
+        string[] folders = [Path.Combine(root, "host"), Path.Combine(root, "shared")];
+        foreach (string file in folders.SelectMany(static f => Directory.GetFiles(f, "*", SearchOption.AllDirectories)).Append(Path.Combine(root, "dotnet")))
+        {
+            await AddFileAsync(writer, file, $"usr/share/dotnet/{Path.GetRelativePath(root, file)}");
+        }
+
+        await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.Directory, "home/app/") { Uid = AppUser, Gid = AppUser });
     }
 
     private static Task AddFileAsync(TarWriter writer, string path, string name)

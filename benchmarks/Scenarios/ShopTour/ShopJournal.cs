@@ -23,7 +23,7 @@ internal sealed class ShopJournal
 
     public int CountTenants(int host) => Read(() => _running.Keys.Count(key => key.Host == host));
 
-    public int CountLost(int orders) => Read(() => Enumerable.Range(1, orders).Count(order => !_mailed.Contains(order)));
+    public int CountLost(IEnumerable<int> orders) => Read(() => orders.Count(order => !_mailed.Contains(order)));
 
     /// <summary>Counts the owners that have started before the end of an owner with a lower fencing token.</summary>
     public int CountOverlaps() => Read(() => GetSuccessions().Count(static pair => pair.Next.Start < pair.Previous.End));

@@ -4,10 +4,6 @@ using System.Diagnostics;
 using System.Net.Http.Json;
 using System.Security.Cryptography;
 using Scenarios;
-using Swarm.Api;
-using Swarm.Client;
-using Swarm.Core;
-using Node = Swarm.Api.Objects.Node;
 
 namespace ShopTour;
 
@@ -106,37 +102,27 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
             );
         }
 
+        await WaitUntilHealthyAsync();
         Console.WriteLine($"The rollout needed {(double)(_journal.Starts - starts) / Tenants:0.00} starts for each tenant.");
     }
 
-    // These are the steps of docs/embedding.md to add and to remove a machine.
+    // A platform such as Kubernetes does no more than this.
     private async Task ReplaceAsync(int old)
     {
-        Start(old + Hosts, firstPeer: old + 1);
-        await WaitUntilHealthyAsync();
-        await using var client = new SwarmClient(GetSocket(old + 1));
-        Node node = (await client.Nodes.ListAsync(cancellationToken: stop)).Single(node => node.Description.Hostname == GetName(old));
-        await client.Nodes.UpdateAsync(node.Id, DrainAndDemote, stop);
-        await WaitAsync("the old host is a worker", async () => (await client.Nodes.GetAsync(node.Id, stop)).Role == NodeRole.Worker);
+        int next = old + Hosts;
+        Start(next, firstPeer: old + 1);
+        await WaitAsync($"{GetName(next)} is ready", async () => await Http.GetStringAsync(GetUri(next, "health/ready"), stop) is not null);
         using Process signal = Process.Start("sh", ["-c", $"kill -TERM {_processes[old].Id}"]);
         await _processes[old].WaitForExitAsync(stop);
         await KillAsync(old);
-        await client.Nodes.RemoveAsync(node.Id, force: true, stop);
         await WaitForTenantsAsync();
-        await WaitUntilHealthyAsync();
-
-        static void DrainAndDemote(NodeSpec spec)
-        {
-            spec.Availability = NodeSpec.Types.Availability.Drain;
-            spec.DesiredRole = NodeRole.Worker;
-        }
     }
 
     private async Task CheckAsync(int orders)
     {
-        await WaitAsync("all mails are sent", () => Task.FromResult(_journal.CountLost(orders) == 0))
+        await WaitAsync("all mails are sent", () => Task.FromResult(_journal.CountLost(Enumerable.Range(1, orders)) == 0))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        int lost = _journal.CountLost(orders);
+        int lost = _journal.CountLost(Enumerable.Range(1, orders));
         int overlaps = _journal.CountOverlaps();
         Console.WriteLine($"{orders:N0} orders: lost {lost}, overlaps {overlaps}, mails sent twice {_journal.RepeatedMails}");
         if (lost + overlaps > 0)
@@ -173,8 +159,6 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
 
     private Uri GetUri(int host, string path) => new($"http://{_addresses[(2 * Hosts) + host]}/{path}");
 
-    private string GetSocket(int host) => Path.Combine(directory, $"{GetName(host)}.sock");
-
     private void Start(int host, int firstPeer)
     {
         var info = new ProcessStartInfo(program, ["--urls", $"{GetUri(host, "")}"])
@@ -188,7 +172,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
                 ["Swarm__Hostname"] = GetName(host),
                 ["Swarm__Listen"] = _addresses[host],
                 ["Swarm__StateDirectory"] = Path.Combine(directory, GetName(host)),
-                ["Swarm__ListenControlApi"] = GetSocket(host),
+                ["Swarm__IsEphemeral"] = "true",
             },
         };
         Process process = Process.Start(info)!;
@@ -232,7 +216,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
                     return;
                 }
             }
-            catch (Exception e) when (e is HttpRequestException or SwarmException)
+            catch (HttpRequestException)
             {
                 // A host is starting, or the managers elect a leader.
             }

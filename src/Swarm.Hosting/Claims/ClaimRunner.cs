@@ -301,6 +301,12 @@ internal sealed partial class ClaimRunner : IHostedService
             return;
         }
 
+        // Without a release, the work of this lease would wait for its end.
+        if (_lease.IsRequested)
+        {
+            return;
+        }
+
         if (!_lease.IsHeld || _lease.Failures >= MaxFailuresAtShutdown || _runs.Executing.Count > 0)
         {
             End();

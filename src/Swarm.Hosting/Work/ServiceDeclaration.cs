@@ -132,8 +132,8 @@ internal sealed class ServiceDeclaration
         !(node.IsEphemeral() && node.Status?.State == NodeStatus.Types.State.Down)
         && node.Description?.Engine?.Labels.GetValueOrDefault(EngineLabel) == stored.Annotations.Labels[Label].Split(' ')[0];
 
-    /// <summary>Replaces all settings of a service with a higher version, unless another declaration was written since it was read.</summary>
-    public void RollBack(ServiceSpec stored, ServiceSpec read, ApplicationStart start)
+    /// <summary>Replaces all settings of a service with another version, unless another declaration was written since it was read.</summary>
+    public void TakeOver(ServiceSpec stored, ServiceSpec read, ApplicationStart start)
     {
         if (stored.Annotations.Labels.GetValueOrDefault(Label) == read.Annotations.Labels[Label])
         {

@@ -108,8 +108,6 @@ internal sealed class ServiceDeclarer(
             try
             {
                 await DeclareAsync(node.Client.Services, cancellationToken);
-                node.DeclarationProblem = "";
-                await FollowRollbackAsync(node, cancellationToken);
                 break;
             }
             catch (Exception e)
@@ -129,25 +127,41 @@ internal sealed class ServiceDeclarer(
         EndStart();
     }
 
-    // After a rollback of the platform, no host has the code of the newer version. Ephemeral hosts with that code do not return.
-    private async Task FollowRollbackAsync(SwarmNode node, CancellationToken cancellationToken)
+    /// <summary>
+    /// While an ephemeral node leads, gives its own version to each service for whose version no host has the code. This happens after a
+    /// rollback of the platform. Ephemeral hosts do not return.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The host stops.</exception>
+    public async Task FollowRollbacksAsync(SwarmNode node, CancellationToken cancellationToken)
     {
-        foreach (ServiceDeclaration declaration in declarations.Where(_ => node.IsEphemeral))
+        while (node.IsEphemeral && declarations.Any())
         {
-            while (
-                node.Manager?.Writer.Committed is { } state
-                && state.GetByName<Service>(declaration.Name) is { } stored
-                && declaration.GetStatus(stored.Spec) == DeclarationStatus.Outdated
-            )
+            await Task.Delay(RollbackInterval, time, cancellationToken);
+            foreach (ServiceDeclaration declaration in declarations)
             {
-                if (!state.All<Node>().Any(other => declaration.MayHaveCodeOf(other, stored.Spec)))
+                if (
+                    node.Manager?.Writer is { IsLeading: true, Committed: { } state }
+                    && state.GetByName<Service>(declaration.Name) is { } stored
+                    && declaration.GetStatus(stored.Spec) is DeclarationStatus.Outdated or DeclarationStatus.Newer
+                    && !state.All<Node>().Any(other => declaration.MayHaveCodeOf(other, stored.Spec))
+                )
                 {
-                    await node.Client.Services.EditAsync(stored.Id, spec => declaration.RollBack(spec, stored.Spec, _start), cancellationToken);
-                    DeclarationLog.ServiceUpdated(logger, declaration.Name, declaration.Version);
+                    await TakeOverAsync(node.Client.Services, declaration, stored, cancellationToken);
                 }
-
-                await Task.Delay(RollbackInterval, time, cancellationToken);
             }
+        }
+    }
+
+    private async Task TakeOverAsync(ServiceOperations services, ServiceDeclaration declaration, Service stored, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await services.EditAsync(stored.Id, spec => declaration.TakeOver(spec, stored.Spec, _start), cancellationToken);
+            DeclarationLog.ServiceUpdated(logger, declaration.Name, declaration.Version);
+        }
+        catch (SwarmException e)
+        {
+            DeclarationLog.NotDeclared(logger, $"{declaration.Name}: {e.Message}", GoDuration.Format(RollbackInterval));
         }
     }
 

@@ -157,6 +157,8 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
             case RolloutAction.Isolate:
                 platform.Isolate(pod);
                 break;
+            case RolloutAction.Pause when pod.Host!.PausedUntil > world.Loop.Now:
+                break;
             case RolloutAction.Pause:
                 pod.Host!.Pause(random.NextTimeSpan(TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(Pick(random, 4, 40))));
                 break;

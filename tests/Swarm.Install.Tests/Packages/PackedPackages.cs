@@ -46,6 +46,43 @@ public sealed class PackedPackages : ICollectionFixture<PackedPackages>, IAsyncL
                 ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages"),
         };
 
+    /// <summary>Gets <see cref="ProjectVariables"/> for a developer with templates of their own. So nothing remains on this machine.</summary>
+    public IReadOnlyDictionary<string, string> DeveloperVariables =>
+        new Dictionary<string, string>(ProjectVariables)
+        {
+            ["DOTNET_CLI_HOME"] = Path.Combine(Home, "dotnet"),
+            ["DOTNET_SKIP_FIRST_TIME_EXPERIENCE"] = "1",
+            ["DOTNET_GENERATE_ASPNET_CERTIFICATE"] = "false",
+            ["DOTNET_NOLOGO"] = "1",
+            ["RestoreSources"] = Packages,
+        };
+
+    /// <summary>Gets the response of an application, or the error.</summary>
+    public static async Task<string> GetAsync(HttpClient http, string url)
+    {
+        try
+        {
+            return await http.GetStringAsync(new Uri(url));
+        }
+        catch (HttpRequestException e)
+        {
+            return e.Message;
+        }
+    }
+
+    /// <summary>Runs a shell command with <see cref="DeveloperVariables"/>. It must succeed. The argument is <c>$0</c>.</summary>
+    public async Task<ToolResult> RunAsync(string command, string argument) =>
+        (await Tool.RunLongProgramAsync("bash", DeveloperVariables, "-c", command, argument)).Succeeded();
+
+    /// <summary>Creates an application from the template, and returns its folder.</summary>
+    public async Task<string> CreateApplicationAsync(string name, string options = "")
+    {
+        string app = Path.Combine(Home, name);
+        await RunAsync("dotnet new install --force \"$0\"", PathOf("Swarm.Templates"));
+        await RunAsync($"mkdir \"$0\" && cd \"$0\" && dotnet new swarm-app {options}", app);
+        return app;
+    }
+
     /// <summary>Gets the path of a package.</summary>
     public string PathOf(string package) => Path.Combine(Packages, $"{package}.{Version}.nupkg");
 

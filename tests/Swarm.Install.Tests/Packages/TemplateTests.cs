@@ -12,11 +12,9 @@ public sealed class TemplateTests(PackedPackages packages)
     [Fact]
     public async Task SwarmApp_NewApplication_PassesItsTestsAndRunsItsWork()
     {
-        string app = Path.Combine(packages.Home, Name);
-        await RunAsync("dotnet new install \"$0\"", packages.PathOf("Swarm.Templates"));
-        await RunAsync("mkdir \"$0\" && cd \"$0\" && dotnet new swarm-app", app);
+        string app = await packages.CreateApplicationAsync(Name);
 
-        ToolResult tests = await RunAsync("cd \"$0\" && dotnet build -p:TreatWarningsAsErrors=true && dotnet test --no-build", app);
+        ToolResult tests = await packages.RunAsync("cd \"$0\" && dotnet build -p:TreatWarningsAsErrors=true && dotnet test --no-build", app);
         Assert.Contains("succeeded: 3", tests.Output, StringComparison.Ordinal);
 
         string url = $"http://127.0.0.1:{TestPorts.Take()}/";
@@ -32,36 +30,13 @@ public sealed class TemplateTests(PackedPackages packages)
         using var http = new HttpClient { Timeout = TestLimits.Hang };
         await Eventually.TrueAsync(
             "three copies run",
-            async () => (await GetAsync(http, url)).Split("of greeter is Running").Length == 4,
+            async () => (await PackedPackages.GetAsync(http, url)).Split("of greeter is Running").Length == 4,
             state: () => Task.FromResult(node.Output)
         );
 
+        await Eventually.TrueAsync("the host is ready", async () => await PackedPackages.GetAsync(http, $"{url}health/ready") == "ready\n");
+        Assert.Contains("image: my-shop:1.0.0", await File.ReadAllTextAsync(Path.Combine(app, "kubernetes.yaml"), TestContext.Current.CancellationToken), StringComparison.Ordinal);
+        Assert.Matches("^Swarm__Secret=[0-9a-f]{32}$", await File.ReadAllTextAsync(Path.Combine(app, "secret.env"), TestContext.Current.CancellationToken));
         Assert.Equal(0, await node.StopAsync());
-    }
-
-    private static async Task<string> GetAsync(HttpClient http, string url)
-    {
-        try
-        {
-            return await http.GetStringAsync(new Uri(url));
-        }
-        catch (HttpRequestException e)
-        {
-            return e.Message;
-        }
-    }
-
-    // Runs a command with its own templates and its own NuGet packages, so nothing remains on this machine.
-    private async Task<ToolResult> RunAsync(string command, string argument)
-    {
-        var environment = new Dictionary<string, string>(packages.ProjectVariables)
-        {
-            ["DOTNET_CLI_HOME"] = Path.Combine(packages.Home, "dotnet"),
-            ["DOTNET_SKIP_FIRST_TIME_EXPERIENCE"] = "1",
-            ["DOTNET_GENERATE_ASPNET_CERTIFICATE"] = "false",
-            ["DOTNET_NOLOGO"] = "1",
-            ["RestoreSources"] = packages.Packages,
-        };
-        return (await Tool.RunLongProgramAsync("bash", environment, "-c", command, argument)).Succeeded();
     }
 }

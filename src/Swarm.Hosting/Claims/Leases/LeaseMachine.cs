@@ -25,6 +25,9 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
 
     public bool IsHeld => _validUntil is not null;
 
+    /// <summary>Gets whether the first request of this host is on its way. The leader may already have given work to its lease.</summary>
+    public bool IsRequested => _call is not null && !IsHeld && _number == 0 && Failures == 0;
+
     /// <summary>Gets the number of failed requests in a row.</summary>
     public int Failures { get; private set; }
 

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Install.Tests;
+
+/// <summary>
+/// Runs the sample Shop in a real Kubernetes, under load. Each test prints its figures, and keeps the log of all pods in artifacts/test-logs.
+/// </summary>
+[Needs(TestMachine.Root, "micromamba", "/sys/fs/cgroup/memory")]
+public sealed class KubernetesTests
+{
+    private const string Wait = "kubectl rollout status deployment/shop --timeout 5m";
+
+    [Fact]
+    public async Task Deployment_TwentyRollouts_AndFourSizes_LoseNothing()
+    {
+        await using KubernetesShop shop = await KubernetesShop.StartAsync(KubernetesShop.Deployment, tenants: 10_000);
+        await shop.OpenAsync();
+
+        for (int rollout = 0; rollout < 20; rollout++)
+        {
+            await shop.Lab.RunAsync($"kubectl rollout restart deployment/shop && {Wait}");
+        }
+
+        foreach (int size in new[] { 7, 1, 3 })
+        {
+            await shop.ChangeAsync($"kubectl scale deployment/shop --replicas {size}", size);
+        }
+
+        await shop.CloseAsync();
+        await AssertNodesAsync(shop, 3);
+    }
+
+    [Fact]
+    public async Task Deployment_UnusualRolloutsAndDeletedPods_LoseNothing()
+    {
+        await using KubernetesShop shop = await KubernetesShop.StartAsync(KubernetesShop.Deployment);
+        await shop.OpenAsync();
+
+        await shop.Lab.RunAsync("kubectl set env deployment/shop Swarm__NoSuchKey=1");
+        await shop.UntilAsync("the new version has crashed", () => Task.FromResult(shop.Log.Contains("'Swarm:NoSuchKey' is unknown", StringComparison.Ordinal)));
+        await shop.ChangeAsync($"kubectl rollout undo deployment/shop && {Wait}");
+
+        string[] before = await shop.GetPodsAsync();
+        await shop.Lab.RunAsync("kubectl set env deployment/shop RELEASE=2");
+        await shop.UntilAsync("one pod is replaced", async () => before.Except(await shop.GetPodsAsync()).Any());
+        await shop.ChangeAsync($"kubectl rollout undo deployment/shop && {Wait}");
+
+        await shop.ChangeAsync("""kubectl patch deployment/shop -p '{"spec":{"strategy":{"rollingUpdate":{"maxSurge":"100%"}}}}'""");
+        await shop.ChangeAsync($"kubectl rollout restart deployment/shop && {Wait}");
+        await shop.ChangeAsync($"kubectl delete pod {shop.FindLeader()}");
+        await shop.ChangeAsync($"kubectl delete pods {string.Join(' ', (await shop.GetPodsAsync()).Take(2))}");
+        foreach (int size in new[] { 5, 3, 1, 3 })
+        {
+            await shop.ChangeAsync($"kubectl scale deployment/shop --replicas {size}", size);
+        }
+
+        await shop.CloseAsync();
+        await AssertNodesAsync(shop, 3);
+    }
+
+    [Fact]
+    public async Task Deployment_PodsAreKilled_ItHeals_OrOneCommandRecoversIt()
+    {
+        await using KubernetesShop shop = await KubernetesShop.StartAsync(KubernetesShop.Deployment);
+        await shop.OpenAsync();
+
+        await shop.KillAsync(shop.FindLeader());
+        await shop.WaitForPodsAsync(3);
+
+        string leaving = shop.FindLeader();
+        await shop.Lab.RunAsync($"kubectl delete pod --wait=false {leaving}");
+        await shop.UntilAsync("the handover begins", () => Task.FromResult(shop.Log.Split('\n').Any(line => line.Contains(leaving, StringComparison.Ordinal) && line.Contains("this manager stops", StringComparison.Ordinal))));
+        await shop.KillAsync(leaving);
+        await shop.WaitForPodsAsync(3);
+        await AssertNodesAsync(shop, 3);
+
+        // Only the leader is sure to have each accepted order.
+        string survivor = shop.FindLeader();
+        await shop.KillAsync([.. (await shop.GetPodsAsync()).Except([survivor])]);
+        await shop.UntilAsync("the log says what to do", () => Task.FromResult(shop.Log.Contains("run 'swarmctl cluster recover'", StringComparison.Ordinal)));
+        Assert.Equal("Unhealthy", await shop.GetFromPodAsync(survivor, "health"));
+        Assert.Equal("ready\n", await shop.GetFromPodAsync(survivor, "health/ready"));
+        Assert.Contains("has a leader again", await shop.SwarmctlAsync(survivor, "cluster recover"), StringComparison.Ordinal);
+        await shop.WaitForPodsAsync(3);
+        Assert.Equal("0", await shop.Lab.RunAsync($"kubectl get pod {survivor} -o jsonpath={{..restartCount}}"));
+        await shop.CloseAsync(allowsFailedRequests: true);
+
+        await shop.KillAsync(await shop.GetPodsAsync());
+        await shop.WaitForPodsAsync(3);
+        Assert.Equal(2, shop.Log.Split("its keys and waiting requests are lost: add them again").Length - 1);
+    }
+
+    [Fact]
+    public async Task StatefulSet_ShrinksFromFiveToThree_RollsOut_AndSurvivesTheLossOfAllPods()
+    {
+        await using KubernetesShop shop = await KubernetesShop.StartAsync(KubernetesShop.StatefulSet.Replace("replicas: 3", "replicas: 5", StringComparison.Ordinal));
+        await shop.OpenAsync(pods: 5);
+
+        await shop.ChangeAsync("kubectl scale statefulset/shop --replicas 3");
+        await shop.ChangeAsync("kubectl rollout restart statefulset/shop && kubectl rollout status statefulset/shop --timeout 5m");
+        Assert.Empty(shop.FailedRequests);
+        await shop.ChangeAsync("kubectl delete pods --all");
+        await shop.KillAsync(await shop.GetPodsAsync());
+        await shop.WaitForPodsAsync(3);
+
+        await shop.CloseAsync(allowsFailedRequests: true);
+    }
+
+    [Fact]
+    public async Task StatefulSet_StartsItsPodsInOrder_TheProbeNamesTheSetting()
+    {
+        await using KubernetesShop shop = await KubernetesShop.StartAsync(KubernetesShop.StatefulSet.Replace("Parallel", "OrderedReady", StringComparison.Ordinal));
+
+        await shop.UntilAsync("the first pod waits", () => Task.FromResult(shop.Log.Contains("podManagementPolicy", StringComparison.Ordinal)));
+
+        await shop.UntilAsync("the probe says why", async () => (await shop.GetFromPodAsync("shop-0", "health/ready")).Contains("'podManagementPolicy: Parallel'", StringComparison.Ordinal));
+    }
+
+    private static Task AssertNodesAsync(KubernetesShop shop, int count) =>
+        shop.UntilAsync("only the present pods are nodes", async () => (await shop.SwarmctlAsync(shop.FindLeader(), "node ls --quiet")).Split('\n').Length == count);
+}

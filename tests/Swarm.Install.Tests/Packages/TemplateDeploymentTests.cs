@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text.RegularExpressions;
+using Swarm.Install.Tests;
+
+namespace Swarm.Packages.Tests;
+
+/// <summary>Runs the commands in the README of a new application, with its files as they are.</summary>
+[Collection(PackedPackages.Name)]
+public sealed class TemplateDeploymentTests(PackedPackages packages)
+{
+    [Fact]
+    [Needs(TestMachine.Root, "micromamba", "/sys/fs/cgroup/memory")]
+    public async Task Kubernetes_KeepsAWaitingJobThroughARollout_AndTheImageHasSwarmctl()
+    {
+        string app = await CreateImageAsync("My.Shop");
+        await using KubernetesLab lab = await KubernetesLab.StartAsync();
+        (await lab.ControlAsync("load", Path.Combine(app, "image.tar"))).Succeeded();
+
+        await lab.RunAsync($"cd '{app}'\n{ReadCommands(app, "Run it in Kubernetes")}");
+        Uri service = await lab.GetServiceAsync("my-shop");
+        await lab.RunAsync($"curl --noproxy '*' --fail --silent --retry 30 --retry-all-errors --request POST {service}orders/7");
+        await lab.RunAsync("kubectl rollout restart deployment/my-shop && kubectl rollout status deployment/my-shop --timeout 5m");
+
+        const string Swarmctl = "kubectl exec service/my-shop -- dotnet swarmctl/swarmctl.dll";
+        Assert.Contains("reminder-7", await lab.RunAsync($"{Swarmctl} work ps send-reminder"), StringComparison.Ordinal);
+        ToolResult recovery = await lab.ControlAsync("run", "bash", "-c", $"{Swarmctl} cluster recover");
+        Assert.Contains("needs no recovery", recovery.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Needs(TestMachine.Root, "dockerd", TestMachine.CurrentDocker)]
+    public async Task Compose_KeepsAWaitingJob_WhenAllContainersAreReplaced()
+    {
+        string app = await CreateImageAsync("Composed");
+        await using DockerMachines machines = await DockerMachines.StartAsync(1, app);
+        const string Ready = "for port in 5001 5002 5003; do curl --fail --silent --retry 200 --retry-delay 1 --retry-all-errors localhost:$port/health/ready; done";
+
+        ToolResult result = await machines.RunAsync(
+            "node-1",
+            $"""
+            mkdir -p ~/.docker && ln -s '{Tool.Root}/artifacts/tools/docker/usr/libexec/docker/cli-plugins' ~/.docker/cli-plugins
+            docker load --input image.tar
+            {ReadCommands(app, "Run it with Docker Compose")}
+            {Ready}
+            curl --fail --silent --request POST localhost:5001/orders/7
+            docker compose up --detach --force-recreate
+            {Ready}
+            docker compose exec app-2 dotnet swarmctl/swarmctl.dll work ps send-reminder | sed 's/^/stored: /'
+            """
+        );
+
+        Assert.Matches("stored: .*reminder-7", result.Succeeded().Output);
+    }
+
+    [Fact]
+    public async Task Aspire_StartsTheApplicationThreeTimes_AsOneCluster()
+    {
+        string app = await packages.CreateApplicationAsync("Aspired", "--aspire");
+
+        // The build of this repository has not stored the packages of an AppHost.
+        await packages.RunAsync("cd \"$0\" && RestoreAdditionalProjectSources=$RestoreSources RestoreSources= dotnet build", app);
+        await using NodeProcess appHost = NodeProcess.StartProgram(
+            "bash",
+            packages.DeveloperVariables,
+            "-c",
+            $"cd \"$0\" && exec {ReadCommands(app, "Run it three times with Aspire").Trim()} --no-build",
+            app
+        );
+        using var http = new HttpClient();
+
+        await Eventually.TrueAsync(
+            "three hosts are healthy, and each runs a copy",
+            async () =>
+                FindHosts(app) is { Length: 3 } hosts
+                && (await Task.WhenAll(hosts.Select(host => PackedPackages.GetAsync(http, $"{host}/health")))).All(static h => h == "Healthy")
+                && Regex.Matches(await PackedPackages.GetAsync(http, hosts[0]), @"is Running on node (\w+)").DistinctBy(static m => m.Value).Count() == 3,
+            () => Task.FromResult(appHost.Output)
+        );
+
+        await appHost.StopAsync();
+        await Eventually.TrueAsync(() => FindHosts(app).Length == 0);
+    }
+
+    private static string ReadCommands(string app, string section) =>
+        File.ReadAllText(Path.Combine(app, "README.md")).Split($"## {section}\n")[1].Split("```sh\n")[1].Split("```")[0];
+
+    // Aspire selects the ports, and shows them only in its dashboard.
+    private static string[] FindHosts(string app) =>
+        [
+            .. Directory
+                .GetDirectories("/proc")
+                .Where(process => ReadProcess(process, "cmdline").StartsWith(app, StringComparison.Ordinal))
+                .Select(static process => ReadProcess(process, "environ"))
+                .Where(static variables => variables.Contains("Swarm__Peers=", StringComparison.Ordinal))
+                .Select(static variables => Regex.Match(variables, "ASPNETCORE_URLS=([^\0]+)").Groups[1].Value),
+        ];
+
+    private static string ReadProcess(string process, string file)
+    {
+        try
+        {
+            return File.ReadAllText(Path.Combine(process, file));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return "";
+        }
+    }
+
+    // The base image is not that of Microsoft, and the result is a file. Nothing else differs from the README.
+    private async Task<string> CreateImageAsync(string name)
+    {
+        string app = await packages.CreateApplicationAsync(name);
+        await using BaseImageRegistry registry = await BaseImageRegistry.StartAsync(withRuntime: true);
+        await packages.RunAsync(
+            $"cd \"$0\" && export ContainerBaseImage={registry.Image} ContainerArchiveOutputPath=$PWD/image.tar && {ReadCommands(app, "Create the container image")}",
+            app
+        );
+        return app;
+    }
+}
