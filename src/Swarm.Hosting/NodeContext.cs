@@ -33,9 +33,7 @@ internal sealed class NodeContext
         ForcesNewCluster = options.ForceNewCluster;
         dependencies.Manager.ExternalAuthority ??= new CfsslAuthority(() => Credentials.Current);
         Peers = dependencies.Peers is { } peers ? new PeerFormation(this, peers) : null;
-        IsEphemeral =
-            Peers is not null
-            && (options.IsEphemeral ?? (dependencies.Identity is NodeStateDirectory directory && ContainerStorage.IsTemporary(directory.Path)));
+        IsEphemeral = Peers is not null && (options.IsEphemeral ?? DetectEphemeral(dependencies));
     }
 
     /// <summary>Gets whether the state directory is deleted with this host. Always false without peers. Thread-safe.</summary>
@@ -192,6 +190,10 @@ internal sealed class NodeContext
         UnlockKey = "";
         Peers = null;
     }
+
+    // Peers with loopback addresses share one container, for example during development. No platform replaces one of them.
+    private static bool DetectEphemeral(SwarmNodeDependencies dependencies) =>
+        dependencies is { Peers.IsLocal: false, Identity: NodeStateDirectory directory } && ContainerStorage.IsTemporary(directory.Path);
 
     private static NodeAddressOptions AddressesOf(SwarmNodeOptions options) =>
         new(options.Listen, options.Advertise, options.DataPathAddress);

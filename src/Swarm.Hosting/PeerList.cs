@@ -21,6 +21,9 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
     /// <summary>Gets the DNS name whose addresses are the peers. Null if the option lists the peers.</summary>
     public string? DnsName => _entries is [var only] ? HostOf(only) : null;
 
+    /// <summary>Gets whether all peers have loopback addresses.</summary>
+    public bool IsLocal => Array.TrueForAll(_entries, static entry => FindLiteral(entry) is { } address && IPAddress.IsLoopback(address));
+
     /// <summary>Gets the port of the first entry.</summary>
     public int FirstPort => PortOf(_entries[0]);
 

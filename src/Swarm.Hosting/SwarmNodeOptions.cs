@@ -73,6 +73,13 @@ public sealed class SwarmNodeOptions
     public string? Secret { get; set; }
 
     /// <summary>
+    /// Gets or sets the secret that <see cref="Secret"/> replaces. A new node also uses it to find its cluster, but a manager never accepts
+    /// it. So a deployment of ephemeral hosts can change the secret.
+    /// </summary>
+    /// <value>Default: null. It has no effect without <see cref="Peers"/>.</value>
+    public string? PreviousSecret { get; set; }
+
+    /// <summary>
     /// Gets or sets how many addresses the DNS name in <see cref="Peers"/> must have before the hosts create a cluster. It has no effect on a
     /// cluster that exists.
     /// </summary>
@@ -89,7 +96,7 @@ public sealed class SwarmNodeOptions
     /// </summary>
     /// <value>
     /// Default: null. The node is then ephemeral if it runs in a Linux container, and its directory is on the file system of the container,
-    /// in memory, or in an <c>emptyDir</c> of Kubernetes. Set true for virtual machines that a deployment replaces.
+    /// in memory, or in an <c>emptyDir</c> of Kubernetes. Peers with loopback addresses are not. Set true for virtual machines that a deployment replaces.
     /// </value>
     public bool? IsEphemeral { get; set; }
 

@@ -50,6 +50,16 @@ public sealed class ClusterResourceTests
         Assert.Empty(builder.Resources);
     }
 
+    [Fact]
+    public void AddSwarmPeers_InADeployment_SaysWhatToUse()
+    {
+        IDistributedApplicationBuilder builder = CreateBuilder("--operation", "publish");
+
+        InvalidOperationException error = Assert.Throws<InvalidOperationException>(() => builder.AddSwarmPeers<Shop>("shop"));
+
+        Assert.Contains("add the project with AddProject", error.Message, StringComparison.Ordinal);
+    }
+
     private static IDistributedApplicationBuilder CreateBuilder(params string[] arguments) =>
         DistributedApplication.CreateBuilder(new DistributedApplicationOptions { Args = arguments, DisableDashboard = true });
 
@@ -66,5 +76,10 @@ public sealed class ClusterResourceTests
         }
 
         return [.. arguments.Select(static a => (string)a)];
+    }
+
+    private sealed class Shop : IProjectMetadata
+    {
+        public string ProjectPath => Path.Combine(Tool.Root, "samples", "Shop", "Shop.csproj");
     }
 }

@@ -28,6 +28,8 @@ public sealed class DocumentTests : IDisposable
         string page = File.ReadAllText(Path.Combine(Tool.Root, Document));
 
         Assert.Contains($"Aspire.AppHost.Sdk/{version}\"", page, StringComparison.Ordinal);
+        string appHost = Path.Combine(Tool.Root, "templates", "swarm-app", "SwarmApp.1.AppHost", "SwarmApp.1.AppHost.csproj");
+        Assert.Contains($"Aspire.AppHost.Sdk/{version}\"", File.ReadAllText(appHost), StringComparison.Ordinal);
         Assert.Contains($"Aspire.Cli --version {version}\n", page, StringComparison.Ordinal);
         Assert.Contains($"Aspire.Hosting.Redis --version {version}\n", page, StringComparison.Ordinal);
     }

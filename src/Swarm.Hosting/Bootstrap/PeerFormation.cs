@@ -31,12 +31,10 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     // Caches of DNS usually keep a response for up to 30 s.
     private static readonly TimeSpan MaxDnsAge = TimeSpan.FromMinutes(1);
 
-    private readonly FormationCalls _calls = new(
-        context.Options.Secret!.Trim(),
-        context.Dependencies.Transport,
-        context.Dependencies.Issuer,
-        context.Time
-    );
+    private readonly FormationCalls _calls = CreateCalls(context, context.Options.Secret!);
+    private readonly FormationCalls? _previousCalls = string.IsNullOrWhiteSpace(context.Options.PreviousSecret)
+        ? null
+        : CreateCalls(context, context.Options.PreviousSecret);
     private volatile PeerStateResponse _state = new();
     private long _started;
     private int _joins;
@@ -151,6 +149,23 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         }
     }
 
+    private static FormationCalls CreateCalls(NodeContext context, string secret) =>
+        new(secret.Trim(), context.Dependencies.Transport, context.Dependencies.Issuer, context.Time);
+
+    // The previous secret only finds a cluster. It never creates one.
+    private async Task<IReadOnlyList<PeerReply>> FindManagersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<PeerReply> replies = await _calls.FindManagersAsync(peers, cancellationToken);
+        if (_previousCalls is null || replies.Any(static r => r.State?.JoinToken.Length > 0))
+        {
+            return replies;
+        }
+
+        string[] rejecting = [.. replies.Where(static r => r.IsMistake).Select(static r => r.Address)];
+        IReadOnlyList<PeerReply> again = await _previousCalls.FindManagersAsync(rejecting, cancellationToken);
+        return [.. replies.Select(reply => again.FirstOrDefault(r => r.Address == reply.Address && r.State?.ClusterId.Length > 0) ?? reply)];
+    }
+
     private async Task<string> WaitForOwnEntryAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -220,7 +235,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
 
             IReadOnlyList<string> others = machine.BeginRound(found);
             _state = machine.State;
-            IReadOnlyList<PeerReply> replies = await _calls.FindManagersAsync(others, cancellationToken);
+            IReadOnlyList<PeerReply> replies = await FindManagersAsync(others, cancellationToken);
             FirstStartStep step = machine.EndRound([.. replies.Select(reply => _state.IsAgreed ? reply : absent.Check(reply))]);
             switch (step)
             {

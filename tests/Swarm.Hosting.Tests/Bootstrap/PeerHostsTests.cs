@@ -101,7 +101,7 @@ public sealed class PeerHostsTests : IDisposable
         Assert.All(nodes, node => Assert.Equal(cluster, node.ClusterId));
         await Task.WhenAll(one.StopAsync(cancel), forced.StopAsync(cancel), three.StopAsync(cancel));
 
-        static bool NamesTheOption(string text) => text.Contains("SwarmNodeOptions.ForceNewCluster", StringComparison.Ordinal);
+        static bool NamesTheOption(string text) => text.Contains("swarmctl cluster recover", StringComparison.Ordinal);
     }
 
     // ManagerCountMachineTests shows with virtual time that the drained node is not promoted later either.

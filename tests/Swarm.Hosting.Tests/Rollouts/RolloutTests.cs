@@ -267,6 +267,63 @@ public sealed class RolloutTests
         Assert.DoesNotContain("SwarmNodeOptions.Peers", Platform.History, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Rollout_WithANewSecret_NeedsThePreviousOne()
+    {
+        Start(replicas: 3);
+        var next = new PodTemplate(Revision: 2, Version: 1) { Secret = "fedcba9876543210fedcba9876543210" };
+
+        Platform.Template = next;
+        _world.RunFor(TimeSpan.FromSeconds(10));
+        Assert.Contains("another secret", Platform.Pods[^1].Health.Description, StringComparison.Ordinal);
+
+        Change(() => Platform.Template = next with { PreviousSecret = PeersTests.Secret });
+        Change(() => Platform.Template = next);
+    }
+
+    [Fact]
+    public void Workers_CanUseTheClientLikeManagers()
+    {
+        Start(replicas: 5);
+        SimulatedPod worker = Platform.Pods.Except(_world.Voters).First();
+
+        IReadOnlyList<Node> nodes = _world.Loop.Run(worker.Host!.Create("caller"), () => worker.Node.Client.Nodes.ListAsync(), SimulatedPlatform.Grace);
+
+        Assert.Equal(5, nodes.Count);
+    }
+
+    [Fact]
+    public void Pod_ReturnsFromAPartitionAfterItsRemoval_JoinsAgain()
+    {
+        Start(replicas: 4);
+        SimulatedPod pod = _world.Leader!;
+        string first = pod.Node.NodeId;
+
+        Platform.Isolate(pod);
+        _world.OnFault();
+        _world.Until(() => _world.Leader is { IsIsolated: false } && _world.State.Get<Node>(first) is null, "the node is removed");
+        Change(Platform.Heal);
+
+        Assert.NotEqual(first, pod.Node.NodeId);
+    }
+
+    [Theory]
+    [InlineData(0, "", "MinPeers must be from 1 to 64")]
+    [InlineData(1, "a,b,c", "MinPeers has an effect only if Peers is one DNS name")]
+    [InlineData(3, "", "IsEphemeral needs Peers")]
+    public void Options_ThatCannotWork_SayWhatToDo(int minPeers, string peers, string expected)
+    {
+        var options = new SwarmNodeOptions
+        {
+            MinPeers = minPeers,
+            IsEphemeral = true,
+            Peers = peers.Split(',', StringSplitOptions.RemoveEmptyEntries),
+            Secret = peers.Length > 0 ? PeersTests.Secret : null,
+        };
+
+        Assert.Contains(expected, Assert.Throws<Core.SwarmException>(options.Validate).Message, StringComparison.Ordinal);
+    }
+
     private void Start(int replicas)
     {
         Platform.Replicas = replicas;

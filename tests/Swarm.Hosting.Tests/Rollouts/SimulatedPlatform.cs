@@ -333,7 +333,8 @@ internal sealed class SimulatedPlatform : ILinkPolicy
         node.Services.Configure<SwarmNodeOptions>(options =>
         {
             options.Peers = ["shop"];
-            options.Secret = "0123456789abcdef0123456789abcdef";
+            options.Secret = pod.Template.Secret;
+            options.PreviousSecret = pod.Template.PreviousSecret;
             options.MinPeers = MinPeers;
             options.IsEphemeral = !HasVolumes;
         });

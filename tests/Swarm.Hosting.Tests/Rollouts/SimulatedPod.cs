@@ -8,7 +8,14 @@ using Swarm.Testing;
 namespace Swarm.Hosting.Tests.Rollouts;
 
 /// <summary>What a platform starts: a version of the application. Each rollout has a new revision.</summary>
-internal sealed record PodTemplate(int Revision, int Version, bool CrashesAtStart = false);
+internal sealed record PodTemplate(int Revision, int Version, bool CrashesAtStart = false)
+{
+    public string Secret { get; init; } = PeersTests.Secret;
+
+    public string? PreviousSecret { get; init; }
+
+    public override string ToString() => $"revision {Revision}, version {Version}{(CrashesAtStart ? ", which crashes" : "")}";
+}
 
 /// <summary>A host of <see cref="SimulatedPlatform"/>, from its creation to its deletion.</summary>
 internal sealed class SimulatedPod(string name, IPAddress address, PodTemplate template, MachineDirectory directory)

@@ -19,6 +19,17 @@ public sealed class ThesisTests
     }
 
     [Fact]
+    public void T310_Transfer_RepeatsItsRequest_WhileTheSuccessorStaysAFollower()
+    {
+        TestMember subject = new TestMember([1, 2, 3]).LeadWith(2, 3);
+        subject.Do(static node => node.TransferLeadership(3));
+        var response = new RaftMessage { Type = MessageType.MsgHeartbeatResp, Term = 1 };
+
+        Assert.Empty(subject.Step(response with { From = 2 }));
+        Assert.Equal(MessageType.MsgTimeoutNow, Assert.Single(subject.Step(response with { From = 3 })).Type);
+    }
+
+    [Fact]
     public void T310_TimeoutNow_StartsAnElectionThatNoLeaseHolds()
     {
         var subject = new TestMember([1, 2, 3], [1], set: static o =>
