@@ -30,6 +30,22 @@ jobs:
           global-json-file: global.json
       - run: dotnet test
 
+  platform:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, windows-latest, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - run: >-
+          dotnet test -c Release --project tests/Swarm.Hosting.Tests --fail-skips on
+          --filter-trait Level=Smoke --filter-class Swarm.Hosting.Tests.PlatformTests
+
   smoke:
     uses: ./.github/workflows/debian.yml
     with:

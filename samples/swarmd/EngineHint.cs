@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Sockets;
 using Swarm.Runtime.Docker;
+using Swarm.Runtime.Docker.Internal;
 
 namespace Swarmd;
 
@@ -22,13 +23,17 @@ internal static class EngineHint
             : null;
     }
 
-    /// <summary>Gets the address of the engine if the command line contains none. Null if DOCKER_HOST is not an address.</summary>
+    /// <summary>Gets the address of the engine if the command line contains none. Null if it is not valid: the executor reports this.</summary>
     internal static Uri? GetDefaultAddress()
     {
-        string host = Environment.GetEnvironmentVariable("DOCKER_HOST") is { Length: > 0 } named
-            ? named
-            : DockerExecutorOptions.DefaultEndpoint;
-        return Uri.TryCreate(host, UriKind.Absolute, out Uri? address) ? address : null;
+        try
+        {
+            return new DockerEngineConnector(new DockerExecutorOptions()).Endpoint;
+        }
+        catch (ArgumentException)
+        {
+            return null;
+        }
     }
 
     private static bool IsReachable(string path)

@@ -3,6 +3,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Net;
 using System.Reflection;
+using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -61,7 +62,7 @@ internal static partial class SwarmdCommand
 
     private static readonly Option<string> EngineAddr = Text(
         "--engine-addr",
-        "Address of the Docker Engine. Default: DOCKER_HOST or the usual socket",
+        "Address of the Docker Engine. Default: DOCKER_HOST, Docker's context or the usual socket",
         ""
     );
 
@@ -379,17 +380,21 @@ internal static partial class SwarmdCommand
             builder.UseDockerExecutor(docker =>
             {
                 docker.Endpoint = engine;
-                docker.ApiSocket = api?.Socket;
+                if (OperatingSystem.IsLinux())
+                {
+                    docker.ApiSocket = api?.Socket;
+                }
             });
         }
 
         if (executors.Contains(RuntimePlugins.Process))
         {
-            builder.UseProcessExecutor(process =>
+            if (!OperatingSystem.IsLinux())
             {
-                process.StateDirectory = OldProcesses.GetDirectory(stateDirectory);
-                process.DefaultUser = parsed.GetValue(ProcessUser)!;
-            });
+                throw new SwarmException(SwarmErrorCode.FailedPrecondition, "--executor process needs Linux. Use --executor docker.");
+            }
+
+            UseProcesses(builder, parsed, stateDirectory);
         }
 
         foreach (string plugin in parsed.GetValue(VolumePlugins) ?? [])
@@ -401,12 +406,12 @@ internal static partial class SwarmdCommand
         // A new cluster has no tasks yet.
         if (HasNetworks(parsed.GetValue(Networks)!) && purpose != Purpose.Init)
         {
-            builder.UseNetworks(networks =>
+            if (!OperatingSystem.IsLinux())
             {
-                networks.StateDirectory = Path.Combine(stateDirectory, "networks");
-                networks.HasDockerPlugin = executors.Contains(RuntimePlugins.Docker);
-                networks.DockerGossip.IsEnabled = parsed.GetValue(DockerGossip);
-            });
+                throw new SwarmException(SwarmErrorCode.FailedPrecondition, "--networks on needs Linux. Remove this option.");
+            }
+
+            UseNetworks(builder, parsed, stateDirectory, executors);
         }
 
         if (api is not null)
@@ -497,6 +502,23 @@ internal static partial class SwarmdCommand
         await built.WaitForShutdownAsync(stop);
     }
 
+    [SupportedOSPlatform("linux")]
+    private static void UseProcesses(ISwarmBuilder builder, ParseResult parsed, string stateDirectory) =>
+        builder.UseProcessExecutor(process =>
+        {
+            process.StateDirectory = OldProcesses.GetDirectory(stateDirectory);
+            process.DefaultUser = parsed.GetValue(ProcessUser)!;
+        });
+
+    [SupportedOSPlatform("linux")]
+    private static void UseNetworks(ISwarmBuilder builder, ParseResult parsed, string stateDirectory, string[] executors) =>
+        builder.UseNetworks(networks =>
+        {
+            networks.StateDirectory = Path.Combine(stateDirectory, "networks");
+            networks.HasDockerPlugin = executors.Contains(RuntimePlugins.Docker);
+            networks.DockerGossip.IsEnabled = parsed.GetValue(DockerGossip);
+        });
+
     private static bool HasNetworks(string text) =>
         text switch
         {
@@ -525,7 +547,7 @@ internal static partial class SwarmdCommand
             return null;
         }
 
-        if (Uri.TryCreate(uri, UriKind.Absolute, out Uri? address) && address.Scheme is "unix" or "tcp" or "http")
+        if (Uri.TryCreate(uri, UriKind.Absolute, out Uri? address) && address.Scheme is "unix" or "npipe" or "tcp" or "http")
         {
             return address;
         }

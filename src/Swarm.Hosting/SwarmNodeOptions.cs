@@ -5,6 +5,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Hosting;
 
@@ -16,9 +17,9 @@ namespace Swarm.Hosting;
 public sealed class SwarmNodeOptions
 {
     /// <summary>
-    /// The maximum length of a unix socket path on Linux in bytes: the size of sockaddr_un.sun_path without its terminating zero (unix(7)).
+    /// The maximum length of a unix socket path in bytes: the size of sockaddr_un.sun_path without its terminating zero (unix(7)).
     /// </summary>
-    internal const int MaxSocketPath = Rpc.RpcAddress.MaxSocketPath;
+    internal static int MaxSocketPath => Rpc.RpcAddress.MaxSocketPath;
 
     /// <summary>The maximum number of managers that a node stores: 64.</summary>
     internal const int MaxManagers = 64;
@@ -32,14 +33,14 @@ public sealed class SwarmNodeOptions
     /// </summary>
     /// <value>
     /// Default: the directory <c>PROGRAM/swarm</c> in the folder for local application data. On Linux, this is
-    /// <c>~/.local/share/PROGRAM/swarm</c>.
+    /// <c>~/.local/share/PROGRAM/swarm</c>. If the program runs from the folder <c>bin</c> of a project, a hash of the project's path follows
+    /// its name. In a Windows service, a relative path starts at the folder of the application.
     /// </value>
-    public string StateDirectory { get; set; } =
-        Path.Combine(
-            Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
-            AppDomain.CurrentDomain.FriendlyName,
-            "swarm"
-        );
+    public string StateDirectory
+    {
+        get;
+        set => field = ApplicationFolders.Resolve(value);
+    } = ApplicationFolders.GetDefault("swarm");
 
     /// <summary>
     /// Gets or sets the name of this machine. It is shown in lists of nodes and used by constraints for <c>node.hostname</c>.

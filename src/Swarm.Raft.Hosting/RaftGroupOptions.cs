@@ -2,6 +2,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Options;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Raft.Hosting;
 
@@ -22,7 +23,11 @@ public sealed class RaftGroupOptions
     /// contain no other files. If its content is lost, start the program again with the same options: it returns as a new member and
     /// receives the state from the others.
     /// </summary>
-    public string Directory { get; set; } = "";
+    public string Directory
+    {
+        get;
+        set => field = ApplicationFolders.Resolve(value);
+    } = "";
 
     /// <summary>
     /// Gets or sets the addresses of the first members, by id, such as <c>[1] = "10.0.0.1:7001"</c>. All first members need the same list,
@@ -188,25 +193,26 @@ public sealed class RaftGroupOptions
         {
             Check(errors, Authority is null, nameof(AuthorityPath), "and Authority are both set. Remove one of them");
             Try(errors, $"{nameof(AuthorityPath)} '{authority}'", () =>
-                _loadedAuthority = X509CertificateLoader.LoadCertificate(File.ReadAllBytes(authority))
+                _loadedAuthority = X509CertificateLoader.LoadCertificate(File.ReadAllBytes(ApplicationFolders.Resolve(authority)))
             );
         }
     }
 
     private X509Certificate2 LoadCertificate(string path)
     {
-        byte[] content = File.ReadAllBytes(path);
+        string file = ApplicationFolders.Resolve(path);
+        string? key = CertificateKeyPath is null ? null : ApplicationFolders.Resolve(CertificateKeyPath);
+        byte[] content = File.ReadAllBytes(file);
         if (!PemEncoding.TryFindUtf8(content, out _))
         {
-            return X509CertificateLoader.LoadPkcs12(content, CertificatePassword);
+            return TlsKeys.Adopt(TlsKeys.LoadPkcs12(content, CertificatePassword));
         }
 
-        using X509Certificate2 certificate = string.IsNullOrEmpty(CertificatePassword)
-            ? X509Certificate2.CreateFromPemFile(path, CertificateKeyPath)
-            : X509Certificate2.CreateFromEncryptedPemFile(path, CertificatePassword, CertificateKeyPath);
-
-        // TLS on Windows cannot use a key that comes directly from PEM.
-        return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);
+        return TlsKeys.Adopt(
+            string.IsNullOrEmpty(CertificatePassword)
+                ? X509Certificate2.CreateFromPemFile(file, key)
+                : X509Certificate2.CreateFromEncryptedPemFile(file, CertificatePassword, key)
+        );
     }
 
     private static void Check(List<string> errors, bool fine, string name, string rule)

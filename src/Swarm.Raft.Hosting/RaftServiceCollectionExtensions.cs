@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Swarm.Raft;
 using Swarm.Raft.Hosting;
+using Swarm.Unix.Internal;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -38,7 +39,7 @@ public static class RaftServiceCollectionExtensions
         {
             if (options.Directory.Length == 0)
             {
-                options.Directory = GetDefaultDirectory(name);
+                options.Directory = ApplicationFolders.GetDefault("raft-" + Uri.EscapeDataString(name));
             }
         };
         services.AddOptions<RaftGroupOptions>(name).Configure(configure).ValidateOnStart();
@@ -59,13 +60,6 @@ public static class RaftServiceCollectionExtensions
         );
         return new RaftGroupBuilder(services, name);
     }
-
-    private static string GetDefaultDirectory(string name) =>
-        Path.Combine(
-            Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
-            AppDomain.CurrentDomain.FriendlyName,
-            "raft-" + Uri.EscapeDataString(name)
-        );
 
     private static RaftGroup Create(IServiceProvider services, string name)
     {

@@ -14,7 +14,7 @@ public static class RpcAddress
     /// <summary>The maximum length of a unix socket path in bytes. This limit comes from the kernel.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public const int MaxSocketPath = 107;
+    public static int MaxSocketPath => OperatingSystem.IsMacOS() ? 103 : 107;
 
     private const string UnixPrefix = "unix://";
 

@@ -18,20 +18,21 @@ public sealed class DockerEngineConnector
 
     /// <summary>Creates a connector. Does not connect to the engine yet.</summary>
     /// <param name="options">The options. Only the endpoint and the directory of the certificates are used.</param>
-    /// <exception cref="ArgumentException">An option is out of range, or DOCKER_HOST is invalid.</exception>
+    /// <exception cref="ArgumentException">An option is out of range, or DOCKER_HOST or the Docker context is invalid.</exception>
     public DockerEngineConnector(DockerExecutorOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
-        Endpoint = EngineAccess.EndpointOf(options);
-        _address = EngineAddress.Of(Endpoint, options.CertificateDirectory, Environment.GetEnvironmentVariable);
+        _address = EngineAddress.Find(options, Environment.GetEnvironmentVariable);
     }
 
+    internal DockerEngineConnector(EngineAddress address) => _address = address;
+
     /// <summary>Gets the address of the engine.</summary>
-    public Uri Endpoint { get; }
+    public Uri Endpoint => _address.Endpoint;
 
     /// <summary>Checks whether an address has a supported form.</summary>
-    /// <returns>True for <c>unix:///path</c>, <c>tcp://host:port</c>, <c>http://host:port</c> and <c>https://host:port</c>.</returns>
+    /// <returns>True for the forms of <see cref="DockerExecutorOptions.Endpoint"/>.</returns>
     public static bool IsSupported(Uri endpoint)
     {
         ArgumentNullException.ThrowIfNull(endpoint);
@@ -40,8 +41,7 @@ public sealed class DockerEngineConnector
 
     /// <summary>Opens a connection. If the engine uses TLS, the connection is encrypted. Requests on it are plain HTTP/1.1.</summary>
     /// <param name="cancellationToken">Cancels the attempt. There is no other timeout.</param>
-    /// <returns>The connection: a <see cref="System.Net.Sockets.NetworkStream"/> or an <see cref="SslStream"/>. The caller disposes
-    /// it.</returns>
+    /// <returns>The connection: a socket, a named pipe or an <see cref="SslStream"/>. The caller disposes it.</returns>
     /// <exception cref="SwarmException">FailedPrecondition: the certificates cannot be used.</exception>
     /// <exception cref="System.Net.Sockets.SocketException">The engine cannot be reached.</exception>
     /// <exception cref="System.Security.Authentication.AuthenticationException">The certificate of the engine is not valid.</exception>
@@ -52,7 +52,7 @@ public sealed class DockerEngineConnector
             ? EngineTls.Options(directory, _address.IsCertificatesGiven)
             : null;
         var endpoint = new DnsEndPoint(_address.Http.DnsSafeHost, _address.Http.Port);
-        Stream plain = await EngineTransport.ConnectAsync(_address.SocketPath, endpoint, cancellationToken);
+        Stream plain = await EngineTransport.ConnectAsync(_address, endpoint, cancellationToken);
         if (tls is null)
         {
             return plain;
@@ -78,6 +78,6 @@ public sealed class DockerEngineConnector
     public string DescribeError(Exception error)
     {
         ArgumentNullException.ThrowIfNull(error);
-        return $"the Docker Engine at {Endpoint} cannot be reached: {ConnectionErrors.Describe(_address, error)}";
+        return $"the Docker Engine at {_address} cannot be reached: {ConnectionErrors.Describe(_address, error)}";
     }
 }

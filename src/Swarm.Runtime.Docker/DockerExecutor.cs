@@ -49,7 +49,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     /// <param name="options">The options.</param>
     /// <param name="time">The clock. Null uses the system clock.</param>
     /// <param name="logger">The logger. Null disables logging.</param>
-    /// <exception cref="ArgumentException">An option is out of range, or DOCKER_HOST is invalid.</exception>
+    /// <exception cref="ArgumentException">An option is out of range, or DOCKER_HOST or the Docker context is invalid.</exception>
     public DockerExecutor(DockerExecutorOptions options, TimeProvider? time = null, ILogger<DockerExecutor>? logger = null)
         : base(RuntimePlugins.Docker)
     {

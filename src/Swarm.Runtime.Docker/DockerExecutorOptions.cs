@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using System.Runtime.Versioning;
 using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker;
@@ -7,14 +8,15 @@ namespace Swarm.Runtime.Docker;
 /// <summary>Options for <see cref="DockerExecutor"/>.</summary>
 public sealed class DockerExecutorOptions
 {
-    /// <summary>The address of the engine if neither <see cref="Endpoint"/> nor DOCKER_HOST is set.</summary>
+    /// <summary>The address of the engine on Linux and macOS, if nothing selects another one.</summary>
     public const string DefaultEndpoint = "unix:///var/run/docker.sock";
 
-    internal const string Endpoints = "unix:///path, tcp://host:port, http://host:port or https://host:port";
+    internal const string Endpoints = "unix:///path, npipe:////./pipe/name, tcp://host:port, http://host:port or https://host:port";
 
     /// <summary>
-    /// The address of the engine: <c>unix:///path</c>, <c>tcp://host:port</c>, <c>http://host:port</c> or <c>https://host:port</c>.
-    /// Default: null, which uses DOCKER_HOST or <see cref="DefaultEndpoint"/>. TLS is used for https. It is also used for tcp if
+    /// The address of the engine: <c>unix:///path</c>, <c>npipe:////./pipe/name</c>, <c>tcp://host:port</c>, <c>http://host:port</c> or
+    /// <c>https://host:port</c>. Default: null, which uses DOCKER_HOST, then the current context of the <c>docker</c> command, then
+    /// <see cref="DefaultEndpoint"/> or, on Windows, the pipe <c>docker_engine</c>. TLS is used for https. It is also used for tcp if
     /// <see cref="CertificateDirectory"/> or DOCKER_TLS_VERIFY is set. The default port of tcp is 2375, or 2376 with TLS.
     /// </summary>
     public Uri? Endpoint { get; set; }
@@ -60,9 +62,15 @@ public sealed class DockerExecutorOptions
     /// <summary>
     /// A directory in memory (tmpfs) for the files of secrets and configs, which containers mount. Each node uses its own subdirectory.
     /// Created if it does not exist. The engine must see the directory under the same path. Default: null, which uses a directory in /run
-    /// or /dev/shm if the endpoint is a unix socket. Otherwise, tasks with secrets or configs are rejected.
+    /// or /dev/shm if the endpoint is a unix socket on Linux. For other engines and for Docker Desktop, the files are copied into the
+    /// containers, and so to the disk of the engine.
     /// </summary>
-    public string? SecretsDirectory { get; set; }
+    public string? SecretsDirectory
+    {
+        get;
+        [SupportedOSPlatform("linux")]
+        set;
+    }
 
     /// <summary>
     /// The path of the unix socket on which this program serves Docker's API (<c>MapDockerEngineApi</c>). Tasks that mount the socket of the
@@ -70,7 +78,12 @@ public sealed class DockerExecutorOptions
     /// This needs Linux 5.8 and a shared mount, as with systemd. On other machines, restart these services after this program.
     /// Default: null, which changes no mounts.
     /// </summary>
-    public string? ApiSocket { get; set; }
+    public string? ApiSocket
+    {
+        get;
+        [SupportedOSPlatform("linux")]
+        set;
+    }
 
     /// <summary>The maximum number of bytes in an output line. Longer lines are split. Default: 16 KiB. Range: 64 bytes to 1 MiB.</summary>
     public int MaxLogLineBytes { get; set; } = 16 * 1024;
@@ -109,6 +122,8 @@ public sealed class DockerExecutorOptions
             "must be an absolute path"
         );
         Check(ApiSocket is null || Path.IsPathFullyQualified(ApiSocket), nameof(ApiSocket), "must be an absolute path");
+        Check(SecretsDirectory is null || OperatingSystem.IsLinux(), nameof(SecretsDirectory), "needs Linux. Remove it");
+        Check(ApiSocket is null || OperatingSystem.IsLinux(), nameof(ApiSocket), "needs Linux. Remove it");
         Check(MaxLogLineBytes is >= 64 and <= 1024 * 1024, nameof(MaxLogLineBytes), "must be from 64 to 1048576");
         Check(MaxConcurrentStarts is >= 1 and <= 1000, nameof(MaxConcurrentStarts), "must be from 1 to 1000");
         Check(MaxConcurrentPulls is >= 1 and <= 100, nameof(MaxConcurrentPulls), "must be from 1 to 100");

@@ -2,6 +2,7 @@
 #pragma warning disable CS1591, CA1401, CA1707 // These are the names of the C library. Its manual pages describe them.
 using System.ComponentModel;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 
 namespace Swarm.Unix.Internal;
 
@@ -36,6 +37,7 @@ public sealed record ArchitectureConstants
     public static readonly ArchitectureConstants Current = RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? Arm64 : X64;
 
     /// <summary>Gets a value indicating whether the constants are correct for this system.</summary>
+    [SupportedOSPlatformGuard("linux")]
     public static bool IsSupported =>
         OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.Arm64;
 

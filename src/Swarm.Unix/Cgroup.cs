@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Globalization;
+using System.Runtime.Versioning;
 
 namespace Swarm.Unix.Internal;
 
@@ -10,6 +11,7 @@ namespace Swarm.Unix.Internal;
 /// </summary>
 /// <param name="path">The directory of the cgroup. It does not need to exist.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
+[SupportedOSPlatform("linux")]
 public sealed class Cgroup(string path)
 {
     private const string ProcessesFile = "cgroup.procs";

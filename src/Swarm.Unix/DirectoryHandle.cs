@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 using Swarm.Unix.Internal;
 
@@ -10,6 +11,7 @@ namespace Swarm.Unix;
 /// in a directory that other users can change. With paths, such a user could replace a directory with a symbolic link between two calls, and
 /// the program would change files at another place. Needs Linux. Not thread-safe.
 /// </summary>
+[SupportedOSPlatform("linux")]
 public sealed class DirectoryHandle : IDisposable
 {
     private const uint Unchanged = uint.MaxValue;

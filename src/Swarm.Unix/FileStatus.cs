@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Unix;
@@ -9,10 +10,10 @@ namespace Swarm.Unix;
 /// opening a device can have any effect.
 /// </summary>
 /// <param name="Kind">The type of the file.</param>
-/// <param name="Inode">The inode number in the file system. 0 if the system is not Linux.</param>
-/// <param name="User">The id of the owner. 0 if the system is not Linux.</param>
-/// <param name="Group">The id of the group. 0 if the system is not Linux.</param>
-/// <param name="Mode">The permissions. <see cref="UnixFileMode.None"/> if the system is not Linux.</param>
+/// <param name="Inode">The inode number in the file system. 0 on Windows.</param>
+/// <param name="User">The id of the owner. 0 on Windows.</param>
+/// <param name="Group">The id of the group. 0 on Windows.</param>
+/// <param name="Mode">The permissions. <see cref="UnixFileMode.None"/> on Windows.</param>
 public readonly record struct FileStatus(FileKind Kind, ulong Inode, uint User, uint Group, UnixFileMode Mode)
 {
     // Offsets of statx(2). Its layout is the same on all architectures, unlike the layout of stat(2).
@@ -43,9 +44,14 @@ public readonly record struct FileStatus(FileKind Kind, ulong Inode, uint User, 
     public static FileStatus Get(string path, bool followLink = false)
     {
         ArgumentNullException.ThrowIfNull(path);
-        return OperatingSystem.IsLinux()
-            ? Get(LibC.CurrentDirectory, LibC.ToCString(path), followLink ? 0 : Linux.AT_SYMLINK_NOFOLLOW)
-            : new FileStatus(Guess(path), 0, 0, 0, UnixFileMode.None);
+        if (OperatingSystem.IsLinux())
+        {
+            return Get(LibC.CurrentDirectory, LibC.ToCString(path), followLink ? 0 : Linux.AT_SYMLINK_NOFOLLOW);
+        }
+
+        return OperatingSystem.IsMacOS()
+            ? MacOS.GetStatus(path, followLink)
+            : new FileStatus(GetKindFromAttributes(path, followLink), 0, 0, 0, UnixFileMode.None);
     }
 
     /// <summary>Gets the status of an open file.</summary>
@@ -55,11 +61,15 @@ public readonly record struct FileStatus(FileKind Kind, ulong Inode, uint User, 
     public static FileStatus Get(SafeHandle file)
     {
         ArgumentNullException.ThrowIfNull(file);
-        return OperatingSystem.IsLinux()
-            ? Get(file, "\0"u8, Linux.AT_EMPTY_PATH)
-            : new FileStatus(FileKind.Regular, 0, 0, 0, UnixFileMode.None);
+        if (OperatingSystem.IsLinux())
+        {
+            return Get(file, "\0"u8, Linux.AT_EMPTY_PATH);
+        }
+
+        return OperatingSystem.IsMacOS() ? MacOS.GetStatus(file) : new FileStatus(FileKind.Regular, 0, 0, 0, UnixFileMode.None);
     }
 
+    [SupportedOSPlatform("linux")]
     internal static FileStatus Get(SafeHandle directory, ReadOnlySpan<byte> name, int flags)
     {
         Span<byte> buffer = stackalloc byte[StructureSize];
@@ -73,9 +83,9 @@ public readonly record struct FileStatus(FileKind Kind, ulong Inode, uint User, 
             : throw new IOException(Marshal.GetLastPInvokeErrorMessage());
     }
 
-    private static FileStatus Read(ReadOnlySpan<byte> buffer)
+    // The bits of the mode are the same on all Unix systems.
+    internal static FileStatus FromMode(int mode, ulong inode, uint user, uint group)
     {
-        int mode = BitConverter.ToUInt16(buffer[ModeOffset..]);
         FileKind kind = (mode & Linux.S_IFMT) switch
         {
             Linux.S_IFREG => FileKind.Regular,
@@ -85,37 +95,41 @@ public readonly record struct FileStatus(FileKind Kind, ulong Inode, uint User, 
             Linux.S_IFIFO => FileKind.Pipe,
             _ => FileKind.Device,
         };
-        return new FileStatus(
-            kind,
-            BitConverter.ToUInt64(buffer[InodeOffset..]),
-            BitConverter.ToUInt32(buffer[UserOffset..]),
-            BitConverter.ToUInt32(buffer[GroupOffset..]),
-            (UnixFileMode)(mode & PermissionMask)
-        )
-        {
-            MountId = (BitConverter.ToUInt32(buffer) & Linux.STATX_MNT_ID) != 0 ? BitConverter.ToUInt64(buffer[MountOffset..]) : 0,
-        };
+        return new FileStatus(kind, inode, user, group, (UnixFileMode)(mode & PermissionMask));
     }
 
-    // On other systems, an existing file that has no size and is neither a directory nor a link counts as a socket.
-    private static FileKind Guess(string path)
+    private static FileStatus Read(ReadOnlySpan<byte> buffer)
+    {
+        FileStatus status = FromMode(
+            BitConverter.ToUInt16(buffer[ModeOffset..]),
+            BitConverter.ToUInt64(buffer[InodeOffset..]),
+            BitConverter.ToUInt32(buffer[UserOffset..]),
+            BitConverter.ToUInt32(buffer[GroupOffset..])
+        );
+        bool hasMount = (BitConverter.ToUInt32(buffer) & Linux.STATX_MNT_ID) != 0;
+        return status with { MountId = hasMount ? BitConverter.ToUInt64(buffer[MountOffset..]) : 0 };
+    }
+
+    internal static FileKind GetKindFromAttributes(string path, bool followLink)
     {
         var file = new FileInfo(path);
-        if (Directory.Exists(path))
-        {
-            return FileKind.Directory;
-        }
-
-        if (!file.Exists)
+        if (!file.Exists && !Directory.Exists(path))
         {
             return FileKind.None;
         }
 
-        if (file.LinkTarget is not null)
+        bool isReparsePoint = file.Attributes.HasFlag(FileAttributes.ReparsePoint);
+        if (isReparsePoint && file.LinkTarget is not null)
         {
-            return FileKind.Link;
+            return followLink ? GetKindFromAttributes(file.ResolveLinkTarget(returnFinalTarget: true)!.FullName, false) : FileKind.Link;
         }
 
-        return file.Length > 0 ? FileKind.Regular : FileKind.Socket;
+        if (!file.Exists)
+        {
+            return FileKind.Directory;
+        }
+
+        // On Windows, a socket is an empty reparse point that is no link.
+        return isReparsePoint && file.Length == 0 ? FileKind.Socket : FileKind.Regular;
     }
 }

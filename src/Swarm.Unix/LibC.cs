@@ -2,6 +2,7 @@
 #pragma warning disable CS1591 // These are the names of the C library. Its manual pages describe them.
 using System.ComponentModel;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 
@@ -12,6 +13,7 @@ namespace Swarm.Unix.Internal;
 /// last error (<see cref="Marshal.GetLastPInvokeError"/>). This file contains helper methods and the functions for files.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
+[SupportedOSPlatform("linux")]
 public static unsafe partial class LibC
 {
     /// <summary>The permissions rw------- for a new file.</summary>
@@ -19,6 +21,15 @@ public static unsafe partial class LibC
 
     /// <summary>Stands for the current directory in functions that need a directory. They ignore it if the path is absolute.</summary>
     public static readonly SafeFileHandle CurrentDirectory = new(Linux.AT_FDCWD, ownsHandle: false);
+
+    // The C library of macOS has functions with the same names, but with other constants and structures. So it must never be found.
+    static LibC()
+    {
+        if (!OperatingSystem.IsLinux())
+        {
+            NativeLibrary.SetDllImportResolver(typeof(LibC).Assembly, static (name, _, _) => RejectLinuxLibrary(name));
+        }
+    }
 
     public static bool IsRoot => geteuid() == 0;
 
@@ -109,6 +120,11 @@ public static unsafe partial class LibC
 
     /// <summary>Creates an exception with the text of an error number.</summary>
     public static IOException Failure(string what, int errno) => new($"{what}: {Marshal.GetPInvokeErrorMessage(errno)}", errno);
+
+    internal static nint RejectLinuxLibrary(string name) =>
+        name == "libc"
+            ? throw new PlatformNotSupportedException("This function of Swarm needs Linux. Run it in a Linux container or virtual machine.")
+            : 0;
 
     private static int Retry(Func<SafeHandle, int> call, SafeHandle file)
     {

@@ -4,12 +4,14 @@ using System.ComponentModel;
 using System.Net.Sockets;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 
 namespace Swarm.Unix.Internal;
 
 /// <summary>Runs code that enters a network namespace. A thread of the thread pool would stay in the namespace. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
+[SupportedOSPlatform("linux")]
 public static class NamespaceThread
 {
     // A new thread is in the namespace of the thread that starts it. .NET starts its threads for sockets and signals when they are first needed,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using System.Runtime.Versioning;
 
 namespace Swarm.Unix.Internal;
 
@@ -9,6 +10,7 @@ namespace Swarm.Unix.Internal;
 /// The copies are in a directory beside the socket.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
+[SupportedOSPlatform("linux")]
 public static class SocketCopies
 {
     /// <summary>Creates a copy. Replaces an existing one.</summary>

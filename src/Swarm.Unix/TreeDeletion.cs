@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Swarm.Unix.Internal;
@@ -14,6 +15,7 @@ namespace Swarm.Unix;
 /// <para>Directories in a subdirectory are first moved up to the top directory. So a tree of any depth needs only three descriptors and no
 /// recursion. Names are bytes, because they can contain invalid UTF-8.</para>
 /// </remarks>
+[SupportedOSPlatform("linux")]
 internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string path)
 {
     private const int BufferBytes = 8 * 1024;

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using System.Runtime.Versioning;
 
 namespace Swarm.Unix.Internal;
 
 /// <summary>Finds groups of the operating system, and gives files to them.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
+[SupportedOSPlatform("linux")]
 public static class UserGroup
 {
     private const int BufferBytes = 64 * 1024;

@@ -141,19 +141,16 @@ public sealed partial class BadInputTests
     }
 
     [Fact]
-    public async Task Task_SecretOnAnEngineElsewhere_IsRejectedAndTasksWithoutOnesRun()
+    public async Task Task_SecretOnAnEngineElsewhere_Runs()
     {
         Secret secret = await on.Client.Secrets.CreateAsync(SecretOf("far-secret", "very secret"), Cancel);
-        await on.Client.Services.CreateAsync(BadInputCluster.Spec("far", BadInputCluster.Remote), Cancel);
         await on.Client.Services.CreateAsync(
             BadInputCluster.Spec("far-secret", BadInputCluster.Remote, c => c.Secrets.Add(SecretIn(secret))),
             Cancel
         );
 
-        string reason = await on.FailsAsync("far-secret", TaskState.Rejected, "secret far-secret", "another host");
-        Assert.DoesNotContain("very secret", reason, StringComparison.Ordinal);
-        await on.UntilRunsAsync("far");
-        await on.Ctl.SucceedAsync("service", "rm", "far");
+        await on.UntilRunsAsync("far-secret");
+        await on.Ctl.SucceedAsync("service", "rm", "far-secret");
     }
 
     private static SecretSpec SecretOf(string name, string text) =>

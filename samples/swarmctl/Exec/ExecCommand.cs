@@ -13,6 +13,7 @@ namespace Swarm.Samples.Swarmctl;
 internal static class ExecCommand
 {
     private const int BufferBytes = 32 * 1024;
+    private static readonly TimeSpan SizeInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Creates the command.</summary>
     /// <param name="cli">The environment of the run.</param>
@@ -59,10 +60,7 @@ internal static class ExecCommand
         CancellationToken cancellationToken = run.Cancellation;
         // Without -i, nobody reads Ctrl-C from the terminal, so it must end this command.
         using RawMode? raw = hasTerminal && isInteractive ? RawMode.Enter() : null;
-        using PosixSignalRegistration? resized =
-            hasTerminal && !OperatingSystem.IsWindows()
-                ? PosixSignalRegistration.Create(PosixSignal.SIGWINCH, _ => exec.ResizeAsync(GetTerminalSize(), cancellationToken))
-                : null;
+        using IDisposable? resized = hasTerminal ? WatchSize(size => exec.ResizeAsync(size, cancellationToken)) : null;
         if (isInteractive)
         {
             // A read of a terminal cannot be cancelled. It ends with this process.
@@ -82,6 +80,27 @@ internal static class ExecCommand
         }
 
         return exec.ExitCode ?? App.Failure;
+    }
+
+    private static IDisposable WatchSize(Action<TerminalSize> resize)
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            return PosixSignalRegistration.Create(PosixSignal.SIGWINCH, _ => resize(GetTerminalSize()));
+        }
+
+        // Windows has no signal for a new size.
+        TerminalSize last = GetTerminalSize();
+        void Check(object? state)
+        {
+            TerminalSize size = GetTerminalSize();
+            if (!size.Equals(Interlocked.Exchange(ref last, size)))
+            {
+                resize(size);
+            }
+        }
+
+        return TimeProvider.System.CreateTimer(Check, null, SizeInterval, SizeInterval);
     }
 
     private static async Task CopyInputAsync(Stream input, TaskExec exec, CancellationToken cancellationToken)

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
+using System.Text;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -15,16 +17,29 @@ internal sealed partial class RawMode : IDisposable
     // The size of the structure depends on the system. It is at most 72 bytes.
     private const int SettingsBytes = 256;
 
-    private readonly byte[] _previous;
+    // The handles of the console of Windows, and the bits of their modes.
+    private const int ConsoleInput = -10;
+    private const int ConsoleOutput = -11;
+    private const uint ProcessedLinesAndEcho = 1 | 2 | 4;
+    private const uint TerminalInput = 0x200;
+    private const uint TerminalOutput = 1 | 4 | 8;
 
-    private RawMode(byte[] previous) => _previous = previous;
+    private readonly Action _restore;
+
+    private RawMode(Action restore) => _restore = restore;
 
     /// <summary>Changes the mode of the terminal that is the standard input.</summary>
     /// <returns>The object that restores the previous mode. Null if the standard input is not a terminal.</returns>
-    public static RawMode? Enter()
+    public static RawMode? Enter() => OperatingSystem.IsWindows() ? EnterOnWindows() : EnterOnUnix();
+
+    /// <inheritdoc/>
+    public void Dispose() => _restore();
+
+    [UnsupportedOSPlatform("windows")]
+    private static RawMode? EnterOnUnix()
     {
         byte[] previous = new byte[SettingsBytes];
-        if (OperatingSystem.IsWindows() || GetSettings(Input, ref previous[0]) != 0)
+        if (GetSettings(Input, ref previous[0]) != 0)
         {
             return null;
         }
@@ -32,18 +47,57 @@ internal sealed partial class RawMode : IDisposable
         byte[] raw = [.. previous];
         MakeRaw(ref raw[0]);
         _ = SetSettings(Input, Now, ref raw[0]);
-        return new RawMode(previous);
+        return new RawMode(() => _ = SetSettings(Input, Now, ref previous[0]));
     }
 
-    /// <inheritdoc/>
-    public void Dispose() => _ = SetSettings(Input, Now, ref _previous[0]);
+    [SupportedOSPlatform("windows")]
+    private static RawMode? EnterOnWindows()
+    {
+        nint input = GetStdHandle(ConsoleInput);
+        nint output = GetStdHandle(ConsoleOutput);
+        if (GetConsoleMode(input, out uint inputMode) == 0)
+        {
+            return null;
+        }
 
+        // If the output is a file, its calls fail and change nothing.
+        _ = GetConsoleMode(output, out uint outputMode);
+        Encoding inputEncoding = Console.InputEncoding;
+        Encoding outputEncoding = Console.OutputEncoding;
+        Console.InputEncoding = new UTF8Encoding();
+        Console.OutputEncoding = new UTF8Encoding();
+        _ = SetConsoleMode(input, (inputMode & ~ProcessedLinesAndEcho) | TerminalInput);
+        _ = SetConsoleMode(output, outputMode | TerminalOutput);
+        return new RawMode(() =>
+        {
+            _ = SetConsoleMode(input, inputMode);
+            _ = SetConsoleMode(output, outputMode);
+            Console.InputEncoding = inputEncoding;
+            Console.OutputEncoding = outputEncoding;
+        });
+    }
+
+    [SupportedOSPlatform("windows")]
+    [LibraryImport("kernel32")]
+    private static partial nint GetStdHandle(int kind);
+
+    [SupportedOSPlatform("windows")]
+    [LibraryImport("kernel32")]
+    private static partial int GetConsoleMode(nint console, out uint mode);
+
+    [SupportedOSPlatform("windows")]
+    [LibraryImport("kernel32")]
+    private static partial int SetConsoleMode(nint console, uint mode);
+
+    [UnsupportedOSPlatform("windows")]
     [LibraryImport("libc", EntryPoint = "tcgetattr")]
     private static partial int GetSettings(int file, ref byte settings);
 
+    [UnsupportedOSPlatform("windows")]
     [LibraryImport("libc", EntryPoint = "tcsetattr")]
     private static partial int SetSettings(int file, int when, ref byte settings);
 
+    [UnsupportedOSPlatform("windows")]
     [LibraryImport("libc", EntryPoint = "cfmakeraw")]
     private static partial void MakeRaw(ref byte settings);
 }

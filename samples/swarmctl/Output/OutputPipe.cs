@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -29,6 +30,7 @@ internal static partial class OutputPipe
         return Poll(ref fields[0], count: 1, timeout: 0) > 0 && (fields[3] & Closed) != 0;
     }
 
+    [UnsupportedOSPlatform("windows")]
     [LibraryImport("libc", EntryPoint = "poll")]
     private static partial int Poll(ref short fields, nuint count, int timeout);
 }

@@ -5,6 +5,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Swarm.Core;
+using Swarm.Unix.Internal;
 
 namespace Swarmd.Dashboard;
 
@@ -97,7 +98,7 @@ internal static class DashboardFlags
         string file = Path.Combine(directory, "cert.pem");
         try
         {
-            var certificates = new X509Certificate2Collection(X509Certificate2.CreateFromPemFile(file, Path.Combine(directory, "key.pem")));
+            var certificates = new X509Certificate2Collection(TlsKeys.Adopt(X509Certificate2.CreateFromPemFile(file, Path.Combine(directory, "key.pem"))));
             certificates.ImportFromPemFile(file);
             return certificates;
         }

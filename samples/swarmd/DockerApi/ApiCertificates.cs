@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Swarm.Core;
+using Swarm.Unix.Internal;
 
 namespace Swarmd.DockerApi;
 
@@ -20,7 +21,7 @@ internal sealed class ApiCertificates
     private ApiCertificates(string directory)
     {
         string certificate = Path.Combine(directory, "cert.pem");
-        _own = X509Certificate2.CreateFromPemFile(certificate, Path.Combine(directory, "key.pem"));
+        _own = TlsKeys.Adopt(X509Certificate2.CreateFromPemFile(certificate, Path.Combine(directory, "key.pem")));
         _chain.ImportFromPemFile(certificate);
         _authorities.ImportFromPemFile(Path.Combine(directory, "ca.pem"));
     }

@@ -2,6 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Agent.Volumes;
 
@@ -13,7 +14,6 @@ internal static class VolumeRecords
 {
     private const string Folder = "records";
     private const string NewSuffix = ".new";
-    private const UnixFileMode OnlyAgent = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     /// <summary>Gets the path of the file of a volume.</summary>
     internal static string PathOf(string directory, string id) => Path.Combine(directory, Folder, id);
@@ -27,18 +27,10 @@ internal static class VolumeRecords
         string folder = Path.GetDirectoryName(path)!;
         try
         {
-            if (OperatingSystem.IsWindows())
-            {
-                Directory.CreateDirectory(folder);
-            }
-            else
-            {
-                // Plugins can put confidential values into the description.
-                Directory.CreateDirectory(folder, OnlyAgent);
-            }
-
+            // Plugins can put confidential values into the description.
+            PrivateFiles.CreateDirectory(folder);
             File.WriteAllBytes(path + NewSuffix, volume.ToByteArray());
-            File.Move(path + NewSuffix, path, overwrite: true);
+            PrivateFiles.Move(path + NewSuffix, path, overwrite: true);
         }
         catch (Exception e) when (IsDiskError(e))
         {

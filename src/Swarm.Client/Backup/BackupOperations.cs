@@ -5,6 +5,7 @@ using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Client;
 
@@ -58,8 +59,8 @@ public class BackupOperations
             BackupSummary summary = await BackupFile.CheckAsync(aside, options.Key, cancellationToken);
             ThrowIfExists(path, options.Overwrite);
             await RequireSameClusterAsync(path, summary, options, cancellationToken);
-            File.Move(aside, path, options.Overwrite);
-            SafeFile.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+            PrivateFiles.Move(aside, path, options.Overwrite);
+            PrivateFiles.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
             return summary;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -176,22 +177,8 @@ public class BackupOperations
         }
     }
 
-    private static FileStream Create(string path)
-    {
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.Write,
-            Share = FileShare.None,
-            Options = FileOptions.Asynchronous,
-        };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        return new FileStream(path, options);
-    }
+    private static FileStream Create(string path) =>
+        PrivateFiles.Open(path, FileMode.CreateNew, FileAccess.Write, FileShare.None, FileOptions.Asynchronous);
 
     private static void Discard(string path)
     {

@@ -3,6 +3,7 @@ using System.Text;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Client;
 
@@ -93,8 +94,8 @@ public sealed class ClientFile
         try
         {
             SafeFile.WriteNew(path, ClientFileFormat.Write(this));
-            File.Move(path + SafeFile.NewSuffix, path, overwrite: false);
-            SafeFile.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+            PrivateFiles.Move(path + SafeFile.NewSuffix, path, overwrite: false);
+            PrivateFiles.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -4,6 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 using Cronos;
 using Swarm.Api;
 using Swarm.Core.Internal;
+using TimeZoneConverter;
 
 namespace Swarm.Core;
 
@@ -64,6 +65,9 @@ public sealed class JobSchedule
 
     /// <summary>Gets the time zone of the expression.</summary>
     public TimeZoneInfo TimeZone { get; }
+
+    /// <summary>Gets the name of the time zone in the spec. This machine can have another id for the same zone.</summary>
+    public string TimeZoneName { get; private init; } = "";
 
     /// <summary>Gets what happens if the previous run has not ended.</summary>
     public JobOverlap Overlap { get; }
@@ -147,8 +151,9 @@ public sealed class JobSchedule
 
     /// <summary>Validates the schedule of a service.</summary>
     /// <param name="spec">The spec of the service.</param>
+    /// <param name="isClient">True if a manager validates the spec again.</param>
     /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value. The message contains the valid values.</exception>
-    internal static void Validate(ServiceSpec spec)
+    internal static void Validate(ServiceSpec spec, bool isClient = false)
     {
         if (Array.Find(Labels, l => LabelValues.Find(spec.Annotations, l) is not null) is not { } first)
         {
@@ -164,7 +169,7 @@ public sealed class JobSchedule
             LabelValues.Find(spec.Annotations, PausedLabel) is null or "true" or "false",
             $"the label {PausedLabel} must be true or false"
         );
-        if (!TryRead(spec.Annotations, out _, out string? error))
+        if (!TryRead(spec.Annotations, out _, out string? error, isClient ? FindSubstitute(spec.Annotations) : null))
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, error);
         }
@@ -197,7 +202,7 @@ public sealed class JobSchedule
             labels.Labels[DeadlineLabel] = LabelValues.FormatSeconds(time);
         }
 
-        if (!TryRead(labels, out _, out string? error))
+        if (!TryRead(labels, out _, out string? error, FindSubstitute(labels)))
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, error);
         }
@@ -263,12 +268,11 @@ public sealed class JobSchedule
         }
 
         string zoneName = LabelValues.Find(annotations, TimeZoneLabel) ?? "UTC";
-        zone ??= zoneName == "UTC" ? TimeZoneInfo.Utc : null;
-        if (zone is null && !TimeZoneInfo.TryFindSystemTimeZoneById(zoneName, out zone))
+        zone ??= FindZone(zoneName);
+        if (zone is null)
         {
-            error =
-                $"the time zone \"{zoneName}\" is unknown on this machine: "
-                + "use a name such as Europe/Vienna, and install the package tzdata";
+            string advice = OperatingSystem.IsLinux() ? ", and install the package tzdata" : "";
+            error = $"the time zone \"{zoneName}\" is unknown on this machine: use a name such as Europe/Vienna{advice}";
             return false;
         }
 
@@ -302,7 +306,7 @@ public sealed class JobSchedule
             return false;
         }
 
-        schedule = new JobSchedule(expression, times, zone, overlap.Value, deadline.Value);
+        schedule = new JobSchedule(expression, times, zone, overlap.Value, deadline.Value) { TimeZoneName = zoneName };
         error = null;
         return true;
     }
@@ -337,5 +341,29 @@ public sealed class JobSchedule
             // The parser has an own exception for each kind of error.
             return null;
         }
+    }
+
+    // Only the managers calculate times. So a client accepts each existing zone, even if its own machine has no rules for it.
+    private static TimeZoneInfo? FindSubstitute(Annotations annotations) =>
+        LabelValues.Find(annotations, TimeZoneLabel) is { } name && FindZone(name) is null && TZConvert.KnownIanaTimeZoneNames.Contains(name)
+            ? TimeZoneInfo.Utc
+            : null;
+
+    // Windows has its own names. .NET translates them only with ICU, which small images and applications with invariant globalization lack.
+    // Both kinds of names must work on each manager, because each can become the leader.
+    private static TimeZoneInfo? FindZone(string name)
+    {
+        if (name == "UTC")
+        {
+            return TimeZoneInfo.Utc;
+        }
+
+        if (TimeZoneInfo.TryFindSystemTimeZoneById(name, out TimeZoneInfo? zone))
+        {
+            return zone;
+        }
+
+        bool isKnown = TZConvert.TryIanaToWindows(name, out string? other) || TZConvert.TryWindowsToIana(name, out other);
+        return isKnown && TimeZoneInfo.TryFindSystemTimeZoneById(other!, out zone) ? zone : null;
     }
 }

@@ -8,6 +8,7 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Swarm.EngineApi.Http;
+using Swarm.Unix.Internal;
 
 namespace Swarm.EngineApi.Forwarding;
 
@@ -145,15 +146,5 @@ internal static class UpgradeForwarder
     }
 
     // Ends one direction of the connection. The engine then closes the standard input of the process.
-    private static async Task EndAsync(Stream connection)
-    {
-        if (connection is SslStream encrypted)
-        {
-            await encrypted.ShutdownAsync();
-        }
-        else
-        {
-            ((NetworkStream)connection).Socket.Shutdown(SocketShutdown.Send);
-        }
-    }
+    private static Task EndAsync(Stream connection) => Connections.EndOutputAsync(connection);
 }

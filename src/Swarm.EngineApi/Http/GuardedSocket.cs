@@ -37,7 +37,11 @@ internal static class GuardedSocket
 
             // The lock ends here. Another program would replace a socket that does not accept connections.
             socket.Listen();
-            SocketCopies.Renew(path);
+            if (OperatingSystem.IsLinux())
+            {
+                SocketCopies.Renew(path);
+            }
+
             return socket;
         }
         catch
@@ -61,7 +65,15 @@ internal static class GuardedSocket
 
     private static void SetGroup(string path, string group)
     {
-        if (!OperatingSystem.IsLinux() || UserGroup.Find(group) is not { } id)
+        if (!OperatingSystem.IsLinux())
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "a group for the socket needs Linux. Remove --docker-api-group (in C#: DockerEngineApiOptions.SocketGroup)."
+            );
+        }
+
+        if (UserGroup.Find(group) is not { } id)
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,

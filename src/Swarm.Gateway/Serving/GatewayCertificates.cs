@@ -10,6 +10,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Gateway.Serving;
 
@@ -154,15 +155,7 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
             var certificate = X509Certificate2.CreateFromPem(pem, pem);
             var chain = new X509Certificate2Collection();
             chain.ImportFromPem(pem);
-
-            // TLS of Windows cannot use a key that was imported from PEM.
-            return SslStreamCertificateContext.Create(
-                OperatingSystem.IsWindows()
-                    ? X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null)
-                    : certificate,
-                chain,
-                offline: true
-            );
+            return SslStreamCertificateContext.Create(TlsKeys.Adopt(certificate), chain, offline: true);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException or NotSupportedException)
         {

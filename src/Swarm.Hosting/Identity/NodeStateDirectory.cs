@@ -3,6 +3,7 @@ using System.Globalization;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Hosting;
 
@@ -20,11 +21,11 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 {
     // Other users cannot list the directory, but they can access subdirectories. Tasks that run as another user have their directories
     // here.
-    private const UnixFileMode TraverseOnly =
-        UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    private const UnixFileMode TraverseOnly = UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     private const int MaxManagers = SwarmNodeOptions.MaxManagers;
     private const string LockName = "lock";
+    private const string ServiceDirectory = "/var/lib/swarmd";
     private readonly FileStream _lock;
     private readonly bool _isCreated;
     private readonly CertificateDirectory _certificates;
@@ -42,14 +43,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         _isCreated = !Directory.Exists(Path);
         try
         {
-            if (OperatingSystem.IsWindows())
-            {
-                Directory.CreateDirectory(Path);
-            }
-            else
-            {
-                Directory.CreateDirectory(Path, TraverseOnly);
-            }
+            PrivateFiles.CreateDirectory(Path, TraverseOnly);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -180,10 +174,18 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     {
         try
         {
-            if (Directory.EnumerateFiles(Path, "*", SearchOption.AllDirectories).All(f => System.IO.Path.GetFileName(f) == LockName))
+            if (Directory.EnumerateFiles(Path, "*", SearchOption.AllDirectories).Any(f => System.IO.Path.GetFileName(f) != LockName))
             {
-                Directory.Delete(Path, recursive: true);
+                return;
             }
+
+            foreach (string directory in Directory.GetDirectories(Path))
+            {
+                Directory.Delete(directory, recursive: true);
+            }
+
+            SafeFile.DeleteLocked(_lock, File(LockName));
+            Directory.Delete(Path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -195,7 +197,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         {
             SafeFile.WriteNew(file, System.Text.Encoding.UTF8.GetBytes(string.Concat(lines.Select(static line => line + "\n"))));
             SafeFile.ReplaceWithNew(file);
-            SafeFile.SyncDirectory(System.IO.Path.GetDirectoryName(file)!);
+            PrivateFiles.SyncDirectory(System.IO.Path.GetDirectoryName(file)!);
             return true;
         });
 
@@ -236,10 +238,11 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         }
         catch (IOException e)
         {
+            string example = path == ServiceDirectory ? ", for example with 'systemctl stop swarmd'" : "";
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"the state directory {path} is in use by another node. "
-                    + "Stop that node, for example with 'systemctl stop swarmd', or set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory).",
+                    + $"Stop that node{example}, or set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory).",
                 e
             );
         }

@@ -174,13 +174,19 @@ internal static class NodeAddresses
     // Other machines cannot use such an address. The links between this machine and the networks of its tasks also have them.
     private static bool IsLinkLocal(IPAddress address) => address.IsIPv6LinkLocal || address.GetAddressBytes() is [169, 254, _, _];
 
-    // Bridges come last. Most of them connect only the containers of this machine, such as docker0.
+    // Most bridges of Linux connect only the containers of this machine, such as docker0. On other systems, the adapters of WSL, Hyper-V and
+    // virtual machines have no gateway.
+    private static bool IsInternal(NetworkInterface adapter) =>
+        OperatingSystem.IsLinux()
+            ? Directory.Exists($"/sys/class/net/{adapter.Name}/bridge")
+            : !adapter.GetIPProperties().GatewayAddresses.Any(static g => !IsWildcard(g.Address));
+
     private static IPAddress FirstAddress(AddressFamily family)
     {
         IPAddress? first = NetworkInterface
             .GetAllNetworkInterfaces()
             .Where(i => i.OperationalStatus == OperationalStatus.Up && i.NetworkInterfaceType != NetworkInterfaceType.Loopback)
-            .OrderBy(static i => Directory.Exists($"/sys/class/net/{i.Name}/bridge"))
+            .OrderBy(IsInternal)
             .SelectMany(i => i.GetIPProperties().UnicastAddresses)
             .Select(a => a.Address)
             .FirstOrDefault(a => a.AddressFamily == family && !IsLinkLocal(a));

@@ -2,6 +2,7 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Raft;
 
@@ -21,7 +22,8 @@ internal static class PeerTls
             {
                 // A member proves that it belongs to the group. Its name and address do not matter.
                 TargetHost = "swarm-raft",
-                ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true),
+                ClientCertificateContext = SslStreamCertificateContext.Create(TlsKeys.Prepare(certificate), null, offline: true),
+                AllowTlsResume = false,
                 CertificateChainPolicy = CreatePolicy(authority),
                 RemoteCertificateValidationCallback = IsMember,
             },
@@ -41,7 +43,8 @@ internal static class PeerTls
         await stream.AuthenticateAsServerAsync(
             new SslServerAuthenticationOptions
             {
-                ServerCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true),
+                ServerCertificateContext = SslStreamCertificateContext.Create(TlsKeys.Prepare(certificate), null, offline: true),
+                AllowTlsResume = false,
                 ClientCertificateRequired = true,
                 CertificateChainPolicy = CreatePolicy(authority),
                 RemoteCertificateValidationCallback = IsMember,

@@ -4,6 +4,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Raft;
 
@@ -148,18 +149,12 @@ internal sealed class TcpPeerConnection : IDisposable
     /// <summary>Closes the connection if the other machine disappears without a message.</summary>
     private static void Configure(Socket socket, TimeSpan timeout)
     {
-        const int Tcp = 6,
-            TcpUserTimeout = 18;
         socket.NoDelay = true;
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
         int seconds = Math.Max(1, (int)timeout.TotalSeconds);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, seconds);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, Math.Max(1, seconds / 3));
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
-        if (OperatingSystem.IsLinux())
-        {
-            // Otherwise Linux repeats lost data for about 15 minutes, with longer and longer pauses.
-            socket.SetRawSocketOption(Tcp, TcpUserTimeout, BitConverter.GetBytes((int)timeout.TotalMilliseconds));
-        }
+        Connections.LimitRetransmissions(socket, timeout);
     }
 }

@@ -176,7 +176,7 @@ public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvi
             AllowAutoRedirect = false,
             SslOptions = new SslClientAuthenticationOptions
             {
-                EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+                EnabledSslProtocols = TlsMaterial.Protocols,
                 CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
                 ClientCertificateContext = credentials() is { } own ? TlsMaterial.Of(own).Context : null,
                 RemoteCertificateValidationCallback = (_, certificate, chain, _) =>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Sockets;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Rpc.Tls;
 
@@ -9,7 +10,7 @@ namespace Swarm.Rpc.Tls;
 /// </summary>
 /// <remarks>
 /// The socket option TCP_USER_TIMEOUT is not suitable. It also closes connections to a program that reads nothing for this time. So this
-/// class reads the state of the connection from the kernel. On other systems than Linux, only TCP keep-alive ends such connections.
+/// class reads the state of the connection from the kernel. Windows and macOS have an option that limits only retransmissions.
 /// </remarks>
 internal sealed class MonitoredTcpStream : NetworkStream
 {
@@ -34,6 +35,10 @@ internal sealed class MonitoredTcpStream : NetworkStream
         {
             TimeSpan interval = timeout / 5;
             _timer = TimeProvider.System.CreateTimer(static s => ((MonitoredTcpStream)s!).Check(), this, interval, interval);
+        }
+        else
+        {
+            Connections.LimitRetransmissions(socket, timeout);
         }
     }
 

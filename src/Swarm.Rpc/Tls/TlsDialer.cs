@@ -118,9 +118,12 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
                 {
                     TargetHost = serverName,
                     ApplicationProtocols = [SslApplicationProtocol.Http2],
-                    EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+                    EnabledSslProtocols = TlsMaterial.Protocols,
                     CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
                     ClientCertificateContext = own,
+
+                    // All managers have the same name. A resumed session would keep the certificates of an earlier connection.
+                    AllowTlsResume = false,
                     RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
                     {
                         problem = ValidateServer(certificate, chain);

@@ -3,11 +3,13 @@ using System.Collections.ObjectModel;
 using System.ComponentModel;
 using System.Net.Security;
 using System.Runtime.CompilerServices;
+using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Google.Protobuf;
 using Swarm.Core;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Rpc.Internal;
 
@@ -20,12 +22,7 @@ public sealed class TlsMaterial
     private static readonly ConditionalWeakTable<IPeerCredentials, TlsMaterial> Opened = [];
     private static readonly ConditionalWeakTable<ByteString, IReadOnlyList<X509Certificate2>> OpenedRoots = [];
 
-    /// <summary>Converts credentials.</summary>
-    /// <param name="credentials">The credentials.</param>
-    /// <param name="usePkcs12">
-    /// True to load the private key from PKCS#12. TLS on Windows needs this: it rejects keys that exist only in this process.
-    /// </param>
-    internal TlsMaterial(IPeerCredentials credentials, bool usePkcs12)
+    private TlsMaterial(IPeerCredentials credentials)
     {
         IReadOnlyList<X509Certificate2> chain = PemCertificates.Read(credentials.Pair.CertificatePem);
         X509Certificate2 leaf;
@@ -33,10 +30,6 @@ public sealed class TlsMaterial
         {
             string pem = chain[0].ExportCertificatePem();
             leaf = X509Certificate2.CreateFromPem(pem, Encoding.UTF8.GetString(credentials.Pair.KeyPem.Span));
-            if (usePkcs12)
-            {
-                leaf = ReloadAsPkcs12(leaf);
-            }
         }
         catch (CryptographicException)
         {
@@ -44,9 +37,12 @@ public sealed class TlsMaterial
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the private key cannot be read");
         }
 
-        Context = Build(leaf, [.. chain.Skip(1)]);
+        Context = Build(StoreKey(leaf), [.. chain.Skip(1)]);
         Roots = OpenRoots(credentials.RootPem);
     }
+
+    /// <summary>Gets the versions of TLS. .NET on macOS has no TLS 1.3 for servers, and none for clients by default.</summary>
+    public static SslProtocols Protocols => OperatingSystem.IsMacOS() ? SslProtocols.Tls12 : SslProtocols.Tls12 | SslProtocols.Tls13;
 
     /// <summary>Gets the certificate, key and intermediate certificates to send.</summary>
     public SslStreamCertificateContext Context { get; }
@@ -56,7 +52,7 @@ public sealed class TlsMaterial
 
     /// <summary>Gets the TLS objects for these credentials.</summary>
     public static TlsMaterial Of(IPeerCredentials credentials) =>
-        Opened.GetValue(credentials, static c => new TlsMaterial(c, OperatingSystem.IsWindows()));
+        Opened.GetValue(credentials, static c => new TlsMaterial(c));
 
     internal static IReadOnlyList<X509Certificate2> OpenRoots(ByteString pem) => OpenedRoots.GetValue(pem, static p =>
         {
@@ -100,19 +96,19 @@ public sealed class TlsMaterial
         return CertificatePathValidator.FindProblem(leaf, sent, roots, purpose, now);
     }
 
-    private static X509Certificate2 ReloadAsPkcs12(X509Certificate2 certificate)
+    private static X509Certificate2 StoreKey(X509Certificate2 certificate)
     {
-        using (certificate)
+        try
         {
-            byte[] pkcs12 = certificate.Export(X509ContentType.Pkcs12);
-            try
-            {
-                return X509CertificateLoader.LoadPkcs12(pkcs12, password: null);
-            }
-            finally
-            {
-                CryptographicOperations.ZeroMemory(pkcs12);
-            }
+            return TlsKeys.Adopt(certificate);
+        }
+        catch (CryptographicException e)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"the operating system cannot store the private key for TLS: {e.Message.TrimEnd('.')}. Use an account with a user profile.",
+                e
+            );
         }
     }
 
@@ -128,7 +124,7 @@ public sealed class TlsMaterial
             }
             catch (MissingFieldException)
             {
-                // This .NET runtime has no such field. Peers that know only the old root reject this node until they receive the new root.
+                // This .NET runtime has no such field. Nodes of SwarmKit that know only the old root reject this node until they receive the new root.
             }
         }
 

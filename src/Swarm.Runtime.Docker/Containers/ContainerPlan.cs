@@ -14,7 +14,7 @@ namespace Swarm.Runtime.Docker.Containers;
 /// container was created.</param>
 /// <param name="StopGrace">The grace period of the container.</param>
 /// <param name="RegistryAuth">The credentials for the registry, in the format of Docker clients. Null for none.</param>
-/// <param name="Files">The secrets and configs. These files must exist on the host before the container starts.</param>
+/// <param name="Files">The secrets and configs. These files must exist before the container starts.</param>
 internal sealed record ContainerPlan(
     string Name,
     CreateContainerParameters Create,
@@ -28,8 +28,8 @@ internal sealed record ContainerPlan(
 /// <summary>The input of a plan, except the task.</summary>
 /// <param name="NodeId">The id of the node that creates the container.</param>
 /// <param name="EngineApiVersion">The API version for calls to the engine.</param>
-/// <param name="SecretsDirectory">The host directory for the secrets and configs of all tasks. Null if the engine is on another
-/// host.</param>
+/// <param name="SecretsDirectory">The host directory for the secrets and configs of all tasks. Null if the engine cannot see the
+/// files of this machine.</param>
 /// <param name="Dependencies">The secrets and configs of this node.</param>
 internal sealed record ContainerPlanContext(
     string NodeId,

@@ -209,23 +209,27 @@ internal static partial class ContainerPlanner
         CreateContainerParameters create
     )
     {
-        List<EngineMount> mounts =
-        [
-            .. spec.Mounts.Select(mount => MountPlanner.Plan(mount, template)),
-            .. files.Select(static file => new EngineMount
-            {
-                Type = "bind",
-                Source = file.HostPath,
-                Target = file.Target,
-                ReadOnly = true,
-            }),
-        ];
+        List<EngineMount> mounts = [.. spec.Mounts.Select(mount => MountPlanner.Plan(mount, template))];
+        IReadOnlyList<string> volumes = CopiedFiles.PlanVolumes(files, mounts, spec.ReadOnly);
+        mounts.AddRange(volumes.Select(static directory => new EngineMount { Type = "volume", Target = directory }));
+        mounts.AddRange(
+            files
+                .Where(static file => file.HostPath is not null)
+                .Select(static file => new EngineMount
+                {
+                    Type = "bind",
+                    Source = file.HostPath,
+                    Target = file.Target,
+                    ReadOnly = true,
+                })
+        );
         var targets = new HashSet<string>(StringComparer.Ordinal);
-        foreach (EngineMount mount in mounts)
+        IEnumerable<string> copies = files.Where(static file => file.HostPath is null).Select(static file => file.Target);
+        foreach (string target in mounts.Select(static mount => mount.Target).Concat(copies))
         {
-            if (!targets.Add(mount.Target.Length > 1 ? mount.Target.TrimEnd('/') : mount.Target))
+            if (!targets.Add(target.Length > 1 ? target.TrimEnd('/') : target))
             {
-                throw new TaskControllerException($"two mounts, secrets or configs have the target '{mount.Target}'");
+                throw new TaskControllerException($"two mounts, secrets or configs have the target '{target}'");
             }
         }
 

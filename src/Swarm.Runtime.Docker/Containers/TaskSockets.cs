@@ -26,7 +26,7 @@ internal sealed class TaskSockets(Uri engine, string? api)
     public void Put(CreateContainerParameters create, string taskId)
     {
         Mount[] mounts = [.. create.HostConfig.Mounts?.Where(m => m.Type == "bind" && IsReplaced(m.Source)) ?? []];
-        if (mounts.Length == 0)
+        if (mounts.Length == 0 || !OperatingSystem.IsLinux())
         {
             return;
         }
@@ -53,7 +53,7 @@ internal sealed class TaskSockets(Uri engine, string? api)
     /// <summary>Deletes the copy for a task. Does nothing if there is none.</summary>
     public void Delete(string taskId)
     {
-        if (api is not null)
+        if (api is not null && OperatingSystem.IsLinux())
         {
             SocketCopies.Delete(api, taskId);
         }
@@ -62,9 +62,14 @@ internal sealed class TaskSockets(Uri engine, string? api)
     /// <summary>Deletes the copies for old tasks.</summary>
     public void DeleteUnknown(Func<string, bool> isKnown)
     {
-        foreach (string taskId in api is null ? [] : SocketCopies.GetNames(api).Where(name => !isKnown(name)))
+        if (api is null || !OperatingSystem.IsLinux())
         {
-            SocketCopies.Delete(api!, taskId);
+            return;
+        }
+
+        foreach (string taskId in SocketCopies.GetNames(api).Where(name => !isKnown(name)))
+        {
+            SocketCopies.Delete(api, taskId);
         }
     }
 

@@ -17,7 +17,7 @@ internal static class ConnectionErrors
 
     public static string Describe(EngineAddress address, Exception error)
     {
-        string text = Describe(address.SocketPath is not null, error);
+        string text = Describe(!address.IsTcp, error);
 
         // Some engines that require a client certificate close the connection without an error.
         return text is Ended or BrokenOff && address.Certificates is { } directory && !File.Exists(Path.Combine(directory, "cert.pem"))
@@ -60,6 +60,8 @@ internal static class ConnectionErrors
         {
             // .NET reports ENOENT as this error.
             SocketError.AddressNotAvailable when isLocal => $"the socket does not exist. Start the engine. {OtherAddress}",
+            SocketError.AccessDenied when isLocal && OperatingSystem.IsWindows() =>
+                "permission to its pipe is denied. Add this user to the group 'docker-users'",
             SocketError.AccessDenied when isLocal =>
                 "permission to its socket is denied. Run this program as root or as a member of the socket's group, usually 'docker'",
             SocketError.ConnectionRefused when isLocal =>

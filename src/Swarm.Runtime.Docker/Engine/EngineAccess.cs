@@ -23,33 +23,13 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
 
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
-    private readonly Uri _endpoint = EndpointOf(options);
-    private readonly EngineAddress _address = EngineAddress.Of(
-        EndpointOf(options),
-        options.CertificateDirectory,
-        Environment.GetEnvironmentVariable
-    );
+    private readonly EngineAddress _address = EngineAddress.Find(options, Environment.GetEnvironmentVariable);
 
     private EngineSession? _session;
     private Task<EngineSession>? _connecting;
     private bool _stale;
 
-    public Uri Endpoint => _endpoint;
-
-    public static Uri EndpointOf(DockerExecutorOptions options)
-    {
-        if (options.Endpoint is { } given)
-        {
-            return given;
-        }
-
-        string host = Environment.GetEnvironmentVariable(EngineAddress.HostVariable) is { Length: > 0 } set
-            ? set
-            : DockerExecutorOptions.DefaultEndpoint;
-        return Uri.TryCreate(host, UriKind.Absolute, out Uri? uri) && EngineAddress.IsKnown(uri)
-            ? uri
-            : throw new ArgumentException($"{EngineAddress.HostVariable} '{host}' must be {DockerExecutorOptions.Endpoints}.");
-    }
+    public Uri Endpoint => _address.Endpoint;
 
     /// <summary>Selects the API version.</summary>
     /// <exception cref="SwarmException">FailedPrecondition: there is no version that both sides support.</exception>
@@ -179,7 +159,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
 
     /// <summary>Opens a connection for one request. If the engine uses TLS, the connection is encrypted, and the request is plain HTTP.</summary>
     public Task<Stream> OpenConnectionAsync(CancellationToken cancellationToken) =>
-        new DockerEngineConnector(options).ConnectAsync(cancellationToken);
+        new DockerEngineConnector(_address).ConnectAsync(cancellationToken);
 
     /// <summary>Gets the address of a request on a connection from <see cref="OpenConnectionAsync"/>.</summary>
     public Uri GetPlainUri(string path) =>
@@ -237,7 +217,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
     }
 
     public SwarmException CreateUnreachableError(string why, Exception? cause = null) =>
-        new(SwarmErrorCode.Unavailable, $"the Docker Engine at {_endpoint} cannot be reached: {why}", cause);
+        new(SwarmErrorCode.Unavailable, $"the Docker Engine at {_address} cannot be reached: {why}", cause);
 
     public SwarmException CreateUnreachableError(Exception cause) =>
         CreateUnreachableError(cause is DockerApiException api ? GetMessage(api) : ConnectionErrors.Describe(_address, cause), cause);
@@ -265,7 +245,10 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
                 if (_session?.Version != chosen)
                 {
                     _session?.Client.Dispose();
-                    _session = new EngineSession(EngineTransport.Build(_address, chosen), chosen);
+                    _session = new EngineSession(EngineTransport.Build(_address, chosen), chosen)
+                    {
+                        IsDesktop = version.Platform?.Name?.StartsWith("Docker Desktop", StringComparison.Ordinal) == true,
+                    };
                 }
 
                 _stale = false;
@@ -322,4 +305,8 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
 }
 
 /// <summary>A client and its API version.</summary>
-internal sealed record EngineSession(DockerClient Client, EngineApiVersion Version);
+internal sealed record EngineSession(DockerClient Client, EngineApiVersion Version)
+{
+    /// <summary>Gets whether the engine is Docker Desktop. It runs in a virtual machine, also on Linux.</summary>
+    public bool IsDesktop { get; init; }
+}

@@ -3,7 +3,7 @@ namespace Swarm.Runtime.Docker.Engine;
 
 /// <summary>The address of an engine and its TLS settings. Interprets the endpoint and the environment like Docker's own client.</summary>
 /// <param name="Http">The address for HTTP requests.</param>
-/// <param name="SocketPath">The path of the unix socket. Null for TCP.</param>
+/// <param name="SocketPath">The path of the unix socket. Null for TCP and for named pipes.</param>
 /// <param name="Certificates">The directory of ca.pem, cert.pem and key.pem. Null if TLS is not used.</param>
 /// <param name="IsCertificatesGiven">True if the user has set this directory. Then the directory must exist.</param>
 internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certificates, bool IsCertificatesGiven)
@@ -15,10 +15,48 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
     private const int PlainPort = 2375;
     private const int TlsPort = 2376;
 
+    private const string LocalPipe = "npipe:////./pipe/docker_engine";
+
+    /// <summary>Gets the address in the form of DOCKER_HOST.</summary>
+    public required Uri Endpoint { get; init; }
+
+    /// <summary>Gets the machine and the name of the named pipe. Null for sockets.</summary>
+    public (string Server, string Name)? Pipe => Endpoint.Scheme == "npipe" ? ParsePipe(Endpoint) : null;
+
+    /// <summary>Gets whether the connection uses TCP.</summary>
+    public bool IsTcp => Endpoint.Scheme is not ("unix" or "npipe");
+
+    /// <summary>Finds the engine. The order is: the options, DOCKER_HOST, the current context, and the default of the system.</summary>
+    /// <param name="options">The options.</param>
+    /// <param name="variable">Reads an environment variable.</param>
+    /// <exception cref="ArgumentException">DOCKER_HOST or the context is not valid.</exception>
+    public static EngineAddress Find(DockerExecutorOptions options, Func<string, string?> variable)
+    {
+        if (options.Endpoint is { } given)
+        {
+            return Of(given, options.CertificateDirectory, variable);
+        }
+
+        if (variable(HostVariable) is { Length: > 0 } host)
+        {
+            return Of(Parse(host, HostVariable), options.CertificateDirectory, variable);
+        }
+
+        if (DockerContext.FindCurrent(variable) is { } context)
+        {
+            // The variables for TLS do not apply to a context.
+            Uri endpoint = Parse(context.Host, $"The address of the Docker context '{context.Name}'");
+            return Of(endpoint, options.CertificateDirectory ?? context.Certificates, static _ => null);
+        }
+
+        return Of(new Uri(OperatingSystem.IsWindows() ? LocalPipe : DockerExecutorOptions.DefaultEndpoint), null, variable);
+    }
+
     public static bool IsKnown(Uri endpoint) =>
         endpoint.Scheme switch
         {
             "unix" => endpoint.LocalPath.Length > 1,
+            "npipe" => ParsePipe(endpoint) is not null,
             "tcp" or "http" or "https" => endpoint.Host.Length > 0,
             _ => false,
         };
@@ -28,9 +66,10 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
     /// <param name="variable">Reads an environment variable.</param>
     public static EngineAddress Of(Uri endpoint, string? certificates, Func<string, string?> variable)
     {
-        if (endpoint.Scheme == "unix")
+        if (endpoint.Scheme is "unix" or "npipe")
         {
-            return new EngineAddress(new Uri("http://docker"), endpoint.LocalPath, null, false);
+            string? path = endpoint.Scheme == "unix" ? endpoint.LocalPath : null;
+            return new EngineAddress(new Uri("http://docker"), path, null, false) { Endpoint = endpoint };
         }
 
         bool isTls =
@@ -53,7 +92,7 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
         Uri http = new UriBuilder(isTls ? "https" : "http", endpoint.Host, port, endpoint.AbsolutePath).Uri;
         if (!isTls)
         {
-            return new EngineAddress(http, null, null, false);
+            return new EngineAddress(http, null, null, false) { Endpoint = endpoint };
         }
 
         certificates ??= variable(CertificatesVariable) is { Length: > 0 } set ? set : null;
@@ -62,6 +101,22 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
             null,
             certificates ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".docker"),
             certificates is not null
-        );
+        )
+        {
+            Endpoint = endpoint,
+        };
     }
+
+    public override string ToString() => Pipe is null ? Endpoint.ToString() : Endpoint.OriginalString;
+
+    private static Uri Parse(string host, string source) =>
+        Uri.TryCreate(host, UriKind.Absolute, out Uri? uri) && IsKnown(uri)
+            ? uri
+            : throw new ArgumentException($"{source} '{host}' must be {DockerExecutorOptions.Endpoints}.");
+
+    // Docker writes npipe:////./pipe/NAME, and other programs npipe://./pipe/NAME. Uri removes the dot from the first form.
+    private static (string Server, string Name)? ParsePipe(Uri endpoint) =>
+        endpoint.OriginalString.Split(['/', '\\'], StringSplitOptions.RemoveEmptyEntries) is [_, var server, "pipe", .. { Length: > 0 } name]
+            ? (server, string.Join('\\', name))
+            : null;
 }

@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Docker.DotNet.Handler.Abstractions;
 using Swarm.Core;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Docker.Engine;
 
@@ -94,13 +95,7 @@ internal sealed class EngineTls : IAuthProvider
     {
         var chain = new X509Certificate2Collection();
         chain.ImportFromPemFile(certificate);
-        X509Certificate2 own = X509Certificate2.CreateFromPemFile(certificate, key);
-        if (OperatingSystem.IsWindows())
-        {
-            // TLS on Windows does not support keys that exist only in memory.
-            own = X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null);
-        }
-
+        X509Certificate2 own = TlsKeys.Adopt(X509Certificate2.CreateFromPemFile(certificate, key));
         return SslStreamCertificateContext.Create(own, chain, offline: true);
     }
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.IO.Pipes;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Principal;
 using Docker.DotNet;
 using Docker.DotNet.Handler.Abstractions;
 using Docker.DotNet.NativeHttp;
@@ -18,6 +20,9 @@ internal static class EngineTransport
 {
     private static readonly TimeSpan ConnectLimit = TimeSpan.FromSeconds(15);
 
+    // .NET waits for a pipe that does not exist, as for a busy one.
+    private static readonly TimeSpan PipeLimit = TimeSpan.FromSeconds(2);
+
     // Detects a dead peer after 30 s, for example a machine without power. Otherwise an event stream could wait forever.
     private const int KeepAliveSeconds = 15;
     private const int KeepAliveIntervalSeconds = 5;
@@ -30,7 +35,7 @@ internal static class EngineTransport
         SslClientAuthenticationOptions? tls = address.Certificates is { } directory
             ? EngineTls.Options(directory, address.IsCertificatesGiven)
             : null;
-        var transport = new NativeHttpTransportOptions { ConfigureHandler = handler => Configure(handler, address.SocketPath, tls) };
+        var transport = new NativeHttpTransportOptions { ConfigureHandler = handler => Configure(handler, address, tls) };
         DockerClientBuilder builder = new DockerClientBuilder().WithEndpoint(address.Http).WithTimeout(Timeout.InfiniteTimeSpan);
         builder = tls is null ? builder : builder.WithAuthProvider(EngineTls.Instance);
         builder = version is { } v ? builder.WithApiVersion(new Version(v.Major, v.Minor)) : builder;
@@ -48,11 +53,17 @@ internal static class EngineTransport
     }
 
     /// <summary>Opens a connection without TLS.</summary>
-    /// <param name="socketPath">The path of the unix socket. Null for TCP.</param>
+    /// <param name="address">The address of the engine.</param>
     /// <param name="endpoint">The host and the port for TCP.</param>
     /// <param name="cancellationToken">Cancels the attempt.</param>
-    public static async ValueTask<Stream> ConnectAsync(string? socketPath, DnsEndPoint endpoint, CancellationToken cancellationToken)
+    public static async ValueTask<Stream> ConnectAsync(EngineAddress address, DnsEndPoint endpoint, CancellationToken cancellationToken)
     {
+        if (address.Pipe is var (server, name))
+        {
+            return await ConnectPipeAsync(server, name, cancellationToken);
+        }
+
+        string? socketPath = address.SocketPath;
         Socket socket = socketPath is null ? TcpSocket() : new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
@@ -70,7 +81,29 @@ internal static class EngineTransport
         }
     }
 
-    private static void Configure(SocketsHttpHandler handler, string? socketPath, SslClientAuthenticationOptions? tls)
+    // Fails with the errors of a unix socket, so that callers need to know only one kind.
+    private static async Task<Stream> ConnectPipeAsync(string server, string name, CancellationToken cancellationToken)
+    {
+        // Any user can create a pipe with this name while the engine is stopped. It must not be able to act as this user.
+        var pipe = new NamedPipeClientStream(server, name, PipeDirection.InOut, PipeOptions.Asynchronous, TokenImpersonationLevel.Anonymous);
+        try
+        {
+            await pipe.ConnectAsync(PipeLimit, cancellationToken);
+            return pipe;
+        }
+        catch (Exception e)
+        {
+            await pipe.DisposeAsync();
+            if (e is TimeoutException or UnauthorizedAccessException)
+            {
+                throw new SocketException((int)(e is TimeoutException ? SocketError.AddressNotAvailable : SocketError.AccessDenied));
+            }
+
+            throw;
+        }
+    }
+
+    private static void Configure(SocketsHttpHandler handler, EngineAddress address, SslClientAuthenticationOptions? tls)
     {
         // Event and log streams stay open for a long time. The callers limit the time of other calls.
         handler.MaxConnectionsPerServer = int.MaxValue;
@@ -78,8 +111,8 @@ internal static class EngineTransport
         handler.ResponseDrainTimeout = TimeSpan.Zero;
         handler.UseCookies = false;
         handler.SslOptions = tls ?? handler.SslOptions;
-        handler.UseProxy = socketPath is null;
-        handler.ConnectCallback = (context, cancellationToken) => ConnectAsync(socketPath, context.DnsEndPoint, cancellationToken);
+        handler.UseProxy = address.IsTcp;
+        handler.ConnectCallback = (context, cancellationToken) => ConnectAsync(address, context.DnsEndPoint, cancellationToken);
     }
 }
 

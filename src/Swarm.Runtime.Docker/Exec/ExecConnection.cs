@@ -2,11 +2,10 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
-using System.Net.Security;
-using System.Net.Sockets;
 using Docker.DotNet;
 using Swarm.Api.Ext;
 using Swarm.Runtime.Docker.Engine;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Docker.Exec;
 
@@ -98,17 +97,7 @@ internal sealed class ExecConnection(
     }
 
     /// <summary>Ends the standard input. The output continues.</summary>
-    public async Task CloseInputAsync()
-    {
-        if (connection is SslStream encrypted)
-        {
-            await encrypted.ShutdownAsync();
-        }
-        else
-        {
-            ((NetworkStream)connection).Socket.Shutdown(SocketShutdown.Send);
-        }
-    }
+    public async Task CloseInputAsync() => await Connections.EndOutputAsync(connection);
 
     public async ValueTask DisposeAsync()
     {

@@ -6,6 +6,7 @@ using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Networks;
+using Swarm.Runtime.Docker.Secrets;
 using Swarm.Runtime.Internal;
 using Swarm.Unix;
 using ContainerStatus = Swarm.Api.ContainerStatus;
@@ -77,7 +78,9 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 {
                     if (services.Files.IsNeeded(_task))
                     {
-                        services.Files.Write(await PlanAsync(stop), _task);
+                        ContainerPlan plan = await PlanAsync(stop);
+                        services.Files.Write(plan, _task);
+                        await CopiedFiles.CopyAsync(services.Access, _container.Id!, plan.Files, _task.Spec.Container.ReadOnly, stop);
                     }
 
                     // Somebody may have removed a network of the engine since the container was created.
@@ -212,7 +215,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         EngineSession session = await services.Access.ConnectAsync(stop);
         return ContainerPlanner.Plan(
             _task,
-            new ContainerPlanContext(_task.NodeId, session.Version, services.Files.DirectoryOf(_task.NodeId), dependencies)
+            new ContainerPlanContext(_task.NodeId, session.Version, services.Files.DirectoryOf(_task.NodeId, session), dependencies)
             {
                 Node = services.TemplateNode,
                 Driver = services.NetworkSync.Driver,

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.Versioning;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Containers;
+using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Secrets;
 
 namespace Swarm.Runtime.Docker;
@@ -8,8 +10,13 @@ namespace Swarm.Runtime.Docker;
 /// <summary>Manages the files that containers of a node mount: secrets, configs and sockets. The engine must be able to access them.</summary>
 internal sealed class TaskFiles(string? given, bool engineIsHere, TaskSockets sockets)
 {
+    /// <summary>Gets the directory from which containers mount their files. Null if the engine cannot see the files of this machine.</summary>
+    public string? DirectoryOf(string nodeId, EngineSession engine) =>
+        OperatingSystem.IsLinux() && (given is not null || !engine.IsDesktop) ? DirectoryOf(nodeId) : null;
+
     // Each node has its own directory, even if several nodes have the same option. So the cleanup of one node does not affect the others.
-    public string? DirectoryOf(string nodeId)
+    [SupportedOSPlatform("linux")]
+    private string? DirectoryOf(string nodeId)
     {
         if (given is not null)
         {
@@ -26,7 +33,7 @@ internal sealed class TaskFiles(string? given, bool engineIsHere, TaskSockets so
 
     public void Write(ContainerPlan plan, ClusterTask task)
     {
-        if (plan.Files.Count > 0 && DirectoryOf(task.NodeId) is { } root)
+        if (plan.Files is [{ HostPath: not null }, ..] && OperatingSystem.IsLinux() && DirectoryOf(task.NodeId) is { } root)
         {
             SecretsFiles.Write(root, task.Id, plan.Files, given);
         }
@@ -36,7 +43,7 @@ internal sealed class TaskFiles(string? given, bool engineIsHere, TaskSockets so
 
     public void Delete(string nodeId, string taskId)
     {
-        if (DirectoryOf(nodeId) is { } root)
+        if (OperatingSystem.IsLinux() && DirectoryOf(nodeId) is { } root)
         {
             SecretsFiles.Delete(root, taskId);
         }
@@ -48,7 +55,7 @@ internal sealed class TaskFiles(string? given, bool engineIsHere, TaskSockets so
     /// <exception cref="TaskControllerException">The files cannot be deleted.</exception>
     public void DeleteUnknown(string nodeId, Func<string, bool> isKnown)
     {
-        if (DirectoryOf(nodeId) is { } root)
+        if (OperatingSystem.IsLinux() && DirectoryOf(nodeId) is { } root)
         {
             SecretsFiles.DeleteUnknown(root, isKnown);
         }

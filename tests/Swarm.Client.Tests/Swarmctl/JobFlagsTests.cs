@@ -21,7 +21,7 @@ public sealed class JobFlagsTests
         JobSchedule schedule = JobSchedule.Find(job)!;
         Assert.Equal(
             ("@daily", "Europe/Vienna", JobOverlap.Wait, TimeSpan.FromHours(1)),
-            (schedule.Expression, schedule.TimeZone.Id, schedule.Overlap, schedule.Deadline)
+            (schedule.Expression, schedule.TimeZoneName, schedule.Overlap, schedule.Deadline)
         );
         Assert.Equal(3, JobRuns.GetHistory(job.Annotations));
         Assert.Equal(["database", "cache"], StartOrder.GetServices(job.Annotations));

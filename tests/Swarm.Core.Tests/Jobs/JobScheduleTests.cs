@@ -11,6 +11,7 @@ public sealed class JobScheduleTests
     [InlineData("30 3 * * *", "Europe/Vienna", "2026-07-01T00:00:00Z", "2026-07-01T01:30:00Z")]
     [InlineData("30 3 * * *", "Europe/Vienna", "2026-12-01T00:00:00Z", "2026-12-01T02:30:00Z")]
     [InlineData("30 2 * * *", "Europe/Vienna", "2026-03-29T00:00:00Z", "2026-03-29T01:00:00Z")] // 2:30 does not exist on this day.
+    [InlineData("30 3 * * *", "W. Europe Standard Time", "2026-07-01T00:00:00Z", "2026-07-01T01:30:00Z")] // The name of Windows.
     [InlineData("@hourly", "UTC", "2026-07-01T00:00:00Z", "2026-07-01T01:00:00Z")]
     public void GetNext_TimeZone_IsRespected(string expression, string zone, string after, string next)
     {
@@ -22,7 +23,7 @@ public sealed class JobScheduleTests
         Assert.Equal(Time(next), schedule.GetNext(Time(after)));
         Assert.Equal(
             (expression, zone, JobOverlap.Wait, TimeSpan.FromSeconds(90)),
-            (schedule.Expression, schedule.TimeZone.Id, schedule.Overlap, schedule.Deadline)
+            (schedule.Expression, schedule.TimeZoneName, schedule.Overlap, schedule.Deadline)
         );
     }
 

@@ -154,10 +154,11 @@ internal sealed class RecordingIssuer(SeededRandom random) : SimulatedCertificat
         ByteString requestPem,
         CertificateSubject subject,
         DateTimeOffset notBefore,
-        DateTimeOffset notAfter
+        DateTimeOffset notAfter,
+        ByteString? crossCertificatesPem = null
     )
     {
         Roots.Add(root);
-        return base.Issue(root, requestPem, subject, notBefore, notAfter);
+        return base.Issue(root, requestPem, subject, notBefore, notAfter, crossCertificatesPem);
     }
 }

@@ -16,20 +16,12 @@ public sealed class TlsMaterialTests
 {
     private readonly ClusterCa _ca = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow);
 
-    /// <summary>Windows needs keys from PKCS#12. Other systems can use them too, so this test runs on all systems.</summary>
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Context_OfBothSides_ConnectsWithMutualTls(bool usePkcs12)
+    [Fact]
+    public async Task Context_OfBothSides_ConnectsWithMutualTls()
     {
-        if (OperatingSystem.IsWindows() && !usePkcs12)
-        {
-            return;
-        }
-
         (X509Certificate2Collection atServer, X509Certificate2Collection atClient) = await ConnectAsync(
-            new TlsMaterial(Issue("manager1", NodeRole.Manager), usePkcs12),
-            new TlsMaterial(Issue("worker1", NodeRole.Worker), usePkcs12)
+            TlsMaterial.Of(Issue("manager1", NodeRole.Manager)),
+            TlsMaterial.Of(Issue("worker1", NodeRole.Worker))
         );
         Assert.Equal("worker1", CertificateSubject.Read(atServer[0]).CommonName);
         Assert.Equal("manager1", CertificateSubject.Read(atClient[0]).CommonName);
@@ -53,14 +45,55 @@ public sealed class TlsMaterialTests
             ),
             _ca.CertificatePem
         );
-        var material = new TlsMaterial(credentials, OperatingSystem.IsWindows());
+        var material = TlsMaterial.Of(credentials);
         Assert.Equal([cross], material.Context.IntermediateCertificates);
 
         (X509Certificate2Collection atServer, _) = await ConnectAsync(
-            new TlsMaterial(Issue("manager1", NodeRole.Manager), OperatingSystem.IsWindows()),
+            TlsMaterial.Of(Issue("manager1", NodeRole.Manager)),
             material
         );
-        Assert.Contains(cross, atServer);
+
+        // Other systems can omit it. The next test shows that nodes do not need it.
+        Assert.True(atServer.Contains(cross) || !OperatingSystem.IsLinux());
+    }
+
+    /// <summary>Windows and macOS can omit cross certificates, because they build the chain themselves.</summary>
+    [Theory]
+    [InlineData(CertificatePurpose.Server)]
+    [InlineData(CertificatePurpose.Client)]
+    public void Validate_PeerSendsNoChainAfterTwoRotations_IsTrustedWithEachFormerRootOnly(CertificatePurpose purpose)
+    {
+        CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
+        DateTimeOffset now = DateTimeOffset.UtcNow;
+        CertificateKeyPair[] roots = [issuer.CreateRoot(now), issuer.CreateRoot(now), issuer.CreateRoot(now)];
+        ByteString crosses = ByteString.CopyFrom([
+            .. issuer.CrossSign(roots[1], roots[2].CertificatePem),
+            .. issuer.CrossSign(roots[0], roots[1].CertificatePem),
+        ]);
+        NodeCredentials node = new ClusterCa(issuer, roots[2], roots[1].CertificatePem, crosses).IssueCredentials("n", NodeRole.Manager, "c", TimeSpan.FromDays(1), now);
+        using X509Certificate2 leaf = PemCertificates.Read(node.Pair.CertificatePem)[0];
+        string? Validate(ByteString root) => TlsMaterial.Validate(leaf, chain: null, TlsMaterial.OpenRoots(root), purpose, now);
+
+        Assert.All(roots, root => Assert.Null(Validate(root.CertificatePem)));
+        Assert.Equal("the certificate is not signed by a trusted root", Validate(_ca.CertificatePem));
+    }
+
+    [Theory]
+    [InlineData("data:application/pkix-cert;base64,*", "the certificate is damaged")]
+    [InlineData("data:application/pkix-cert;base64,AAAA", "the certificate is damaged")]
+    [InlineData("http://ca.example.com/root.cer", "the certificate is not signed by a trusted root")]
+    [InlineData("ROOT", "the certificate is not signed by a trusted root")]
+    public void Validate_StrangerNamesAnIssuer_IsRejected(string address, string expected)
+    {
+        using X509Certificate2 root = PemCertificates.Read(_ca.CertificatePem)[0];
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest(root.SubjectName, key, HashAlgorithmName.SHA256);
+        string embedded = address.Replace("ROOT", "data:application/pkix-cert;base64," + Convert.ToBase64String(root.RawData), StringComparison.Ordinal);
+        request.CertificateExtensions.Add(new X509AuthorityInformationAccessExtension(null, [embedded]));
+        DateTimeOffset now = DateTimeOffset.UtcNow;
+        using X509Certificate2 stranger = request.CreateSelfSigned(now.AddHours(-1), now.AddHours(1));
+
+        Assert.StartsWith(expected, TlsMaterial.Validate(stranger, null, [root], CertificatePurpose.Client, now), StringComparison.Ordinal);
     }
 
     private NodeCredentials Issue(string id, NodeRole role) =>

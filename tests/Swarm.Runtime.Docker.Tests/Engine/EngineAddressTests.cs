@@ -49,7 +49,8 @@ public class EngineAddressTests
     [InlineData("tcp://host", true)]
     [InlineData("https://host:2376", true)]
     [InlineData("unix:///", false)]
-    [InlineData("npipe://./pipe/docker", false)]
+    [InlineData("npipe://./pipe/docker", true)]
+    [InlineData("npipe:////./pipe/", false)]
     [InlineData("ssh://user@host", false)]
     public void IsKnown_SupportedEndpoints_IsTrue(string endpoint, bool expected) =>
         Assert.Equal(expected, EngineAddress.IsKnown(new Uri(endpoint)));

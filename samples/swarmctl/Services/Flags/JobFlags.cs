@@ -97,7 +97,7 @@ internal sealed class JobFlags
         Cli.Require(expression is not null, "the job has no schedule: add --cron");
         new ServiceBuilder(spec).Schedule(
             expression!,
-            result.GetValue(_timeZone) ?? before?.TimeZone.Id,
+            result.GetValue(_timeZone) ?? before?.TimeZoneName,
             result.GetWord<JobOverlap>(_overlap) ?? before?.Overlap ?? JobOverlap.Skip,
             result.GetValue(_deadline) ?? before?.Deadline
         );

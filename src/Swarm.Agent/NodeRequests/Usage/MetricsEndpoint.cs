@@ -117,7 +117,7 @@ internal static class MetricsEndpoint
         string path = $"/proc/{pid}/ns/net";
         bool isSeparate =
             pid > 0 && OperatingSystem.IsLinux() && new FileInfo(path).LinkTarget != new FileInfo("/proc/thread-self/ns/net").LinkTarget;
-        Socket socket = isSeparate ? NamespaceThread.RunIn(path, Create) : Create();
+        Socket socket = isSeparate && OperatingSystem.IsLinux() ? NamespaceThread.RunIn(path, Create) : Create();
         return await OpenAsync(socket, () => socket.ConnectAsync(context.DnsEndPoint, cancellationToken));
 
         static Socket Create() => new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

@@ -6,6 +6,7 @@ using Microsoft.Win32.SafeHandles;
 using Swarm.Agent.Tasks;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Agent;
 
@@ -159,7 +160,7 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
         catch (Exception e)
             when (e is InvalidDataException or InvalidProtocolBufferException || (e is IOException && ReadErrors.Contains(e.HResult)))
         {
-            File.Move(_path, _path + ".damaged", overwrite: true);
+            PrivateFiles.Move(_path, _path + ".damaged", overwrite: true);
             LogReplaced(_logger, _path, _path + ".damaged", e.Message);
         }
     }
@@ -205,7 +206,7 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
         try
         {
             SafeFile.WriteNew(_path, file);
-            File.Move(_path + SafeFile.NewSuffix, _path, overwrite: true);
+            PrivateFiles.Move(_path + SafeFile.NewSuffix, _path, overwrite: true);
         }
         finally
         {
@@ -215,7 +216,7 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
 
         // The write-ahead log of format 1.
         File.Delete(_path + "-wal");
-        SafeFile.SyncDirectory(DirectoryPath);
+        PrivateFiles.SyncDirectory(DirectoryPath);
         _tasks = tasks;
         _end = file.Length;
         _maxLength = (2L * file.Length) + MinGrowth;

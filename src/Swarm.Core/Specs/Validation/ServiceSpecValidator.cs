@@ -46,7 +46,7 @@ internal static class ServiceSpecValidator
         Label(SpecRules.RebalanceLabel, () => RebalanceLabels.Validate(spec.Annotations));
         Label(SpecRules.ScalingLabel, () => ScalingSettings.Validate(spec));
         Label(SpecRules.JobLabel, () => JobRuns.Validate(spec));
-        Label(SpecRules.JobLabel, () => JobSchedule.Validate(spec));
+        Label(SpecRules.JobLabel, () => JobSchedule.Validate(spec, isClient: acceptNames));
     }
 
     private static void Label(SpecRule rule, Action validate)

@@ -21,8 +21,13 @@ public sealed class ControlSocketLock : IDisposable
     private const string Suffix = ".lock";
 
     private readonly FileStream _lock;
+    private readonly string _path;
 
-    private ControlSocketLock(FileStream held) => _lock = held;
+    private ControlSocketLock(FileStream held, string path)
+    {
+        _lock = held;
+        _path = path;
+    }
 
     /// <summary>Locks the path and deletes the socket of a stopped process.</summary>
     /// <param name="endPoint">The path.</param>
@@ -70,21 +75,17 @@ public sealed class ControlSocketLock : IDisposable
         }
     }
 
-    /// <summary>
-    /// Releases the lock. The file is deleted before the lock is released, so that the file of another process is never deleted.
-    /// </summary>
+    /// <summary>Releases the lock, and deletes its file.</summary>
     public void Dispose()
     {
         try
         {
-            File.Delete(_lock.Name);
+            SafeFile.DeleteLocked(_lock, _path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // The remaining file is not locked, so it does not block anyone.
         }
-
-        _lock.Dispose();
     }
 
     private static ControlSocketLock Lock(string path, string setting)
@@ -110,7 +111,7 @@ public sealed class ControlSocketLock : IDisposable
             // The previous owner may have deleted the file after it was opened here and before it was locked. Then this lock has no effect.
             if (FileStatus.Get(name).Inode == FileStatus.Get(file.SafeFileHandle).Inode)
             {
-                return new ControlSocketLock(file);
+                return new ControlSocketLock(file, name);
             }
 
             file.Dispose();
@@ -141,7 +142,8 @@ public sealed class ControlSocketLock : IDisposable
             return;
         }
 
-        using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = false };
+        // Linux would wait while the queue of the socket is full. Windows never waits, but reports the result only to a blocking call.
+        using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = OperatingSystem.IsWindows() };
         try
         {
             probe.Connect(endPoint);

@@ -23,6 +23,7 @@ using Microsoft.Win32.SafeHandles;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Hosting.Internal;
 
@@ -40,18 +41,17 @@ public static class PrivateSocket
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            const UnixFileMode ownerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
             if (OperatingSystem.IsLinux())
             {
                 // Linux creates the file with the permissions of the socket. Another user could replace the file before a later change.
                 using var handle = new SafeFileHandle(socket.Handle, ownsHandle: false);
-                File.SetUnixFileMode(handle, ownerOnly);
+                File.SetUnixFileMode(handle, UnixFileMode.UserRead | UnixFileMode.UserWrite);
             }
 
             socket.Bind(endPoint);
-            if (!OperatingSystem.IsWindows() && !OperatingSystem.IsLinux())
+            if (!OperatingSystem.IsLinux())
             {
-                File.SetUnixFileMode(path, ownerOnly);
+                PrivateFiles.Restrict(path);
             }
 
             return socket;

@@ -236,7 +236,7 @@ public sealed class RpcServer : IAsyncDisposable
                     new SslServerAuthenticationOptions
                     {
                         ServerCertificateContext = own.Context,
-                        EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+                        EnabledSslProtocols = TlsMaterial.Protocols,
                         ApplicationProtocols = [SslApplicationProtocol.Http2],
 
                         // A certificate is optional, because a joining node has none yet. TLS session resumption is disabled because it would skip

@@ -23,7 +23,7 @@ public sealed class RpcServerOptions : CallerRules
     /// <summary>Gets or sets the services of the remote API. Each method requires a role of its caller.</summary>
     public IReadOnlyList<ServerServiceDefinition> RemoteServices { get; set; } = [];
 
-    /// <summary>Gets or sets the path of the control socket, at most 107 bytes. Null: no control socket.</summary>
+    /// <summary>Gets or sets the path of the control socket, at most 107 bytes (macOS: 103). Null: no control socket.</summary>
     public string? ControlSocketPath { get; set; }
 
     /// <summary>

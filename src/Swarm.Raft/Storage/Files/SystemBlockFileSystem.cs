@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Runtime.InteropServices;
-using Microsoft.Win32.SafeHandles;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// The files of the operating system. Only the owner can access new files (0600) and directories (0700). It has no state.
+/// The files of the operating system. Only the owner can access new files and directories, also on Windows. It has no state.
 /// </summary>
 public sealed class SystemBlockFileSystem : IBlockFileSystem
 {
@@ -33,9 +31,7 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
 
         try
         {
-            _ = OperatingSystem.IsWindows()
-                ? Directory.CreateDirectory(full)
-                : Directory.CreateDirectory(full, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            PrivateFiles.CreateDirectory(full);
         }
         catch (Exception e) when (DiskErrors.IsDisk(e))
         {
@@ -78,7 +74,7 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
     {
         try
         {
-            File.Move(from, to, overwrite: true);
+            PrivateFiles.Move(from, to, overwrite: true);
         }
         catch (Exception e) when (DiskErrors.IsDisk(e))
         {
@@ -102,17 +98,13 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
     /// <inheritdoc/>
     public void SyncDirectory(string path)
     {
-        if (OperatingSystem.IsWindows())
+        try
         {
-            // NTFS journals changes of names in order with the files. There is no call that waits for this.
-            return;
+            PrivateFiles.SyncDirectory(path);
         }
-
-        // EINVAL: the file system does not support this call. Some in-memory and network file systems return this error.
-        using SafeFileHandle directory = LibC.TryOpen(path, Linux.O_RDONLY);
-        if (directory.IsInvalid || (LibC.SyncDirectory(directory) < 0 && Marshal.GetLastPInvokeError() != Linux.EINVAL))
+        catch (Exception e) when (DiskErrors.IsDisk(e))
         {
-            throw DiskErrors.FromLast(DiskOperation.SyncDirectory, path);
+            throw DiskErrors.From(e, DiskOperation.SyncDirectory, path);
         }
     }
 
@@ -143,20 +135,7 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
     {
         try
         {
-            // Only the handle of this stream is used. But only FileStream can set the permissions of a new file.
-            var options = new FileStreamOptions
-            {
-                Mode = mode,
-                Access = access,
-                Share = share,
-                BufferSize = 0,
-            };
-            if (mode != FileMode.Open && !OperatingSystem.IsWindows())
-            {
-                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-            }
-
-            return new SystemBlockFile(path, new FileStream(path, options));
+            return new SystemBlockFile(path, PrivateFiles.Open(path, mode, access, share));
         }
         catch (Exception e) when (DiskErrors.IsDisk(e))
         {

@@ -16,7 +16,9 @@ namespace Swarm.Rpc;
 /// </remarks>
 internal static class CertificatePathValidator
 {
-    private const int MaxDepth = 8;
+    /// <summary>The maximum number of certificates between a certificate and its root.</summary>
+    public const int MaxDepth = 8;
+
     private const int MaxSignatureChecks = 64;
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
     private const string ClientAuthentication = "1.3.6.1.5.5.7.3.2";
@@ -48,6 +50,12 @@ internal static class CertificatePathValidator
             }
 
             if (search.FindPath(leaf, []))
+            {
+                return null;
+            }
+
+            // The TLS library of one side may have omitted the cross certificates.
+            if (EmbeddedIssuers.Read(leaf) is { Count: > 0 } embedded && new Search(embedded, roots, now).FindPath(leaf, []))
             {
                 return null;
             }

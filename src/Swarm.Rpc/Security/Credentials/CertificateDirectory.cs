@@ -3,6 +3,7 @@ using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Rpc;
 
@@ -160,7 +161,7 @@ public sealed class CertificateDirectory
             SafeFile.WriteNew(File(KeyFile), Protect(credentials.Pair.KeyPem).Span);
             SafeFile.WriteNew(File(RootFile), credentials.RootPem.Span);
             SafeFile.WriteNew(File(CertificateFile), credentials.Pair.CertificatePem.Span);
-            SafeFile.SyncDirectory(Path);
+            PrivateFiles.SyncDirectory(Path);
             CommitNewFiles();
         });
     }
@@ -179,7 +180,7 @@ public sealed class CertificateDirectory
                 SafeFile.ReplaceWithNew(File(name));
             }
 
-            SafeFile.SyncDirectory(Path);
+            PrivateFiles.SyncDirectory(Path);
         });
 
     /// <summary>Reads the root certificate and its key.</summary>
@@ -305,7 +306,7 @@ public sealed class CertificateDirectory
         {
             SafeFile.WriteNew(File(name), Protect(keyPem).Span);
             SafeFile.ReplaceWithNew(File(name));
-            SafeFile.SyncDirectory(Path);
+            PrivateFiles.SyncDirectory(Path);
         });
 
     private void CommitNewFiles()
@@ -313,22 +314,12 @@ public sealed class CertificateDirectory
         SafeFile.ReplaceWithNew(File(KeyFile));
         SafeFile.ReplaceWithNew(File(RootFile));
         SafeFile.ReplaceWithNew(File(CertificateFile));
-        SafeFile.SyncDirectory(Path);
+        PrivateFiles.SyncDirectory(Path);
     }
 
     private string File(string name) => System.IO.Path.Combine(Path, name);
 
-    private void MakeDirectory()
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            Directory.CreateDirectory(Path);
-        }
-        else
-        {
-            Directory.CreateDirectory(Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        }
-    }
+    private void MakeDirectory() => PrivateFiles.CreateDirectory(Path);
 
     private ByteString? Read(string name)
     {

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using Microsoft.Win32.SafeHandles;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>Replaces files atomically, so that a crash at any time leaves the old or the new content. The files have mode 0600.</summary>
+/// <summary>Replaces files atomically, so that a crash at any time leaves the old or the new content. Only the owner can read them.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SafeFile
 {
@@ -23,20 +22,21 @@ public static class SafeFile
     }
 
     /// <summary>Opens and locks a file. Only its owner can open a new file, so no other user can read or lock it.</summary>
-    public static FileStream OpenLocked(string path, FileMode mode)
-    {
-        var options = new FileStreamOptions
-        {
-            Mode = mode,
-            Access = FileAccess.ReadWrite,
-            Share = FileShare.None,
-        };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
+    public static FileStream OpenLocked(string path, FileMode mode) => PrivateFiles.Open(path, mode, FileAccess.ReadWrite, FileShare.None);
 
-        return new FileStream(path, options);
+    /// <summary>Deletes and closes a file from <see cref="OpenLocked"/>. Never deletes a file that another process has locked since.</summary>
+    public static void DeleteLocked(FileStream locked, string path)
+    {
+        using (locked)
+        {
+            // Windows cannot delete a locked file. This also protects the lock of another process.
+            if (OperatingSystem.IsWindows())
+            {
+                locked.Dispose();
+            }
+
+            File.Delete(path);
+        }
     }
 
     /// <summary>
@@ -50,27 +50,7 @@ public static class SafeFile
     {
         if (File.Exists(path + NewSuffix))
         {
-            File.Move(path + NewSuffix, path, overwrite: true);
-        }
-    }
-
-    /// <summary>Flushes renames in a directory to disk. .NET has no API for this.</summary>
-    public static void SyncDirectory(string path)
-    {
-        if (!OperatingSystem.IsLinux())
-        {
-            return;
-        }
-
-        using SafeFileHandle directory = LibC.TryOpen(path, Linux.O_RDONLY | ArchitectureConstants.Current.O_DIRECTORY);
-        if (directory.IsInvalid)
-        {
-            throw LibC.Failure($"cannot open directory {path}");
-        }
-
-        if (LibC.SyncDirectory(directory) != 0)
-        {
-            throw LibC.Failure($"cannot flush directory {path} to disk");
+            PrivateFiles.Move(path + NewSuffix, path, overwrite: true);
         }
     }
 }

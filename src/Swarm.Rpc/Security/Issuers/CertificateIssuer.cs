@@ -45,6 +45,7 @@ public abstract class CertificateIssuer
     /// <param name="subject">The cluster, the role (<see cref="SwarmRoleNames"/>) and the id of the owner.</param>
     /// <param name="notBefore">The start of the validity.</param>
     /// <param name="notAfter">The end of the validity.</param>
+    /// <param name="crossCertificatesPem">The cross certificates that lead to former roots. Null or empty if there are none.</param>
     /// <returns>The certificate in PEM.</returns>
     /// <exception cref="Core.SwarmException">
     /// InvalidArgument: the certificate request is not valid. FailedPrecondition: the root key does not belong to the root certificate.
@@ -54,7 +55,8 @@ public abstract class CertificateIssuer
         ByteString requestPem,
         CertificateSubject subject,
         DateTimeOffset notBefore,
-        DateTimeOffset notAfter
+        DateTimeOffset notAfter,
+        ByteString? crossCertificatesPem = null
     );
 
     /// <summary>Reads a node certificate. Does not check whether it is trusted.</summary>

@@ -180,7 +180,7 @@ public sealed class ClusterCa
 
     private ByteString Issue(ByteString requestPem, CertificateSubject subject, TimeSpan validity, DateTimeOffset now)
     {
-        ByteString certificate = _issuer.Issue(_root, requestPem, subject, now - Backdate, now + validity);
+        ByteString certificate = _issuer.Issue(_root, requestPem, subject, now - Backdate, now + validity, _crossCertificatesPem);
         return _crossCertificatesPem.IsEmpty ? certificate : ByteString.CopyFrom([.. certificate.Span, .. _crossCertificatesPem.Span]);
     }
 }

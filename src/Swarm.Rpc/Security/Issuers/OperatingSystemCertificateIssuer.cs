@@ -74,7 +74,8 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         ByteString requestPem,
         CertificateSubject subject,
         DateTimeOffset notBefore,
-        DateTimeOffset notAfter
+        DateTimeOffset notAfter,
+        ByteString? crossCertificatesPem = null
     )
     {
         PublicKey key = CheckedRequests.Remove(requestPem, out PublicKey? known) ? known : OpenRequest(requestPem).PublicKey;
@@ -83,6 +84,10 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         lock (issuer)
         {
             AddExtensions(certificate, issuer.Certificate, subject.ServerNames);
+            if (crossCertificatesPem is { IsEmpty: false })
+            {
+                certificate.CertificateExtensions.Add(EmbeddedIssuers.CreateExtension(crossCertificatesPem));
+            }
 
             // End the validity with the validity of the root. Otherwise, peers reject the certificate with a less clear message after the
             // root has expired.

@@ -50,7 +50,8 @@ public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
         ByteString requestPem,
         CertificateSubject subject,
         DateTimeOffset notBefore,
-        DateTimeOffset notAfter
+        DateTimeOffset notAfter,
+        ByteString? crossCertificatesPem = null
     )
     {
         if (!IsKeyOf(root.CertificatePem, root.KeyPem))

@@ -15,7 +15,7 @@ internal static class DependencyPlanner
     private const string ConfigsInside = "/";
 
     /// <summary>Gets the files in the order of the specification, secrets first.</summary>
-    /// <exception cref="TaskControllerException">Fatal: the engine is on another host, or a target is not a valid file name. Temporary: a
+    /// <exception cref="TaskControllerException">Fatal: a target is not a valid file name. Temporary: a
     /// secret or config has not arrived on this node.</exception>
     public static IReadOnlyList<DependencyFile> Plan(ClusterTask task, ContainerSpec spec, ContainerPlanContext context)
     {
@@ -51,13 +51,9 @@ internal static class DependencyPlanner
         ByteString data
     )
     {
-        string directory = context.SecretsDirectory
-            ?? throw new TaskControllerException(
-                $"{what}: secrets and configs are files in the memory of this host, but the engine is on another host. "
-                    + "Run a node on the engine's host, or remove them from the service."
-            );
+        string? directory = context.SecretsDirectory is { } root && OperatingSystem.IsLinux() ? SecretsFiles.DirectoryOf(root, taskId) : null;
         return new DependencyFile(
-            Path.Combine(SecretsFiles.DirectoryOf(directory, taskId), index.ToString(CultureInfo.InvariantCulture)),
+            directory is null ? null : Path.Combine(directory, index.ToString(CultureInfo.InvariantCulture)),
             Inside(target.Name, inside, what),
             data,
             Number(target.Uid, what),
@@ -66,13 +62,28 @@ internal static class DependencyPlanner
         );
     }
 
-    // As in Docker, the target ../x is the file /run/x.
+    // As in Docker, the target ../x is the file /run/x. The class Path would use the rules of this machine, and not those of the container.
     private static string Inside(string name, string inside, string what)
     {
-        bool isFile = Path.GetFileName(name.TrimEnd('/')) is not ("" or "." or "..") && !name.Contains('\0', StringComparison.Ordinal);
-        return isFile
-            ? Path.GetFullPath(name, inside).TrimEnd('/')
-            : throw new TaskControllerException($"{what}: its target '{name}' is not a valid file name or absolute path");
+        if (name.TrimEnd('/').Split('/')[^1] is "" or "." or ".." || name.Contains('\0', StringComparison.Ordinal))
+        {
+            throw new TaskControllerException($"{what}: its target '{name}' is not a valid file name or absolute path");
+        }
+
+        var parts = new Stack<string>();
+        foreach (string part in (name.StartsWith('/') ? name : inside + name).Split('/', StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (part == "..")
+            {
+                parts.TryPop(out _);
+            }
+            else if (part != ".")
+            {
+                parts.Push(part);
+            }
+        }
+
+        return "/" + string.Join('/', parts.Reverse());
     }
 
     private static uint Number(string text, string what)
@@ -95,12 +106,12 @@ internal static class DependencyPlanner
 }
 
 /// <summary>
-/// A secret or config as a file on the host. The container mounts it at its target. This type is a class and not a record, because ToString
-/// of a record would print the data.
+/// A secret or config as a file. This type is a class and not a record, because ToString of a record would print the data.
 /// </summary>
-internal sealed class DependencyFile(string hostPath, string target, ByteString data, uint user, uint group, UnixFileMode mode)
+internal sealed class DependencyFile(string? hostPath, string target, ByteString data, uint user, uint group, UnixFileMode mode)
 {
-    public string HostPath => hostPath;
+    /// <summary>The file on the host that the container mounts. Null if the data is copied into the container.</summary>
+    public string? HostPath => hostPath;
 
     /// <summary>The path in the container.</summary>
     public string Target => target;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.Versioning;
 using Swarm.Unix;
 using Swarm.Unix.Internal;
 
@@ -9,6 +10,7 @@ namespace Swarm.Runtime.Docker.Secrets;
 /// can enter. Engines on this host mount the single files into containers. The files are in memory if the system supports it. Thread-safe
 /// for different tasks.
 /// </summary>
+[SupportedOSPlatform("linux")]
 internal static class SecretsFiles
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -26,12 +28,10 @@ internal static class SecretsFiles
     /// <param name="nodeKey">A key that is unique on this host, for example the node id. It can contain letters, digits, '-' and
     /// '_'.</param>
     public static string? FindMemory(string nodeKey) =>
-        OperatingSystem.IsLinux()
-            ? new[] { "/run", "/dev/shm" }
-                .Where(static root => LibC.FileSystemType(root) == Linux.TMPFS_MAGIC && LibC.access(root, WriteAndEnter) == 0)
-                .Select(root => DirectoryOf(root, $"swarm-docker-{LibC.geteuid()}-{nodeKey}"))
-                .FirstOrDefault()
-            : null;
+        new[] { "/run", "/dev/shm" }
+            .Where(static root => LibC.FileSystemType(root) == Linux.TMPFS_MAGIC && LibC.access(root, WriteAndEnter) == 0)
+            .Select(root => DirectoryOf(root, $"swarm-docker-{LibC.geteuid()}-{nodeKey}"))
+            .FirstOrDefault();
 
     /// <summary>Writes the files of a task. Deletes old files first. Does nothing if the list is empty.</summary>
     /// <exception cref="TaskControllerException">The files cannot be written. Examples: the directory belongs to another user, or the disk
@@ -141,7 +141,7 @@ internal static class SecretsFiles
         uint? group = LibC.IsRoot || file.Group != 0 ? file.Group : null;
         try
         {
-            directory.CreateFile(Path.GetFileName(file.HostPath), file.Data.Span, file.Mode, user, group);
+            directory.CreateFile(Path.GetFileName(file.HostPath!), file.Data.Span, file.Mode, user, group);
         }
         catch (IOException e) when (e.HResult == Linux.EPERM)
         {

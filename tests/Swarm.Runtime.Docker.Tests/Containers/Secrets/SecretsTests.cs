@@ -28,13 +28,26 @@ public class SecretsTests
         );
     }
 
-    [Fact]
-    public void Plan_EngineOnAnotherHost_IsRejected() =>
-        Assert.Contains(
-            "the engine is on another host",
-            Tasks.Rejection(WithFiles("a", "b"), directory: null).Message,
-            StringComparison.Ordinal
-        );
+    [Theory]
+    [InlineData(false, "", "/run/secrets")]
+    [InlineData(true, "", "/etc/app /run/secrets")]
+    [InlineData(false, "/run", "/run /run/secrets")]
+    [InlineData(false, "/etc/ap", "/etc/ap /run/secrets")]
+    public void Plan_EngineOnAnotherHost_MountsNoFiles(bool isReadOnly, string mount, string expected)
+    {
+        ContainerPlan plan = Tasks.Plan(WithCopies("/etc/app/conf", isReadOnly, mount), directory: null);
+
+        Assert.All(plan.Files, static file => Assert.Null(file.HostPath));
+        Assert.Equal(expected, string.Join(' ', plan.Create.HostConfig.Mounts.Select(static m => m.Target)));
+    }
+
+    [Theory]
+    [InlineData("/conf", true, "", "Use a target in a directory")]
+    [InlineData("/data/conf", false, "/data/", "inside the mount at '/data/'")]
+    [InlineData("/conf", false, "/run/secrets", "inside the mount at '/run/secrets'")]
+    [InlineData("/run/secrets/key", false, "", "have the target '/run/secrets/key'")]
+    public void Plan_EngineOnAnotherHostCannotCopyToTheTarget_IsRejected(string config, bool isReadOnly, string mount, string expected) =>
+        Assert.Contains(expected, Tasks.Rejection(WithCopies(config, isReadOnly, mount), directory: null).Message, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("x", "/run/secrets/x")]
@@ -224,4 +237,16 @@ public class SecretsTests
                 }
             );
         });
+
+    private static Api.Objects.ClusterTask WithCopies(string config, bool isReadOnly, string tmpfs)
+    {
+        Api.Objects.ClusterTask task = WithFiles("key", config);
+        task.Spec.Container.ReadOnly = isReadOnly;
+        if (tmpfs.Length > 0)
+        {
+            task.Spec.Container.Mounts.Add(new Api.Mount { Type = Api.Mount.Types.Type.Tmpfs, Target = tmpfs });
+        }
+
+        return task;
+    }
 }

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+#nullable disable warnings // The client's models have no nullable annotations, but almost all fields can be null.
+using System.Formats.Tar;
+using Docker.DotNet;
+using Docker.DotNet.Models;
+using Swarm.Runtime.Docker.Engine;
+
+namespace Swarm.Runtime.Docker.Secrets;
+
+/// <summary>Copies secrets and configs into a container, for engines that cannot mount the files of this machine.</summary>
+/// <remarks>
+/// The engine copies files only to the disk, because a container has no tmpfs before its start. Secrets get an anonymous volume, which the
+/// engine deletes with the container. So <c>docker commit</c> and <c>docker export</c> do not contain them.
+/// </remarks>
+internal static class CopiedFiles
+{
+    private const string Secrets = "/run/secrets";
+
+    /// <summary>Plans the volumes that the copies need.</summary>
+    /// <param name="files">The files of the task.</param>
+    /// <param name="mounts">The mounts of the task.</param>
+    /// <param name="isReadOnly">True if the root file system of the container is read-only.</param>
+    /// <returns>The directories that need an anonymous volume.</returns>
+    /// <exception cref="TaskControllerException">Fatal: a file cannot be copied to its target.</exception>
+    public static IReadOnlyList<string> PlanVolumes(IReadOnlyList<DependencyFile> files, IReadOnlyList<Mount> mounts, bool isReadOnly)
+    {
+        var volumes = new SortedSet<string>(StringComparer.Ordinal);
+        foreach (DependencyFile file in files.Where(static f => f.HostPath is null))
+        {
+            bool isSecret = IsBelow(file.Target, Secrets);
+
+            // A tmpfs would hide the copy. Other mounts would keep it after the end of the task, and share it with other tasks.
+            if (mounts.FirstOrDefault(m => IsBelow(file.Target, m.Target) && !(isSecret && IsBelow(Secrets, m.Target))) is { } mount)
+            {
+                throw Rejected(file, $"it is inside the mount at '{mount.Target}'. Use a target outside of this mount");
+            }
+
+            string directory = file.Target[..file.Target.LastIndexOf('/')];
+            if (isSecret)
+            {
+                volumes.Add(Secrets);
+            }
+            else if (isReadOnly && directory.Length == 0)
+            {
+                throw Rejected(file, "the root file system is read-only. Use a target in a directory, such as /config" + file.Target);
+            }
+            else if (isReadOnly)
+            {
+                volumes.Add(directory);
+            }
+        }
+
+        return [.. volumes];
+    }
+
+    /// <summary>Copies the files into a container that has not started yet. Idempotent.</summary>
+    /// <exception cref="TaskControllerException">The engine rejected a file.</exception>
+    public static async Task CopyAsync(
+        EngineAccess access,
+        string container,
+        IReadOnlyList<DependencyFile> files,
+        bool isReadOnly,
+        CancellationToken stop
+    )
+    {
+        foreach (DependencyFile file in files.Where(static f => f.HostPath is null))
+        {
+            // The engine creates missing directories. But it accepts a read-only container only if the start of the path is a volume.
+            string start = "";
+            if (IsBelow(file.Target, Secrets))
+            {
+                start = Secrets;
+            }
+            else if (isReadOnly)
+            {
+                start = file.Target[..file.Target.LastIndexOf('/')];
+            }
+
+            using MemoryStream archive = Pack(file, file.Target[(start.Length + 1)..]);
+            var parameters = new CopyToContainerParameters { Path = start + "/" };
+            try
+            {
+                await access.CallAsync((client, token) => client.Containers.ExtractArchiveToContainerAsync(container, parameters, archive, token), stop);
+            }
+            catch (DockerApiException e)
+            {
+                throw Rejected(file, EngineAccess.GetMessage(e));
+            }
+        }
+    }
+
+    private static MemoryStream Pack(DependencyFile file, string name)
+    {
+        var archive = new MemoryStream();
+        using (var writer = new TarWriter(archive, TarEntryFormat.Pax, leaveOpen: true))
+        {
+            writer.WriteEntry(
+                new PaxTarEntry(TarEntryType.RegularFile, name)
+                {
+                    Uid = ToId(file, file.User),
+                    Gid = ToId(file, file.Group),
+                    Mode = file.Mode,
+                    DataStream = new MemoryStream(file.Data.ToByteArray()),
+                }
+            );
+        }
+
+        archive.Position = 0;
+        return archive;
+    }
+
+    private static int ToId(DependencyFile file, uint id) =>
+        id <= int.MaxValue ? (int)id : throw Rejected(file, $"the id {id} is too large. Use an id up to {int.MaxValue}");
+
+    private static bool IsBelow(string path, string directory) => path.StartsWith(directory.TrimEnd('/') + "/", StringComparison.Ordinal);
+
+    private static TaskControllerException Rejected(DependencyFile file, string why) =>
+        new($"the engine cannot mount files of this machine, and {file.Target} cannot be copied into the container: {why}");
+}

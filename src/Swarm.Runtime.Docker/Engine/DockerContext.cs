@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+
+namespace Swarm.Runtime.Docker.Engine;
+
+/// <summary>A context of the <c>docker</c> command. Docker Desktop, Colima and rootless engines publish their address as a context.</summary>
+/// <param name="Name">The name of the context.</param>
+/// <param name="Host">The address of its engine.</param>
+/// <param name="Certificates">The directory of its TLS files. Null if it has none.</param>
+internal sealed record DockerContext(string Name, string Host, string? Certificates)
+{
+    /// <summary>Reads the context that DOCKER_CONTEXT or <c>config.json</c> selects.</summary>
+    /// <param name="variable">Reads an environment variable.</param>
+    /// <returns>The context. Null for the default context.</returns>
+    /// <exception cref="ArgumentException">The context does not exist, or a file is damaged.</exception>
+    public static DockerContext? FindCurrent(Func<string, string?> variable)
+    {
+        string home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
+        string directory = variable("DOCKER_CONFIG") is { Length: > 0 } given ? given : Path.Combine(home, ".docker");
+        string? name = variable("DOCKER_CONTEXT") is { Length: > 0 } selected
+            ? selected
+            : ReadText(Path.Combine(directory, "config.json"), "currentContext");
+        if (name is null or "" or "default")
+        {
+            return null;
+        }
+
+        string id = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)));
+        string host = ReadText(Path.Combine(directory, "contexts", "meta", id, "meta.json"), "Endpoints", "docker", "Host")
+            ?? throw new ArgumentException(
+                $"The Docker context '{name}' does not exist in {directory}. Select another one with 'docker context use', or set DOCKER_HOST."
+            );
+        string certificates = Path.GetFullPath(Path.Combine(directory, "contexts", "tls", id, "docker"));
+        return new DockerContext(name, host, Directory.Exists(certificates) ? certificates : null);
+    }
+
+    private static string? ReadText(string file, params string[] path)
+    {
+        try
+        {
+            string text = File.Exists(file) ? File.ReadAllText(file) : "";
+            if (string.IsNullOrWhiteSpace(text))
+            {
+                return null;
+            }
+
+            using var document = JsonDocument.Parse(text);
+            JsonElement value = document.RootElement;
+            foreach (string name in path)
+            {
+                if (!value.TryGetProperty(name, out value))
+                {
+                    return null;
+                }
+            }
+
+            return value.GetString();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or InvalidOperationException)
+        {
+            throw new ArgumentException($"Docker's file {file} cannot be read: {e.Message.TrimEnd('.')}. Repair it, or set DOCKER_HOST.", e);
+        }
+    }
+}

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using System.Runtime.Versioning;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Swarm.Unix.Internal;
+
+/// <summary>Makes private keys usable for the TLS library of each operating system. Thread-safe.</summary>
+/// <remarks>
+/// TLS of Windows runs in another process, and rejects keys that exist only in memory. So such a key needs a file in the key store of
+/// Windows. On macOS, .NET puts each key into a temporary keychain. Both files exist until the certificate is disposed, and .NET runs no
+/// finalizers when a process ends. So this class disposes them.
+/// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class TlsKeys
+{
+    // Hash → certificate. On Windows, .NET caches credentials by this hash. So a second copy must not replace the key of the first one.
+    private static readonly Dictionary<string, X509Certificate2> Stored = new(StringComparer.Ordinal);
+
+    static TlsKeys() => AppDomain.CurrentDomain.ProcessExit += static (_, _) => DeleteAll();
+
+    /// <summary>Gets a certificate that TLS can use.</summary>
+    /// <param name="certificate">A certificate with its private key. Do not dispose it, and do not dispose the result.</param>
+    /// <exception cref="CryptographicException">Windows cannot store the key, neither for this user nor for the machine.</exception>
+    public static X509Certificate2 Prepare(X509Certificate2 certificate) =>
+        OperatingSystem.IsWindows() && IsOnlyInMemory(certificate) ? Store(certificate, Import) : certificate;
+
+    /// <summary>Like <see cref="Prepare"/>, for a certificate that the caller has loaded itself. Its key is deleted when the process ends.</summary>
+    public static X509Certificate2 Adopt(X509Certificate2 certificate) =>
+        OperatingSystem.IsLinux() ? certificate : Store(Prepare(certificate), static c => c);
+
+    /// <summary>Loads a certificate with its key from PKCS#12, also for an account without a profile.</summary>
+    /// <exception cref="CryptographicException">The data or the password is not valid, or the key cannot be stored.</exception>
+    public static X509Certificate2 LoadPkcs12(byte[] content, string? password)
+    {
+        try
+        {
+            return X509CertificateLoader.LoadPkcs12(content, password, X509KeyStorageFlags.UserKeySet);
+        }
+        catch (CryptographicException) when (OperatingSystem.IsWindows())
+        {
+            // An account without a loaded profile has no key store, for example an application pool of IIS.
+            return X509CertificateLoader.LoadPkcs12(content, password, X509KeyStorageFlags.MachineKeySet);
+        }
+    }
+
+    internal static X509Certificate2 Store(X509Certificate2 certificate, Func<X509Certificate2, X509Certificate2> import)
+    {
+        string hash = certificate.GetCertHashString(HashAlgorithmName.SHA256);
+        lock (Stored)
+        {
+            if (!Stored.TryGetValue(hash, out X509Certificate2? stored))
+            {
+                // Connections can still use a certificate that expired before the new one was issued. Then its finalizer deletes the key.
+                foreach (string expired in Stored.Where(s => s.Value.NotAfter < certificate.NotBefore).Select(static s => s.Key).ToList())
+                {
+                    Stored.Remove(expired);
+                }
+
+                stored = import(certificate);
+                Stored.Add(hash, stored);
+            }
+
+            return stored;
+        }
+    }
+
+    internal static X509Certificate2 Import(X509Certificate2 certificate)
+    {
+        byte[] pkcs12 = certificate.Export(X509ContentType.Pkcs12);
+        try
+        {
+            return LoadPkcs12(pkcs12, password: null);
+        }
+        finally
+        {
+            CryptographicOperations.ZeroMemory(pkcs12);
+        }
+    }
+
+    [SupportedOSPlatform("windows")]
+    private static bool IsOnlyInMemory(X509Certificate2 certificate)
+    {
+        using AsymmetricAlgorithm? key = (AsymmetricAlgorithm?)certificate.GetECDsaPrivateKey() ?? certificate.GetRSAPrivateKey();
+        return key is ECDsaCng { Key.IsEphemeral: true } or RSACng { Key.IsEphemeral: true };
+    }
+
+    private static void DeleteAll()
+    {
+        lock (Stored)
+        {
+            foreach (X509Certificate2 certificate in Stored.Values)
+            {
+                certificate.Dispose();
+            }
+
+            Stored.Clear();
+        }
+    }
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Reflection;
+using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
+
+namespace Swarm.Architecture.Tests;
+
+/// <summary>Checks that the analyzer CA1416 can find each call that needs one operating system.</summary>
+public sealed class OperatingSystemTests
+{
+    [Fact]
+    public void Analyzer_IsOnInAllProjectsAndInAllCodeOfThePackages()
+    {
+        string[] folders = ["src", "samples", "templates", "tests", "benchmarks"];
+        string[] projects = ["*.csproj", "*.props", "*.targets"];
+        IEnumerable<string> files =
+        [
+            .. folders.SelectMany(folder => projects.SelectMany(pattern => RepositoryRoot.Files(folder, pattern))),
+            .. RepositoryRoot.Files("src", "*.cs"),
+            .. RepositoryRoot.Files("samples", "*.cs"),
+            Path.Combine(RepositoryRoot.Path, ".editorconfig"),
+        ];
+
+        Assert.Empty(files.Where(static file => File.ReadAllText(file).Contains("CA1416", StringComparison.Ordinal)).Select(RepositoryRoot.Relative));
+    }
+
+    [Fact]
+    public void SystemCalls_NameTheSystemOfTheirLibrary()
+    {
+        const BindingFlags All = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
+        IEnumerable<(string, string?)> calls =
+            from type in Assembly.Load("Swarm.Unix").GetTypes()
+            from method in type.GetMethods(All)
+            let import = method.GetCustomAttribute<LibraryImportAttribute>()
+            where import is not null
+            let platform = method.GetCustomAttribute<SupportedOSPlatformAttribute>() ?? type.GetCustomAttribute<SupportedOSPlatformAttribute>()
+            select (import.LibraryName, platform?.PlatformName);
+
+        Assert.Equal([("/usr/lib/libSystem.B.dylib", "macos"), ("kernel32", "windows"), ("libc", "linux")], calls.Distinct().Order());
+    }
+
+    [Theory]
+    [MemberData(nameof(DependencyTests.Packages), MemberType = typeof(DependencyTests))]
+    public void Page_SaysLinuxOnly_ExactlyForPackagesWithTheAttribute(string package)
+    {
+        string row = Assert.Single(
+            File.ReadLines(Path.Combine(RepositoryRoot.Path, "docs", "platforms.md")),
+            line => line.Split('|') is ["", var names, _, _, _, _, ""] && names.Contains($"`{package}`", StringComparison.Ordinal)
+        );
+
+        Assert.Equal(
+            Assembly.Load(package).GetCustomAttribute<SupportedOSPlatformAttribute>()?.PlatformName == "linux",
+            row.Contains("| Linux only | Linux only |", StringComparison.Ordinal)
+        );
+    }
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.AccessControl;
+using System.Security.Principal;
+using Swarm.Unix.Internal;
+
+namespace Swarm.Unix.Tests;
+
+/// <summary>Tests the file functions that work on all systems.</summary>
+public sealed class PrivateFilesTests : IDisposable
+{
+    private readonly string _root = Directory.CreateTempSubdirectory("swarm-private-").FullName;
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Theory]
+    [InlineData(FileMode.CreateNew, FileAccess.Write)]
+    [InlineData(FileMode.Create, FileAccess.ReadWrite)]
+    [InlineData(FileMode.OpenOrCreate, FileAccess.ReadWrite)]
+    public void Open_NewFile_IsOnlyForItsOwner(FileMode mode, FileAccess access)
+    {
+        using (FileStream file = PrivateFiles.Open(At("key"), mode, access, FileShare.None))
+        {
+            file.Write("secret"u8);
+            file.Flush(flushToDisk: true);
+        }
+
+        Assert.Equal("secret", File.ReadAllText(At("key")));
+        Assert.True(IsPrivate(At("key")));
+    }
+
+    [Fact]
+    public void CreateDirectory_WithMissingParent_IsOnlyForItsOwner()
+    {
+        PrivateFiles.CreateDirectory(At("app/state"));
+        PrivateFiles.CreateDirectory(At("app/state"));
+
+        Assert.True(IsPrivate(At("app/state")));
+    }
+
+    [Fact]
+    public void Restrict_FileThatAllCanRead_IsOnlyForItsOwner()
+    {
+        File.WriteAllText(At("open"), "");
+        if (OperatingSystem.IsWindows())
+        {
+            var rules = new FileInfo(At("open")).GetAccessControl();
+            rules.AddAccessRule(new(new SecurityIdentifier(WellKnownSidType.WorldSid, null), FileSystemRights.Read, AccessControlType.Allow));
+            new FileInfo(At("open")).SetAccessControl(rules);
+        }
+        else
+        {
+            File.SetUnixFileMode(At("open"), UnixFileMode.UserRead | UnixFileMode.OtherRead);
+        }
+
+        Assert.False(IsPrivate(At("open")));
+        PrivateFiles.Restrict(At("open"));
+        Assert.True(IsPrivate(At("open")));
+    }
+
+    [Fact]
+    public async Task Move_AnotherProgramReadsTheTargetForAMoment_ReplacesIt()
+    {
+        File.WriteAllText(At("new"), "new");
+        File.WriteAllText(At("old"), "old");
+        Task moved;
+        using (File.OpenRead(At("old")))
+        {
+            moved = Task.Run(() => PrivateFiles.Move(At("new"), At("old"), overwrite: true));
+
+            // On Windows, the first attempts fail during this time.
+            await moved.WaitAsync(TimeSpan.FromMilliseconds(200)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+
+        await moved;
+        PrivateFiles.SyncDirectory(_root);
+        Assert.Equal("new", File.ReadAllText(At("old")));
+    }
+
+    // Windows uses the attributes. It must not treat the empty lock file of a control socket as a socket.
+    [Theory]
+    [InlineData("empty", FileKind.Regular)]
+    [InlineData("", FileKind.Directory)]
+    [InlineData("missing", FileKind.None)]
+    public void FileStatus_FromTheSystemAndFromAttributes_HasTheSameKind(string name, FileKind expected)
+    {
+        File.WriteAllText(At("empty"), "");
+
+        Assert.Equal(expected, FileStatus.Get(At(name)).Kind);
+        Assert.Equal(expected, FileStatus.GetKindFromAttributes(At(name), followLink: false));
+    }
+
+    [Fact]
+    public void DefaultDirectory_DiffersForCheckouts_ButNotForConfigurationsOrDeployments()
+    {
+        Directory.CreateDirectory(At("one/obj"));
+        Directory.CreateDirectory(At("two/obj"));
+        string Of(string program) => ApplicationFolders.GetDefault(At("data"), "Shop", At(program), "swarm");
+
+        Assert.NotEqual(Of("one/bin/Debug/net10.0/"), Of("two/bin/Debug/net10.0/"));
+        Assert.Equal(Of("one/bin/Debug/net10.0/"), Of("one/bin/Release/net10.0/"));
+        Assert.Equal(At("data/Shop/swarm"), Of("releases/1/"));
+        Assert.Equal(At("data/Shop/swarm"), Of("releases/2/bin/"));
+    }
+
+    [Fact]
+    public void DefaultDirectory_AccountWithoutAFolder_IsNotRelative() =>
+        Assert.Equal("", ApplicationFolders.GetDefault("", "Shop", At("app"), "swarm"));
+
+    [Fact]
+    public void Resolve_InAWindowsService_StartsAtTheApplication()
+    {
+        Assert.Equal(At("app/state"), ApplicationFolders.Resolve("state", At("System32"), At("system32"), At("app")));
+        Assert.Equal(At("other"), ApplicationFolders.Resolve(At("other"), At("System32"), At("system32"), At("app")));
+        Assert.Equal("state", ApplicationFolders.Resolve("state", At("work"), At("system32"), At("app")));
+    }
+
+    private static bool IsPrivate(string path)
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            return (File.GetUnixFileMode(path) & ~(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute)) == 0;
+        }
+
+        using var user = WindowsIdentity.GetCurrent();
+        string[] allowed = [user.User!.Value, "S-1-5-18", "S-1-5-32-544"];
+        FileSystemSecurity security = Directory.Exists(path) ? new DirectoryInfo(path).GetAccessControl() : new FileInfo(path).GetAccessControl();
+        foreach (FileSystemAccessRule rule in security.GetAccessRules(true, true, typeof(SecurityIdentifier)))
+        {
+            if (!allowed.Contains(rule.IdentityReference.Value))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private string At(string name) => Path.GetFullPath(Path.Combine(_root, name));
+}
