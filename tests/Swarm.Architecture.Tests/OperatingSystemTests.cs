@@ -18,10 +18,13 @@ public sealed class OperatingSystemTests
             .. folders.SelectMany(folder => projects.SelectMany(pattern => RepositoryRoot.Files(folder, pattern))),
             .. RepositoryRoot.Files("src", "*.cs"),
             .. RepositoryRoot.Files("samples", "*.cs"),
+            .. projects.SelectMany(static pattern => Directory.GetFiles(RepositoryRoot.Path, pattern)),
             Path.Combine(RepositoryRoot.Path, ".editorconfig"),
         ];
 
-        Assert.Empty(files.Where(static file => File.ReadAllText(file).Contains("CA1416", StringComparison.Ordinal)).Select(RepositoryRoot.Relative));
+        static bool IsSetting(string line) => line.Contains("CA1416", StringComparison.Ordinal) && !line.Contains("<!--", StringComparison.Ordinal);
+
+        Assert.Empty(files.Where(static file => File.ReadLines(file).Any(IsSetting)).Select(RepositoryRoot.Relative));
     }
 
     [Fact]

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 using Swarm.Unix.Internal;
 
 namespace Swarmd.DockerApi;
@@ -50,7 +50,7 @@ internal sealed class ApiCertificates
     {
         https.ServerCertificate = _own;
         https.ServerCertificateChain = _chain;
-        https.SslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13;
+        https.SslProtocols = TlsMaterial.Protocols;
         https.ClientCertificateMode = ClientCertificateMode.RequireCertificate;
         https.ClientCertificateValidation = (client, sent, _) => IsTrusted(client, sent);
     }
