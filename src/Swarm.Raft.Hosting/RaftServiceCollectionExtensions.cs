@@ -22,7 +22,8 @@ public static class RaftServiceCollectionExtensions
     /// <param name="name">The name of the group: 1 to 256 characters, the same on all members.</param>
     /// <param name="configure">
     /// Sets the options. At least <see cref="RaftGroupOptions.Directory"/> is then required. Default: a group with only this member. Its log
-    /// is in the directory <c>PROGRAM/raft-NAME</c> of the folder for local application data. Each checkout has its own directory.
+    /// is in the directory <c>PROGRAM/raft-NAME</c> of the folder for local application data.
+    /// Each checkout has its own directory.
     /// </param>
     /// <returns>The builder, to add the state machine.</returns>
     /// <exception cref="ArgumentException">The name is not valid, or there is already a group with this name.</exception>

@@ -27,7 +27,9 @@ public static class ApplicationFolders
     /// the application. All other paths are not changed.
     /// </summary>
     public static string Resolve(string path) =>
-        OperatingSystem.IsWindows() ? Resolve(path, Environment.CurrentDirectory, Environment.SystemDirectory, AppContext.BaseDirectory) : path;
+        OperatingSystem.IsWindows()
+            ? Resolve(path, Environment.CurrentDirectory, Environment.SystemDirectory, AppContext.BaseDirectory)
+            : path;
 
     internal static string Resolve(string path, string current, string system, string application) =>
         path is { Length: > 0 } && current.Equals(system, StringComparison.OrdinalIgnoreCase) ? Path.Combine(application, path) : path;

@@ -156,7 +156,13 @@ public static class PrivateFiles
         foreach (SecurityIdentifier identity in allowed)
         {
             rules.AddAccessRule(
-                new FileSystemAccessRule(identity, FileSystemRights.FullControl, inheritance, PropagationFlags.None, AccessControlType.Allow)
+                new FileSystemAccessRule(
+                    identity,
+                    FileSystemRights.FullControl,
+                    inheritance,
+                    PropagationFlags.None,
+                    AccessControlType.Allow
+                )
             );
         }
 

@@ -22,7 +22,8 @@ public sealed class OperatingSystemTests
             Path.Combine(RepositoryRoot.Path, ".editorconfig"),
         ];
 
-        static bool IsSetting(string line) => line.Contains("CA1416", StringComparison.Ordinal) && !line.Contains("<!--", StringComparison.Ordinal);
+        static bool IsSetting(string line) =>
+            line.Contains("CA1416", StringComparison.Ordinal) && !line.Contains("<!--", StringComparison.Ordinal);
 
         Assert.Empty(files.Where(static file => File.ReadLines(file).Any(IsSetting)).Select(RepositoryRoot.Relative));
     }
@@ -36,7 +37,8 @@ public sealed class OperatingSystemTests
             from method in type.GetMethods(All)
             let import = method.GetCustomAttribute<LibraryImportAttribute>()
             where import is not null
-            let platform = method.GetCustomAttribute<SupportedOSPlatformAttribute>() ?? type.GetCustomAttribute<SupportedOSPlatformAttribute>()
+            let platform = method.GetCustomAttribute<SupportedOSPlatformAttribute>()
+                ?? type.GetCustomAttribute<SupportedOSPlatformAttribute>()
             select (import.LibraryName, platform?.PlatformName);
 
         Assert.Equal([("/usr/lib/libSystem.B.dylib", "macos"), ("kernel32", "windows"), ("libc", "linux")], calls.Distinct().Order());
@@ -46,9 +48,8 @@ public sealed class OperatingSystemTests
     [MemberData(nameof(DependencyTests.Packages), MemberType = typeof(DependencyTests))]
     public void Page_SaysLinuxOnly_ExactlyForPackagesWithTheAttribute(string package)
     {
-        string row = Assert.Single(
-            File.ReadLines(Path.Combine(RepositoryRoot.Path, "docs", "platforms.md")),
-            line => line.Split('|') is ["", var names, _, _, _, _, ""] && names.Contains($"`{package}`", StringComparison.Ordinal)
+        string row = Assert.Single(File.ReadLines(Path.Combine(RepositoryRoot.Path, "docs", "platforms.md")), line =>
+            line.Split('|') is ["", var names, _, _, _, _, ""] && names.Contains($"`{package}`", StringComparison.Ordinal)
         );
 
         Assert.Equal(

@@ -49,11 +49,31 @@ public sealed class DesktopEngineTests
             c.ReadOnly = isReadOnly;
             c.User = "7:8";
             c.Command.AddRange(["sh", "-c", Check.ReplaceLineEndings("\n")]);
-            var key = new FileTarget { Name = "db/key", Uid = "7", Gid = "8", Mode = 0x100 };
-            c.Secrets.Add(new SecretReference { SecretId = "s", SecretName = "s", File = key });
+            var key = new FileTarget
+            {
+                Name = "db/key",
+                Uid = "7",
+                Gid = "8",
+                Mode = 0x100,
+            };
+            c.Secrets.Add(
+                new SecretReference
+                {
+                    SecretId = "s",
+                    SecretName = "s",
+                    File = key,
+                }
+            );
             foreach (string target in new[] { "/etc/app/new/conf", "/bin/conf" })
             {
-                c.Configs.Add(new ConfigReference { ConfigId = "c", ConfigName = "c", File = new FileTarget { Name = target, Mode = 0x124 } });
+                c.Configs.Add(
+                    new ConfigReference
+                    {
+                        ConfigId = "c",
+                        ConfigName = "c",
+                        File = new FileTarget { Name = target, Mode = 0x124 },
+                    }
+                );
             }
 
             if (isReadOnly)
@@ -89,8 +109,18 @@ public sealed class DesktopEngineTests
 
     private sealed class Files : ITaskDependencies
     {
-        public Secret? GetSecret(string id) => new() { Id = id, Spec = new SecretSpec { Data = ByteString.CopyFromUtf8("very secret") } };
+        public Secret? GetSecret(string id) =>
+            new()
+            {
+                Id = id,
+                Spec = new SecretSpec { Data = ByteString.CopyFromUtf8("very secret") },
+            };
 
-        public Config? GetConfig(string id) => new() { Id = id, Spec = new ConfigSpec { Data = ByteString.CopyFromUtf8("a = 1") } };
+        public Config? GetConfig(string id) =>
+            new()
+            {
+                Id = id,
+                Spec = new ConfigSpec { Data = ByteString.CopyFromUtf8("a = 1") },
+            };
     }
 }

@@ -41,11 +41,19 @@ public sealed class PlatformTests : IDisposable
             nodeIds = [.. hosts.Select(static host => NodeOf(host).NodeId)];
             (await node.Client.Clients.CreateAsync("admin", cancellationToken: Cancel)).Save(clientFile);
             await using SwarmClient client = SwarmClient.FromFile(clientFile);
-            Cluster before = await client.Clusters.UpdateAsync(node.ClusterId, static spec => spec.CaConfig.ForceRotate++, cancellationToken: Cancel);
-            Cluster after = await client.Clusters.WaitForRootAsync(node.ClusterId, cancellationToken: Cancel).WaitAsync(TestLimits.Hang, Cancel);
+            Cluster before = await client.Clusters.UpdateAsync(
+                node.ClusterId,
+                static spec => spec.CaConfig.ForceRotate++,
+                cancellationToken: Cancel
+            );
+            Cluster after = await client
+                .Clusters.WaitForRootAsync(node.ClusterId, cancellationToken: Cancel)
+                .WaitAsync(TestLimits.Hang, Cancel);
 
             Assert.NotEqual(before.RootCa.CaCert, after.RootCa.CaCert);
-            await WaitAsync("all nodes trust the new root", () => hosts.All(h => NodeOf(h).Credentials.Current!.RootPem.Equals(after.RootCa.CaCert)));
+            await WaitAsync("all nodes trust the new root", () =>
+                hosts.All(h => NodeOf(h).Credentials.Current!.RootPem.Equals(after.RootCa.CaCert))
+            );
             await hosts[1].Services.GetRequiredService<IKeySet<Tenant>>().AddAsync("tenant-1", Cancel);
             await WaitAsync("the key has an owner", () => _running.Count<Tenant>() == 1);
         });
@@ -78,7 +86,9 @@ public sealed class PlatformTests : IDisposable
             await WaitAsync("the hosts have started", () => started.IsCompleted);
             await started;
             await WaitAsync("three managers vote", () =>
-                hosts.Select(NodeOf).All(static n => n.Status.IsReady && n.Manager?.ManagerStatuses.Members.Count(static m => !m.IsLearner) == 3)
+                hosts
+                    .Select(NodeOf)
+                    .All(static n => n.Status.IsReady && n.Manager?.ManagerStatuses.Members.Count(static m => !m.IsLearner) == 3)
             );
             await WaitAsync("the work runs", () => _running.Count<Mailer>() == 3 && _running.Count<Billing>() == 1);
 

@@ -28,7 +28,7 @@ public sealed class ConnectionsTests
     public void LibraryOfLinux_OnAnotherSystem_IsRejected()
     {
 #pragma warning disable CA1416 // The test shows what happens if a caller ignores this warning.
-        Action call = OperatingSystem.IsLinux() ? static () => LibC.RejectLinuxLibrary("libc") : static () => LibC.geteuid();
+        Action call = OperatingSystem.IsLinux() ? static () => LibC.RejectLinuxLibrary("libc") : static () => _ = LibC.geteuid();
 #pragma warning restore CA1416
 
         Assert.Contains("needs Linux", Assert.Throws<PlatformNotSupportedException>(call).Message, StringComparison.Ordinal);

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.Versioning;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Unix.Tests;
 
+[SupportedOSPlatform("linux")]
 public sealed class DirectoryHandleTests : IDisposable
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;

@@ -44,7 +44,9 @@ public sealed class PrivateFilesTests : IDisposable
         if (OperatingSystem.IsWindows())
         {
             var rules = new FileInfo(At("open")).GetAccessControl();
-            rules.AddAccessRule(new(new SecurityIdentifier(WellKnownSidType.WorldSid, null), FileSystemRights.Read, AccessControlType.Allow));
+            rules.AddAccessRule(
+                new(new SecurityIdentifier(WellKnownSidType.WorldSid, null), FileSystemRights.Read, AccessControlType.Allow)
+            );
             new FileInfo(At("open")).SetAccessControl(rules);
         }
         else
@@ -68,7 +70,9 @@ public sealed class PrivateFilesTests : IDisposable
             moved = Task.Run(() => PrivateFiles.Move(At("new"), At("old"), overwrite: true));
 
             // On Windows, the first attempts fail during this time.
-            await moved.WaitAsync(TimeSpan.FromMilliseconds(200)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await moved
+                .WaitAsync(TimeSpan.FromMilliseconds(200))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
 
         await moved;
@@ -123,7 +127,9 @@ public sealed class PrivateFilesTests : IDisposable
 
         using var user = WindowsIdentity.GetCurrent();
         string[] allowed = [user.User!.Value, "S-1-5-18", "S-1-5-32-544"];
-        FileSystemSecurity security = Directory.Exists(path) ? new DirectoryInfo(path).GetAccessControl() : new FileInfo(path).GetAccessControl();
+        FileSystemSecurity security = Directory.Exists(path)
+            ? new DirectoryInfo(path).GetAccessControl()
+            : new FileInfo(path).GetAccessControl();
         foreach (FileSystemAccessRule rule in security.GetAccessRules(true, true, typeof(SecurityIdentifier)))
         {
             if (!allowed.Contains(rule.IdentityReference.Value))

@@ -15,7 +15,7 @@ public sealed class TlsKeysTests
         X509Certificate2 stored = TlsKeys.Store(first, TlsKeys.Import);
         byte[] signature = stored.GetECDsaPrivateKey()!.SignData([1], HashAlgorithmName.SHA256);
 
-        Assert.True(first.GetECDsaPublicKey()!.VerifyData([1], signature, HashAlgorithmName.SHA256));
+        Assert.True(first.GetECDsaPublicKey()!.VerifyData(new byte[] { 1 }, signature, HashAlgorithmName.SHA256));
         Assert.Same(stored, TlsKeys.Store(new X509Certificate2(first), TlsKeys.Import));
         TlsKeys.Store(Create(year: 2022), TlsKeys.Import);
         Assert.NotSame(stored, TlsKeys.Store(first, TlsKeys.Import));

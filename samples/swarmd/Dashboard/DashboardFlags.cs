@@ -98,7 +98,9 @@ internal static class DashboardFlags
         string file = Path.Combine(directory, "cert.pem");
         try
         {
-            var certificates = new X509Certificate2Collection(TlsKeys.Adopt(X509Certificate2.CreateFromPemFile(file, Path.Combine(directory, "key.pem"))));
+            var certificates = new X509Certificate2Collection(
+                TlsKeys.Adopt(X509Certificate2.CreateFromPemFile(file, Path.Combine(directory, "key.pem")))
+            );
             certificates.ImportFromPemFile(file);
             return certificates;
         }

@@ -345,7 +345,9 @@ public sealed class JobSchedule
 
     // Only the managers calculate times. So a client accepts each existing zone, even if its own machine has no rules for it.
     private static TimeZoneInfo? FindSubstitute(Annotations annotations) =>
-        LabelValues.Find(annotations, TimeZoneLabel) is { } name && FindZone(name) is null && TZConvert.KnownIanaTimeZoneNames.Contains(name)
+        LabelValues.Find(annotations, TimeZoneLabel) is { } name
+        && FindZone(name) is null
+        && TZConvert.KnownIanaTimeZoneNames.Contains(name)
             ? TimeZoneInfo.Utc
             : null;
 

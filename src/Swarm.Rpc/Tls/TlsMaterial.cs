@@ -51,8 +51,7 @@ public sealed class TlsMaterial
     public IReadOnlyList<X509Certificate2> Roots { get; }
 
     /// <summary>Gets the TLS objects for these credentials.</summary>
-    public static TlsMaterial Of(IPeerCredentials credentials) =>
-        Opened.GetValue(credentials, static c => new TlsMaterial(c));
+    public static TlsMaterial Of(IPeerCredentials credentials) => Opened.GetValue(credentials, static c => new TlsMaterial(c));
 
     internal static IReadOnlyList<X509Certificate2> OpenRoots(ByteString pem) => OpenedRoots.GetValue(pem, static p =>
         {

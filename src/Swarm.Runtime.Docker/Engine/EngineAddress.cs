@@ -116,7 +116,8 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
 
     // Docker writes npipe:////./pipe/NAME, and other programs npipe://./pipe/NAME. Uri removes the dot from the first form.
     private static (string Server, string Name)? ParsePipe(Uri endpoint) =>
-        endpoint.OriginalString.Split(['/', '\\'], StringSplitOptions.RemoveEmptyEntries) is [_, var server, "pipe", .. { Length: > 0 } name]
+        endpoint.OriginalString.Split(['/', '\\'], StringSplitOptions.RemoveEmptyEntries)
+            is [_, var server, "pipe", .. { Length: > 0 } name]
             ? (server, string.Join('\\', name))
             : null;
 }

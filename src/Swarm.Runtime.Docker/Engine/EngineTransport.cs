@@ -85,7 +85,13 @@ internal static class EngineTransport
     private static async Task<Stream> ConnectPipeAsync(string server, string name, CancellationToken cancellationToken)
     {
         // Any user can create a pipe with this name while the engine is stopped. It must not be able to act as this user.
-        var pipe = new NamedPipeClientStream(server, name, PipeDirection.InOut, PipeOptions.Asynchronous, TokenImpersonationLevel.Anonymous);
+        var pipe = new NamedPipeClientStream(
+            server,
+            name,
+            PipeDirection.InOut,
+            PipeOptions.Asynchronous,
+            TokenImpersonationLevel.Anonymous
+        );
         try
         {
             await pipe.ConnectAsync(PipeLimit, cancellationToken);

@@ -48,10 +48,7 @@ public sealed class TlsMaterialTests
         var material = TlsMaterial.Of(credentials);
         Assert.Equal([cross], material.Context.IntermediateCertificates);
 
-        (X509Certificate2Collection atServer, _) = await ConnectAsync(
-            TlsMaterial.Of(Issue("manager1", NodeRole.Manager)),
-            material
-        );
+        (X509Certificate2Collection atServer, _) = await ConnectAsync(TlsMaterial.Of(Issue("manager1", NodeRole.Manager)), material);
 
         // Other systems can omit it. The next test shows that nodes do not need it.
         Assert.True(atServer.Contains(cross) || !OperatingSystem.IsLinux());
@@ -70,7 +67,13 @@ public sealed class TlsMaterialTests
             .. issuer.CrossSign(roots[1], roots[2].CertificatePem),
             .. issuer.CrossSign(roots[0], roots[1].CertificatePem),
         ]);
-        NodeCredentials node = new ClusterCa(issuer, roots[2], roots[1].CertificatePem, crosses).IssueCredentials("n", NodeRole.Manager, "c", TimeSpan.FromDays(1), now);
+        NodeCredentials node = new ClusterCa(issuer, roots[2], roots[1].CertificatePem, crosses).IssueCredentials(
+            "n",
+            NodeRole.Manager,
+            "c",
+            TimeSpan.FromDays(1),
+            now
+        );
         using X509Certificate2 leaf = PemCertificates.Read(node.Pair.CertificatePem)[0];
         string? Validate(ByteString root) => TlsMaterial.Validate(leaf, chain: null, TlsMaterial.OpenRoots(root), purpose, now);
 
@@ -88,7 +91,11 @@ public sealed class TlsMaterialTests
         using X509Certificate2 root = PemCertificates.Read(_ca.CertificatePem)[0];
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(root.SubjectName, key, HashAlgorithmName.SHA256);
-        string embedded = address.Replace("ROOT", "data:application/pkix-cert;base64," + Convert.ToBase64String(root.RawData), StringComparison.Ordinal);
+        string embedded = address.Replace(
+            "ROOT",
+            "data:application/pkix-cert;base64," + Convert.ToBase64String(root.RawData),
+            StringComparison.Ordinal
+        );
         request.CertificateExtensions.Add(new X509AuthorityInformationAccessExtension(null, [embedded]));
         DateTimeOffset now = DateTimeOffset.UtcNow;
         using X509Certificate2 stranger = request.CreateSelfSigned(now.AddHours(-1), now.AddHours(1));

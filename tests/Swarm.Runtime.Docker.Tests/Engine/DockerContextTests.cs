@@ -75,15 +75,11 @@ public sealed class DockerContextTests : IDisposable
     }
 
     private EngineAddress Find(string? context = null, string? host = null) =>
-        EngineAddress.Find(
-            new DockerExecutorOptions(),
-            name =>
-                name switch
-                {
-                    "DOCKER_CONFIG" => _root,
-                    "DOCKER_CONTEXT" => context,
-                    "DOCKER_HOST" => host,
-                    _ => null,
-                }
-        );
+        EngineAddress.Find(new DockerExecutorOptions(), name => name switch
+            {
+                "DOCKER_CONFIG" => _root,
+                "DOCKER_CONTEXT" => context,
+                "DOCKER_HOST" => host,
+                _ => null,
+            });
 }

@@ -12,7 +12,7 @@ internal static class ServiceSpecValidator
 
     /// <summary>Rejects a spec that violates a rule.</summary>
     /// <param name="spec">The spec.</param>
-    /// <param name="acceptNames">True to accept secrets and configs without ids.</param>
+    /// <param name="acceptNames">True for a client: accepts secrets and configs without ids, and time zones that this machine lacks.</param>
     /// <exception cref="SwarmException">The spec violates a rule. The message describes the rule.</exception>
     public static void Validate(ServiceSpec? spec, bool acceptNames)
     {
@@ -21,7 +21,7 @@ internal static class ServiceSpecValidator
         CommonValidator.ServiceName(spec!.Annotations);
         Label(SpecRules.PlacementLabel, () => PlacementLabels.Validate(spec.Annotations));
         EndpointValidator.Labels(spec.Annotations);
-        Labels(spec);
+        Labels(spec, isClient: acceptNames);
         SpecRules.ServiceMode.Require(spec.ModeCase != ServiceSpec.ModeOneofCase.None);
         ulong replicas = spec.Replicated?.Replicas ?? spec.ReplicatedJob?.TotalCompletions ?? 0;
         SpecRules.ReplicaCount.Require(replicas <= MaxReplicas, replicas, MaxReplicas);
@@ -37,7 +37,7 @@ internal static class ServiceSpecValidator
         EndpointValidator.Validate(spec.Endpoint);
     }
 
-    private static void Labels(ServiceSpec spec)
+    private static void Labels(ServiceSpec spec, bool isClient)
     {
         Label(SpecRules.StopDelayLabel, () => StopDelay.Validate(spec.Annotations));
         Label(SpecRules.RestartMaxDelayLabel, () => RestartBackoff.Validate(spec.Annotations, spec.Task?.Restart));
@@ -46,7 +46,7 @@ internal static class ServiceSpecValidator
         Label(SpecRules.RebalanceLabel, () => RebalanceLabels.Validate(spec.Annotations));
         Label(SpecRules.ScalingLabel, () => ScalingSettings.Validate(spec));
         Label(SpecRules.JobLabel, () => JobRuns.Validate(spec));
-        Label(SpecRules.JobLabel, () => JobSchedule.Validate(spec, isClient: acceptNames));
+        Label(SpecRules.JobLabel, () => JobSchedule.Validate(spec, isClient));
     }
 
     private static void Label(SpecRule rule, Action validate)

@@ -143,7 +143,10 @@ public sealed class ControlSocketLock : IDisposable
         }
 
         // Linux would wait while the queue of the socket is full. Windows never waits, but reports the result only to a blocking call.
-        using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = OperatingSystem.IsWindows() };
+        using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
+        {
+            Blocking = OperatingSystem.IsWindows(),
+        };
         try
         {
             probe.Connect(endPoint);

@@ -80,7 +80,10 @@ internal static class CopiedFiles
             var parameters = new CopyToContainerParameters { Path = start + "/" };
             try
             {
-                await access.CallAsync((client, token) => client.Containers.ExtractArchiveToContainerAsync(container, parameters, archive, token), stop);
+                await access.CallAsync(
+                    (client, token) => client.Containers.ExtractArchiveToContainerAsync(container, parameters, archive, token),
+                    stop
+                );
             }
             catch (DockerApiException e)
             {

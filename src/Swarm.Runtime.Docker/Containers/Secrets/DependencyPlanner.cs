@@ -51,7 +51,8 @@ internal static class DependencyPlanner
         ByteString data
     )
     {
-        string? directory = context.SecretsDirectory is { } root && OperatingSystem.IsLinux() ? SecretsFiles.DirectoryOf(root, taskId) : null;
+        string? directory =
+            context.SecretsDirectory is { } root && OperatingSystem.IsLinux() ? SecretsFiles.DirectoryOf(root, taskId) : null;
         return new DependencyFile(
             directory is null ? null : Path.Combine(directory, index.ToString(CultureInfo.InvariantCulture)),
             Inside(target.Name, inside, what),

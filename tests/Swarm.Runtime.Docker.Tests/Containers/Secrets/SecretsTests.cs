@@ -47,7 +47,11 @@ public class SecretsTests
     [InlineData("/conf", false, "/run/secrets", "inside the mount at '/run/secrets'")]
     [InlineData("/run/secrets/key", false, "", "have the target '/run/secrets/key'")]
     public void Plan_EngineOnAnotherHostCannotCopyToTheTarget_IsRejected(string config, bool isReadOnly, string mount, string expected) =>
-        Assert.Contains(expected, Tasks.Rejection(WithCopies(config, isReadOnly, mount), directory: null).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            expected,
+            Tasks.Rejection(WithCopies(config, isReadOnly, mount), directory: null).Message,
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData("x", "/run/secrets/x")]
