@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Net;
+using System.Runtime.Versioning;
 using BenchmarkDotNet.Attributes;
 using Swarm.Networking.Dns;
 using Swarm.Networking.Internal;
@@ -9,6 +10,7 @@ namespace Swarm.Benchmarks;
 
 /// <summary>Measures how long it takes to respond to a DNS query about the names of a network, without sockets.</summary>
 [MemoryDiagnoser]
+[SupportedOSPlatform("linux")]
 public class DnsBenchmarks
 {
     private readonly byte[] _answer = new byte[4096];

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.Versioning;
 using Microsoft.Extensions.Logging;
 using Swarm.Runtime.Process;
 
@@ -8,6 +9,7 @@ namespace Swarmd;
 /// The processes of tasks on a node that was started with <c>--executor process</c> before, and now without it. The cluster replaces these
 /// tasks, but the processes would continue without control.
 /// </summary>
+[SupportedOSPlatform("linux")]
 internal static class OldProcesses
 {
     /// <summary>Gets the directory of the processes of a node.</summary>

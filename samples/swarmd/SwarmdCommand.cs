@@ -466,7 +466,7 @@ internal static partial class SwarmdCommand
             Creation.RequireNoCluster(parsed, stateDirectory);
         }
 
-        if (!executors.Contains(RuntimePlugins.Process))
+        if (OperatingSystem.IsLinux() && !executors.Contains(RuntimePlugins.Process))
         {
             await OldProcesses.EndAsync(stateDirectory, built.Services.GetRequiredService<ILogger<ProcessExecutor>>(), stop);
         }

@@ -2,6 +2,7 @@
 using System.Collections;
 using System.ComponentModel;
 using System.Reflection;
+using System.Runtime.Versioning;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
@@ -24,6 +25,7 @@ using Swarm.Runtime.Process;
 namespace Swarm.Architecture.Tests;
 
 /// <summary>Tests that a configuration can set the options of all packages.</summary>
+[SupportedOSPlatform("linux")]
 public sealed class OptionsTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("options-").FullName;

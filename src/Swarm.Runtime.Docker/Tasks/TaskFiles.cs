@@ -20,7 +20,7 @@ internal sealed class TaskFiles(string? given, bool engineIsHere, TaskSockets so
     {
         if (given is not null)
         {
-            return SecretsFiles.DirectoryOf(given, nodeId);
+            return DependencyPlanner.DirectoryOf(given, nodeId);
         }
 
         if (engineIsHere && nodeId.Length > 0)

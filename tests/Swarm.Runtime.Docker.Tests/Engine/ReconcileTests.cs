@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
+using System.Runtime.Versioning;
 using System.Text.Json;
 using Swarm.Api.Objects;
 
@@ -63,6 +64,7 @@ public sealed class ReconcileTests : IDisposable
     }
 
     [Fact]
+    [SupportedOSPlatform("linux")]
     public async Task Reconcile_FilesOfOldTasks_AreDeletedOthersStay()
     {
         string own = Path.Combine(_directory, "node"),
@@ -92,6 +94,7 @@ public sealed class ReconcileTests : IDisposable
     }
 
     [Fact]
+    [SupportedOSPlatform("linux")]
     public async Task Reconcile_FilesOfATaskThatIsBeingRun_Stay()
     {
         string file = Path.Combine(_directory, "node", "task1", "0");

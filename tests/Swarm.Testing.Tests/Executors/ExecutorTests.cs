@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.Versioning;
+
 namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>Runs the conformance cases for all executors of this repository.</summary>
 public sealed class ExecutorTests
 {
+    [SupportedOSPlatform("linux")]
     public static TheoryData<string> ProcessCases => ConformanceRun.Names(new ProcessTarget());
 
     public static TheoryData<string> InProcessCases => ConformanceRun.Names(new InProcessTarget());
@@ -13,6 +16,7 @@ public sealed class ExecutorTests
     [Theory]
     [Level(TestLevel.Long)]
     [MemberData(nameof(ProcessCases))]
+    [SupportedOSPlatform("linux")]
     public async Task Process_KeepsTheContract(string name)
     {
         using var target = new ProcessTarget();

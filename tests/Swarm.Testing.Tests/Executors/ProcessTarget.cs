@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using System.Runtime.Versioning;
 using System.Text;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
@@ -11,6 +12,7 @@ using Swarm.Runtime.Process;
 namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>The target for the process executor. The work is a shell script that writes its process id to a file.</summary>
+[SupportedOSPlatform("linux")]
 internal sealed class ProcessTarget : IExecutorConformanceTarget, IDisposable
 {
     private const string Controllers = "/sys/fs/cgroup/cgroup.controllers";

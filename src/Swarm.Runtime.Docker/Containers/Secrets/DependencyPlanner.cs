@@ -41,6 +41,14 @@ internal static class DependencyPlanner
         return files;
     }
 
+    /// <summary>Gets the directory for the files of a task.</summary>
+    /// <exception cref="TaskControllerException">The task id is not a valid directory name.</exception>
+    public static string DirectoryOf(string root, string taskId) =>
+        IsName(taskId) ? Path.Combine(root, taskId) : throw new TaskControllerException($"'{taskId}' is not a valid id");
+
+    /// <summary>Checks whether an id can be the name of a directory.</summary>
+    public static bool IsName(string id) => id.Length > 0 && id.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
+
     private static DependencyFile File(
         ContainerPlanContext context,
         string taskId,
@@ -51,8 +59,7 @@ internal static class DependencyPlanner
         ByteString data
     )
     {
-        string? directory =
-            context.SecretsDirectory is { } root && OperatingSystem.IsLinux() ? SecretsFiles.DirectoryOf(root, taskId) : null;
+        string? directory = context.SecretsDirectory is { } root ? DirectoryOf(root, taskId) : null;
         return new DependencyFile(
             directory is null ? null : Path.Combine(directory, index.ToString(CultureInfo.InvariantCulture)),
             Inside(target.Name, inside, what),

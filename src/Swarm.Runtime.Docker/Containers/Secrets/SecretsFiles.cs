@@ -19,18 +19,13 @@ internal static class SecretsFiles
     // The lock prevents the deletion of an empty directory between its creation and its first file.
     private static readonly Lock CreationLock = new();
 
-    /// <summary>Gets the directory for the files of a task.</summary>
-    /// <exception cref="TaskControllerException">The task id is not a valid directory name.</exception>
-    public static string DirectoryOf(string root, string taskId) =>
-        IsName(taskId) ? Path.Combine(root, taskId) : throw new TaskControllerException($"'{taskId}' is not a valid id");
-
     /// <summary>Finds a directory in memory for a node on this host. Returns null if there is none.</summary>
     /// <param name="nodeKey">A key that is unique on this host, for example the node id. It can contain letters, digits, '-' and
     /// '_'.</param>
     public static string? FindMemory(string nodeKey) =>
         new[] { "/run", "/dev/shm" }
             .Where(static root => LibC.FileSystemType(root) == Linux.TMPFS_MAGIC && LibC.access(root, WriteAndEnter) == 0)
-            .Select(root => DirectoryOf(root, $"swarm-docker-{LibC.geteuid()}-{nodeKey}"))
+            .Select(root => DependencyPlanner.DirectoryOf(root, $"swarm-docker-{LibC.geteuid()}-{nodeKey}"))
             .FirstOrDefault();
 
     /// <summary>Writes the files of a task. Deletes old files first. Does nothing if the list is empty.</summary>
@@ -47,7 +42,7 @@ internal static class SecretsFiles
             return;
         }
 
-        _ = DirectoryOf(root, taskId);
+        _ = DependencyPlanner.DirectoryOf(root, taskId);
         DirectoryHandle? own = null;
         try
         {
@@ -73,7 +68,7 @@ internal static class SecretsFiles
     /// <exception cref="TaskControllerException">The files cannot be deleted.</exception>
     public static void Delete(string root, string taskId)
     {
-        _ = DirectoryOf(root, taskId);
+        _ = DependencyPlanner.DirectoryOf(root, taskId);
         try
         {
             using DirectoryHandle? own = FindOwn(root);
@@ -99,7 +94,7 @@ internal static class SecretsFiles
 
             foreach (string name in Directory.GetDirectories(root).Select(static path => Path.GetFileName(path)))
             {
-                if (IsName(name) && FileStatus.Get(Path.Combine(root, name)).Kind == FileKind.Directory && !isKnown(name))
+                if (DependencyPlanner.IsName(name) && FileStatus.Get(Path.Combine(root, name)).Kind == FileKind.Directory && !isKnown(name))
                 {
                     own.Delete(name);
                 }
@@ -204,6 +199,4 @@ internal static class SecretsFiles
             return null;
         }
     }
-
-    private static bool IsName(string id) => id.Length > 0 && id.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #nullable disable warnings // The client's models have no nullable annotations, but almost all fields can be null.
-#pragma warning disable CA1416 // File modes. These tests run on Linux.
+using System.Runtime.Versioning;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -105,6 +105,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [SupportedOSPlatform("linux")]
     public void Write_ThenDeleteAndSweep_LeavesNothing()
     {
         string root = Path.Combine(Path.GetTempPath(), "swarm-" + Path.GetRandomFileName());
@@ -137,6 +138,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [SupportedOSPlatform("linux")]
     public void Write_IntoADirectoryOthersMayWrite_IsRejected()
     {
         string root = Directory.CreateTempSubdirectory("swarm-").FullName;
@@ -155,6 +157,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [SupportedOSPlatform("linux")]
     public void Write_OneFileCannotBeWritten_LeavesNoneAndSaysWhy()
     {
         string root = Path.Combine(Path.GetTempPath(), "swarm-" + Path.GetRandomFileName());
@@ -180,6 +183,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [SupportedOSPlatform("linux")]
     public void Write_DirectoryCannotBeMade_SaysWhy()
     {
         string file = Path.GetTempFileName();
@@ -206,6 +210,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [SupportedOSPlatform("linux")]
     public void FindMemory_GivesAPlaceOfThisNode()
     {
         if (SecretsFiles.FindMemory("node1") is { } place)
