@@ -95,7 +95,7 @@ public sealed class PlatformTests : IDisposable
             IJobQueue jobs = third.Services.GetRequiredService<IJobQueue>();
             Assert.Equal("sent 7", await jobs.RunAsync(new Mail(7), cancellationToken: Cancel).WaitAsync(TestLimits.Hang, Cancel));
             int reports = _running.Reports;
-            await jobs.TriggerAsync("report", cancellationToken: Cancel);
+            await jobs.TriggerAsync<Report>(Cancel);
             await WaitAsync("the report has run", () => _running.Reports > reports);
             await using (await second.Services.GetRequiredService<IClusterLocks>().AcquireAsync("import", Cancel))
             {
