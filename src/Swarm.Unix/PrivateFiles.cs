@@ -89,23 +89,8 @@ public static class PrivateFiles
     /// Renames a file. Windows rejects this while another program reads one of the files, for example a virus scanner. Then this method
     /// tries again for 2 seconds.
     /// </summary>
-    public static void Move(string from, string to, bool overwrite)
-    {
-        for (int attempt = 1; ; attempt++)
-        {
-            try
-            {
-                File.Move(from, to, overwrite);
-                return;
-            }
-            catch (Exception e) when (attempt < MaxMoveAttempts && OperatingSystem.IsWindows() && IsInUse(e))
-            {
-#pragma warning disable RS0030 // This class is the I/O adapter for files. Its callers block on the disk anyway.
-                Thread.Sleep(MoveDelayMilliseconds);
-#pragma warning restore RS0030
-            }
-        }
-    }
+    public static void Move(string from, string to, bool overwrite) =>
+        RetryWhileInUse(() => File.Move(from, to, overwrite), OperatingSystem.IsWindows() ? MaxMoveAttempts : 1);
 
     /// <summary>Makes new names in a directory durable. .NET has no API for this.</summary>
     /// <exception cref="IOException">The directory cannot be opened or flushed. <see cref="Exception.HResult"/> is the error number.</exception>
@@ -126,6 +111,24 @@ public static class PrivateFiles
             // On macOS, fsync leaves the data in the cache of the drive. .NET uses F_FULLFSYNC instead.
             using SafeFileHandle directory = MacOS.TryOpenDirectory(path);
             RandomAccess.FlushToDisk(directory.IsInvalid ? throw CreateSyncError(path) : directory);
+        }
+    }
+
+    internal static void RetryWhileInUse(Action change, int maxAttempts)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                change();
+                return;
+            }
+            catch (Exception e) when (attempt < maxAttempts && IsInUse(e))
+            {
+#pragma warning disable RS0030 // This class is the I/O adapter for files. Its callers block on the disk anyway.
+                Thread.Sleep(MoveDelayMilliseconds);
+#pragma warning restore RS0030
+            }
         }
     }
 

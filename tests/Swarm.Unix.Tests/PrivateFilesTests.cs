@@ -60,24 +60,42 @@ public sealed class PrivateFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task Move_AnotherProgramReadsTheTargetForAMoment_ReplacesIt()
+    public void Move_AnotherProgramReadsTheTargetForAMoment_ReplacesIt()
     {
         File.WriteAllText(At("new"), "new");
         File.WriteAllText(At("old"), "old");
-        Task moved;
-        using (File.OpenRead(At("old")))
-        {
-            moved = Task.Run(() => PrivateFiles.Move(At("new"), At("old"), overwrite: true));
+        using FileStream reader = File.OpenRead(At("old"));
 
-            // On Windows, the first attempts fail during this time.
-            await moved
-                .WaitAsync(TimeSpan.FromMilliseconds(200))
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        }
+        // Only Windows rejects the first attempt.
+        PrivateFiles.RetryWhileInUse(
+            () =>
+            {
+                using (reader)
+                {
+                    File.Move(At("new"), At("old"), overwrite: true);
+                }
+            },
+            maxAttempts: 2
+        );
 
-        await moved;
         PrivateFiles.SyncDirectory(_root);
         Assert.Equal("new", File.ReadAllText(At("old")));
+    }
+
+    [Theory]
+    [InlineData(0x80070020, 3)] // A sharing violation.
+    [InlineData(0x80070070, 1)] // A full disk.
+    public void Retry_ErrorStays_RepeatsOnlyIfTheFileIsInUse(uint error, int expected)
+    {
+        int attempts = 0;
+        void Fail()
+        {
+            attempts++;
+            throw new IOException("failed", unchecked((int)error));
+        }
+
+        Assert.Throws<IOException>(() => PrivateFiles.RetryWhileInUse(Fail, maxAttempts: 3));
+        Assert.Equal(expected, attempts);
     }
 
     // Windows uses the attributes. It must not treat the empty lock file of a control socket as a socket.
