@@ -40,23 +40,26 @@ public sealed class PrivateFilesTests : IDisposable
     [Fact]
     public void Restrict_FileThatAllCanRead_IsOnlyForItsOwner()
     {
-        File.WriteAllText(At("open"), "");
+        // Wine always adds the rules of the directory.
+        PrivateFiles.CreateDirectory(At("own"));
+        string path = At("own/open");
+        File.WriteAllText(path, "");
         if (OperatingSystem.IsWindows())
         {
-            var rules = new FileInfo(At("open")).GetAccessControl();
+            var rules = new FileInfo(path).GetAccessControl();
             rules.AddAccessRule(
                 new(new SecurityIdentifier(WellKnownSidType.WorldSid, null), FileSystemRights.Read, AccessControlType.Allow)
             );
-            new FileInfo(At("open")).SetAccessControl(rules);
+            new FileInfo(path).SetAccessControl(rules);
         }
         else
         {
-            File.SetUnixFileMode(At("open"), UnixFileMode.UserRead | UnixFileMode.OtherRead);
+            File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.OtherRead);
         }
 
-        Assert.False(IsPrivate(At("open")));
-        PrivateFiles.Restrict(At("open"));
-        Assert.True(IsPrivate(At("open")));
+        Assert.False(IsPrivate(path));
+        PrivateFiles.Restrict(path);
+        Assert.True(IsPrivate(path));
     }
 
     [Fact]
