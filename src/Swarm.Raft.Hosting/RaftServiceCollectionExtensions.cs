@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Swarm.Raft;
 using Swarm.Raft.Hosting;
+using Swarm.Unix.Internal;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -22,6 +23,7 @@ public static class RaftServiceCollectionExtensions
     /// <param name="configure">
     /// Sets the options. At least <see cref="RaftGroupOptions.Directory"/> is then required. Default: a group with only this member. Its log
     /// is in the directory <c>PROGRAM/raft-NAME</c> of the folder for local application data.
+    /// Each checkout has its own directory.
     /// </param>
     /// <returns>The builder, to add the state machine.</returns>
     /// <exception cref="ArgumentException">The name is not valid, or there is already a group with this name.</exception>
@@ -38,7 +40,7 @@ public static class RaftServiceCollectionExtensions
         {
             if (options.Directory.Length == 0)
             {
-                options.Directory = GetDefaultDirectory(name);
+                options.Directory = ApplicationFolders.GetDefault("raft-" + Uri.EscapeDataString(name));
             }
         };
         services.AddOptions<RaftGroupOptions>(name).Configure(configure).ValidateOnStart();
@@ -59,13 +61,6 @@ public static class RaftServiceCollectionExtensions
         );
         return new RaftGroupBuilder(services, name);
     }
-
-    private static string GetDefaultDirectory(string name) =>
-        Path.Combine(
-            Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
-            AppDomain.CurrentDomain.FriendlyName,
-            "raft-" + Uri.EscapeDataString(name)
-        );
 
     private static RaftGroup Create(IServiceProvider services, string name)
     {

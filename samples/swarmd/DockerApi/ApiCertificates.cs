@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarmd.DockerApi;
 
@@ -20,7 +21,7 @@ internal sealed class ApiCertificates
     private ApiCertificates(string directory)
     {
         string certificate = Path.Combine(directory, "cert.pem");
-        _own = X509Certificate2.CreateFromPemFile(certificate, Path.Combine(directory, "key.pem"));
+        _own = TlsKeys.Adopt(X509Certificate2.CreateFromPemFile(certificate, Path.Combine(directory, "key.pem")));
         _chain.ImportFromPemFile(certificate);
         _authorities.ImportFromPemFile(Path.Combine(directory, "ca.pem"));
     }
@@ -49,7 +50,7 @@ internal sealed class ApiCertificates
     {
         https.ServerCertificate = _own;
         https.ServerCertificateChain = _chain;
-        https.SslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13;
+        https.SslProtocols = TlsMaterial.Protocols;
         https.ClientCertificateMode = ClientCertificateMode.RequireCertificate;
         https.ClientCertificateValidation = (client, sent, _) => IsTrusted(client, sent);
     }

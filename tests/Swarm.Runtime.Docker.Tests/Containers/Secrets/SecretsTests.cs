@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #nullable disable warnings // The client's models have no nullable annotations, but almost all fields can be null.
-#pragma warning disable CA1416 // File modes. These tests run on Linux.
+using System.Runtime.Versioning;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -28,11 +28,28 @@ public class SecretsTests
         );
     }
 
-    [Fact]
-    public void Plan_EngineOnAnotherHost_IsRejected() =>
+    [Theory]
+    [InlineData(false, "", "/run/secrets")]
+    [InlineData(true, "", "/etc/app /run/secrets")]
+    [InlineData(false, "/run", "/run /run/secrets")]
+    [InlineData(false, "/etc/ap", "/etc/ap /run/secrets")]
+    public void Plan_EngineOnAnotherHost_MountsNoFiles(bool isReadOnly, string mount, string expected)
+    {
+        ContainerPlan plan = Tasks.Plan(WithCopies("/etc/app/conf", isReadOnly, mount), directory: null);
+
+        Assert.All(plan.Files, static file => Assert.Null(file.HostPath));
+        Assert.Equal(expected, string.Join(' ', plan.Create.HostConfig.Mounts.Select(static m => m.Target)));
+    }
+
+    [Theory]
+    [InlineData("/conf", true, "", "Use a target in a directory")]
+    [InlineData("/data/conf", false, "/data/", "inside the mount at '/data/'")]
+    [InlineData("/conf", false, "/run/secrets", "inside the mount at '/run/secrets'")]
+    [InlineData("/run/secrets/key", false, "", "have the target '/run/secrets/key'")]
+    public void Plan_EngineOnAnotherHostCannotCopyToTheTarget_IsRejected(string config, bool isReadOnly, string mount, string expected) =>
         Assert.Contains(
-            "the engine is on another host",
-            Tasks.Rejection(WithFiles("a", "b"), directory: null).Message,
+            expected,
+            Tasks.Rejection(WithCopies(config, isReadOnly, mount), directory: null).Message,
             StringComparison.Ordinal
         );
 
@@ -88,6 +105,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [SupportedOSPlatform("linux")]
     public void Write_ThenDeleteAndSweep_LeavesNothing()
     {
         string root = Path.Combine(Path.GetTempPath(), "swarm-" + Path.GetRandomFileName());
@@ -120,6 +138,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [SupportedOSPlatform("linux")]
     public void Write_IntoADirectoryOthersMayWrite_IsRejected()
     {
         string root = Directory.CreateTempSubdirectory("swarm-").FullName;
@@ -138,6 +157,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [SupportedOSPlatform("linux")]
     public void Write_OneFileCannotBeWritten_LeavesNoneAndSaysWhy()
     {
         string root = Path.Combine(Path.GetTempPath(), "swarm-" + Path.GetRandomFileName());
@@ -163,6 +183,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [SupportedOSPlatform("linux")]
     public void Write_DirectoryCannotBeMade_SaysWhy()
     {
         string file = Path.GetTempFileName();
@@ -189,6 +210,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [SupportedOSPlatform("linux")]
     public void FindMemory_GivesAPlaceOfThisNode()
     {
         if (SecretsFiles.FindMemory("node1") is { } place)
@@ -224,4 +246,16 @@ public class SecretsTests
                 }
             );
         });
+
+    private static Api.Objects.ClusterTask WithCopies(string config, bool isReadOnly, string tmpfs)
+    {
+        Api.Objects.ClusterTask task = WithFiles("key", config);
+        task.Spec.Container.ReadOnly = isReadOnly;
+        if (tmpfs.Length > 0)
+        {
+            task.Spec.Container.Mounts.Add(new Api.Mount { Type = Api.Mount.Types.Type.Tmpfs, Target = tmpfs });
+        }
+
+        return task;
+    }
 }
