@@ -39,6 +39,9 @@ internal sealed class CertificateRenewer(
     private bool _renewalRequested;
     private NodeRole? _role;
     private NodeRole? _roleSinceRequest;
+
+    // The role that the session had reported before the last renewal, if the new certificate has another one. The timer renews again.
+    private NodeRole? _deniedRole;
     private int _failures;
 
     // The newest root of the managers, while the certificate of this node does not belong to it.
@@ -79,7 +82,9 @@ internal sealed class CertificateRenewer(
         _renewalRequested = node.Certificate?.Status?.State == IssuanceStatus.Types.State.Rotate;
         _role = node.Role;
         _roleSinceRequest = node.Role;
-        if (IsRenewalNeeded())
+
+        // After a forced new cluster, two clusters can disagree about the role. Each renewal would then cause the next one.
+        if (IsRenewalNeeded() && node.Role != _deniedRole)
         {
             Renew();
         }
@@ -186,11 +191,11 @@ internal sealed class CertificateRenewer(
             _renewing = true;
             _renewalRequested = false;
             _roleSinceRequest = null;
-            _renewal = RenewAsync();
+            _renewal = RenewAsync(_role);
         }
     }
 
-    private async Task RenewAsync()
+    private async Task RenewAsync(NodeRole? expected)
     {
         try
         {
@@ -202,6 +207,7 @@ internal sealed class CertificateRenewer(
             }
 
             NodeCredentials renewed = await enroller.RenewAsync(Pick, credentials, new JoinOptions(), _stopping);
+            _deniedRole = expected == renewed.Role ? null : expected;
             if (IsOutdated(renewed))
             {
                 _renewalRequested = true;

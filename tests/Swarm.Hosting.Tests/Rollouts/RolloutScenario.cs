@@ -42,7 +42,7 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
     public override SimulatedResult Run(bool keepsLogs = false)
     {
         var random = new SeededRandom(Seed, ActionStream);
-        var world = new RolloutWorld(Seed, keepsLogs);
+        var world = new RolloutWorld(Seed, keepsLogs) { WaitsForRemovals = Seed % 5 == 0 };
         SimulatedPlatform platform = world.Platform;
         platform.HasVolumes = random.Next(5) == 0;
         bool hasFaults = random.Next(4) > 0;

@@ -252,6 +252,7 @@ public sealed class RolloutTests
 
         Kill(Platform.Pods.MinBy(static pod => $"{pod.Address}:", StringComparer.Ordinal)!);
 
+        _world.Until(() => Platform.IsRolledOut, "the others forget this pod");
         Settle();
     }
 

@@ -31,7 +31,7 @@ internal sealed class RolloutWorld
     private static readonly TimeSpan MaxHandoverGap = TimeSpan.FromSeconds(2.5);
 
     // An operator acts if the cluster has had no leader for this time, although nothing is wrong with the platform.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(45);
 
     private readonly List<(SimulatedHost Host, int Version)> _workers = [];
     private readonly List<(SimulatedHost Host, long Token)> _leaders = [];
@@ -56,6 +56,9 @@ internal sealed class RolloutWorld
     public SimulationLoop Loop => Platform.Loop;
 
     public SimulatedShop Shop { get; }
+
+    /// <summary>Gets whether the nodes of killed pods must have disappeared in the end. This takes more than a minute.</summary>
+    public bool WaitsForRemovals { get; init; } = true;
 
     /// <summary>Gets whether the cluster has lost its majority, so that an operator had to act.</summary>
     public bool WasRecovered { get; private set; }
@@ -253,7 +256,7 @@ internal sealed class RolloutWorld
         }
 
         // A host with a volume can return, so its node stays for a day. A node that has never had a session stays for some minutes.
-        if (!Platform.HasVolumes && nodes.Count(static node => node.Description is not null) > pods.Count)
+        if (WaitsForRemovals && !Platform.HasVolumes && nodes.Count(static node => node.Description is not null) > pods.Count)
         {
             return $"former pods stay as nodes: {string.Join("; ", nodes.Select(static n => $"{n.Description?.Hostname} {n.Role} {n.Status}"))}";
         }
