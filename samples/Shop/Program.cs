@@ -13,7 +13,9 @@ builder.Services.AddHealthChecks().AddSwarmNode();
 builder.Services.AddHttpClient().AddServiceDiscovery().AddSwarmEndpoints();
 
 // The address of a host that has gone does not respond at all. After this time, a request goes to the next owner of its tenant.
-builder.Services.ConfigureHttpClientDefaults(http => http.UseSocketsHttpHandler((handler, _) => handler.ConnectTimeout = TimeSpan.FromSeconds(2)));
+builder.Services.ConfigureHttpClientDefaults(http =>
+    http.UseSocketsHttpHandler((handler, _) => handler.ConnectTimeout = TimeSpan.FromSeconds(2))
+);
 
 // Otherwise each request writes several lines.
 builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning).AddFilter("System.Net.Http", LogLevel.Warning);

@@ -222,7 +222,11 @@ internal static partial class HostingLog
     )]
     public static partial void HandoverBegins(ILogger logger, string wait);
 
-    [LoggerMessage(EventId = 98, Level = LogLevel.Warning, Message = "this manager stops before another node has taken its place. {Result}")]
+    [LoggerMessage(
+        EventId = 98,
+        Level = LogLevel.Warning,
+        Message = "this manager stops before another node has taken its place. {Result}"
+    )]
     public static partial void HandoverIncomplete(ILogger logger, string result);
 
     [LoggerMessage(

@@ -49,7 +49,9 @@ public sealed class RolloutTests : IAsyncDisposable
         }
 
         string socket = Path.Combine(_home, $"{Replicas}", "swarm.sock");
-        await Eventually.TrueAsync("only the new hosts are nodes", async () => (await Swarmctl.RunAsync(socket, "node", "ls")).Rows.Count() == Replicas);
+        await Eventually.TrueAsync("only the new hosts are nodes", async () =>
+            (await Swarmctl.RunAsync(socket, "node", "ls")).Rows.Count() == Replicas
+        );
         Assert.Contains("needs no recovery", (await Swarmctl.RunAsync(socket, "cluster", "recover")).Error, StringComparison.Ordinal);
     }
 

@@ -147,7 +147,11 @@ internal sealed partial class BaseImageRegistry : IAsyncDisposable
     {
         string root = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", ".."));
         string[] folders = [Path.Combine(root, "host"), Path.Combine(root, "shared")];
-        foreach (string file in folders.SelectMany(static f => Directory.GetFiles(f, "*", SearchOption.AllDirectories)).Append(Path.Combine(root, "dotnet")))
+        foreach (
+            string file in folders
+                .SelectMany(static f => Directory.GetFiles(f, "*", SearchOption.AllDirectories))
+                .Append(Path.Combine(root, "dotnet"))
+        )
         {
             await AddFileAsync(writer, file, $"usr/share/dotnet/{Path.GetRelativePath(root, file)}");
         }

@@ -28,7 +28,8 @@ public static class PeerNodes
     public static bool IsHandingOver(this Node node) => node.IsPeer() && node.IsLeaving();
 
     /// <summary>Gets whether a node has announced that it stops or restarts, and has not returned since then.</summary>
-    public static bool HasAnnouncedStop(this Node node) => node.Status?.Message is StatusMarkers.NodeStopping or StatusMarkers.NodeRestarting;
+    public static bool HasAnnouncedStop(this Node node) =>
+        node.Status?.Message is StatusMarkers.NodeStopping or StatusMarkers.NodeRestarting;
 
     private static string? GetLabel(Node node) => node.Description?.Engine?.Labels.GetValueOrDefault(Label);
 }

@@ -35,7 +35,9 @@ internal static class ContainerStorage
             .OrderBy(static mount => mount.Place.Length)
             .LastOrDefault();
         return mount is not null
-            && (mount.Place == "/" || mount.Type == "tmpfs" || mount.Source.Contains("/kubernetes.io~empty-dir/", StringComparison.Ordinal));
+            && (
+                mount.Place == "/" || mount.Type == "tmpfs" || mount.Source.Contains("/kubernetes.io~empty-dir/", StringComparison.Ordinal)
+            );
     }
 
     private static Mount? Parse(string line)

@@ -187,7 +187,11 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
 
         if (!state.Peers.SequenceEqual(Peers) && DnsName is not null)
         {
-            return new(reply.Address, null, $"it has got other addresses from DNS ({Show(state.Peers)}). A cache of DNS can cause this for some time");
+            return new(
+                reply.Address,
+                null,
+                $"it has got other addresses from DNS ({Show(state.Peers)}). A cache of DNS can cause this for some time"
+            );
         }
 
         if (!state.Peers.SequenceEqual(Peers))

@@ -52,7 +52,11 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
     public Task<IReadOnlyList<PeerReply>> FindManagersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken) =>
         AskAsync(peers, WaitAfterManager, cancellationToken);
 
-    private async Task<IReadOnlyList<PeerReply>> AskAsync(IReadOnlyList<string> peers, TimeSpan afterManager, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<PeerReply>> AskAsync(
+        IReadOnlyList<string> peers,
+        TimeSpan afterManager,
+        CancellationToken cancellationToken
+    )
     {
         using var enough = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(enough.Token, cancellationToken);

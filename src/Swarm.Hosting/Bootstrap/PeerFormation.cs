@@ -163,7 +163,10 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
 
         string[] rejecting = [.. replies.Where(static r => r.IsMistake).Select(static r => r.Address)];
         IReadOnlyList<PeerReply> again = await _previousCalls.FindManagersAsync(rejecting, cancellationToken);
-        return [.. replies.Select(reply => again.FirstOrDefault(r => r.Address == reply.Address && r.State?.ClusterId.Length > 0) ?? reply)];
+        return
+        [
+            .. replies.Select(reply => again.FirstOrDefault(r => r.Address == reply.Address && r.State?.ClusterId.Length > 0) ?? reply),
+        ];
     }
 
     private async Task<string> WaitForOwnEntryAsync(CancellationToken cancellationToken)

@@ -27,13 +27,18 @@ public static class SwarmProbeEndpointExtensions
     /// <returns>A builder for both endpoints, for example to call <c>RequireHost</c>.</returns>
     /// <remarks>For alerts, use the complete health: <c>AddHealthChecks().AddSwarmNode()</c> and <c>MapHealthChecks</c>.</remarks>
     /// <exception cref="InvalidOperationException">The application has not called <c>AddSwarmNode</c>.</exception>
-    public static IEndpointConventionBuilder MapSwarmProbes(this IEndpointRouteBuilder endpoints, [StringSyntax("Route")] string prefix = "/health")
+    public static IEndpointConventionBuilder MapSwarmProbes(
+        this IEndpointRouteBuilder endpoints,
+        [StringSyntax("Route")] string prefix = "/health"
+    )
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         ArgumentNullException.ThrowIfNull(prefix);
         if (endpoints.ServiceProvider.GetService<IServiceProviderIsService>()?.IsService(typeof(NodeProbes)) == false)
         {
-            throw new InvalidOperationException("MapSwarmProbes needs a node. Call builder.Services.AddSwarmNode(…) before builder.Build().");
+            throw new InvalidOperationException(
+                "MapSwarmProbes needs a node. Call builder.Services.AddSwarmNode(…) before builder.Build()."
+            );
         }
 
         RouteGroupBuilder group = endpoints.MapGroup(prefix);
@@ -52,7 +57,9 @@ public static class SwarmProbeEndpointExtensions
         if (problem.Length == 0 && http.RequestServices.GetService<HealthCheckService>() is { } checks)
         {
             HealthReport report = await checks.CheckHealthAsync(check => check.Tags.Contains(probe), http.RequestAborted);
-            IEnumerable<string> failed = report.Entries.Where(static e => e.Value.Status == HealthStatus.Unhealthy).Select(static e => e.Key);
+            IEnumerable<string> failed = report
+                .Entries.Where(static e => e.Value.Status == HealthStatus.Unhealthy)
+                .Select(static e => e.Key);
             problem = string.Join("; ", failed.Select(static name => $"the health check '{name}' has failed"));
         }
 

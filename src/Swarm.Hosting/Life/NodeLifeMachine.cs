@@ -105,7 +105,8 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
 
     // An operator who removes a running node wants it to stay away. A program that starts again must find its cluster. So must an
     // ephemeral node after a partition.
-    private DateTimeOffset? JoinsAgainAt => _enter.HasPeers && (!_hadSession || _enter.IsEphemeral) && !IsLeaving ? _manager?.RemovalIsCertainAt : null;
+    private DateTimeOffset? JoinsAgainAt =>
+        _enter.HasPeers && (!_hadSession || _enter.IsEphemeral) && !IsLeaving ? _manager?.RemovalIsCertainAt : null;
 
     private bool IsLeaving => _call == UserCall.Leave;
 

@@ -229,7 +229,9 @@ internal sealed class ManagerRunner(
         {
             RemoteAddress = address.Listen,
             RemoteAddressSetting = RemoteAddressSetting,
-            RemoteServices = context.Peers is { } peers ? [.. manager.RemoteServices, peers.Serve(manager, () => IsDemoted)] : manager.RemoteServices,
+            RemoteServices = context.Peers is { } peers
+                ? [.. manager.RemoteServices, peers.Serve(manager, () => IsDemoted)]
+                : manager.RemoteServices,
             ControlSocketPath = context.ControlSocket is { Length: > 0 } socket ? socket : null,
             ControlSocketPathSetting = "--listen-control-api (in C#: SwarmNodeOptions.ListenControlApi)",
             LocalServices = manager.LocalServices,

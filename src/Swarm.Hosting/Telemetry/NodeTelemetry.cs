@@ -212,7 +212,9 @@ internal sealed class NodeTelemetry : IDisposable
             return "";
         }
 
-        return _context.ControlSocket is { Length: > 0 } socket ? $"{advice}. On this host: swarmctl --socket {socket} cluster recover" : advice;
+        return _context.ControlSocket is { Length: > 0 } socket
+            ? $"{advice}. On this host: swarmctl --socket {socket} cluster recover"
+            : advice;
     }
 
     private KeyValuePair<string, object?>[] NodeTags() =>

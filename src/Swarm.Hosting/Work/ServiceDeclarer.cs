@@ -152,7 +152,12 @@ internal sealed class ServiceDeclarer(
         }
     }
 
-    private async Task TakeOverAsync(ServiceOperations services, ServiceDeclaration declaration, Service stored, CancellationToken cancellationToken)
+    private async Task TakeOverAsync(
+        ServiceOperations services,
+        ServiceDeclaration declaration,
+        Service stored,
+        CancellationToken cancellationToken
+    )
     {
         try
         {

@@ -149,7 +149,9 @@ public sealed class PeersTests : IAsyncDisposable
         SwarmNode alone = Start(1, [], identity);
         await StartOf(alone);
         await alone.StopAsync();
-        SwarmNode withPeers = Start(1, Peers(2), identity);
+
+        // Without the announcement of a stop, this node stays the manager.
+        SwarmNode withPeers = Start(1, Peers(2), identity, configure: static options => options.StopTasksOnShutdown = false);
         await OneClusterAsync(alone, withPeers, Start(2, Peers(2)));
         await withPeers.StopAsync();
 

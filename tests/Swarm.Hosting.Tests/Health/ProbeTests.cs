@@ -45,7 +45,11 @@ public sealed class ProbeTests
     {
         await using WebApplication app = CreateBuilder().Build();
 
-        Assert.Contains("AddSwarmNode", Assert.Throws<InvalidOperationException>(() => app.MapSwarmProbes()).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "AddSwarmNode",
+            Assert.Throws<InvalidOperationException>(() => app.MapSwarmProbes()).Message,
+            StringComparison.Ordinal
+        );
     }
 
     private static WebApplicationBuilder CreateBuilder()

@@ -8,5 +8,10 @@ public sealed class RolloutSimulationTests
 {
     [Fact]
     public void RandomActions_KeepTheCluster_OrSayHowToRecoverIt() =>
-        SimulatedScenarios.AssertPass<RolloutAction>(fast: 3, all: 300, static seed => new RolloutScenario(seed), failedBefore: [126, 361, 390]);
+        SimulatedScenarios.AssertPass<RolloutAction>(
+            fast: 3,
+            all: 300,
+            static seed => new RolloutScenario(seed),
+            failedBefore: [126, 361, 390]
+        );
 }

@@ -168,7 +168,9 @@ public sealed class RolloutTests
         _world.RunFor(TimeSpan.FromMinutes(3));
 
         Assert.Null(_world.Leader);
-        Assert.All(Platform.Pods, static pod => Assert.Contains("start all other hosts again", pod.Health.Description, StringComparison.Ordinal));
+        Assert.All(Platform.Pods, static pod =>
+            Assert.Contains("start all other hosts again", pod.Health.Description, StringComparison.Ordinal)
+        );
         Settle();
     }
 
@@ -177,7 +179,9 @@ public sealed class RolloutTests
     {
         Platform.HasVolumes = true;
         Start(replicas: 5);
-        while (_world.Voters.FirstOrDefault(static pod => pod.Name is "pod-1" or "pod-2") is { } voter && _world.Voters.Count(IsRemoved) < 2)
+        while (
+            _world.Voters.FirstOrDefault(static pod => pod.Name is "pod-1" or "pod-2") is { } voter && _world.Voters.Count(IsRemoved) < 2
+        )
         {
             Change(() => Platform.Delete(voter));
         }
@@ -288,7 +292,11 @@ public sealed class RolloutTests
         Start(replicas: 5);
         SimulatedPod worker = Platform.Pods.Except(_world.Voters).First();
 
-        IReadOnlyList<Node> nodes = _world.Loop.Run(worker.Host!.Create("caller"), () => worker.Node.Client.Nodes.ListAsync(), SimulatedPlatform.Grace);
+        IReadOnlyList<Node> nodes = _world.Loop.Run(
+            worker.Host!.Create("caller"),
+            () => worker.Node.Client.Nodes.ListAsync(),
+            SimulatedPlatform.Grace
+        );
 
         Assert.Equal(5, nodes.Count);
     }

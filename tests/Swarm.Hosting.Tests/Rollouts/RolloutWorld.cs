@@ -209,7 +209,9 @@ internal sealed class RolloutWorld
     {
         Require(_wasAtRisk, "the cluster has lost its leader, although a majority has lived until each handover had ended");
         SimulatedPod[] pods = [.. Platform.Active.Where(static pod => pod.Runs)];
-        SimulatedPod? survivor = pods.FirstOrDefault(static pod => pod.Health.Description?.Contains("cluster recover", StringComparison.Ordinal) == true && pod.Node.Manager is not null);
+        SimulatedPod? survivor = pods.FirstOrDefault(static pod =>
+            pod.Health.Description?.Contains("cluster recover", StringComparison.Ordinal) == true && pod.Node.Manager is not null
+        );
         WasRecovered = true;
         _term = 0;
         if (survivor is not null)
@@ -222,7 +224,9 @@ internal sealed class RolloutWorld
         foreach (SimulatedPod pod in pods)
         {
             string advice = pod.Health.Description ?? "";
-            bool explains = advice.Contains(PeerFormation.IfAllManagersAreLost, StringComparison.Ordinal) || advice.Contains("a new cluster needs", StringComparison.Ordinal);
+            bool explains =
+                advice.Contains(PeerFormation.IfAllManagersAreLost, StringComparison.Ordinal)
+                || advice.Contains("a new cluster needs", StringComparison.Ordinal);
             Require(pod.Health.Status == HealthStatus.Unhealthy && explains, $"all managers are lost, but {pod.Name} says: {advice}");
         }
 
@@ -250,7 +254,10 @@ internal sealed class RolloutWorld
     {
         List<SimulatedPod> pods = Platform.Pods;
         Node[] nodes = [.. leader.Writer.Committed.All<Node>()];
-        if (pods.Find(pod => !nodes.Any(node => node.Id == pod.Node.NodeId && node.Status?.State == NodeStatus.Types.State.Ready)) is { } missing)
+        if (
+            pods.Find(pod => !nodes.Any(node => node.Id == pod.Node.NodeId && node.Status?.State == NodeStatus.Types.State.Ready)) is
+            { } missing
+        )
         {
             return $"{missing.Name} is not a ready node";
         }
@@ -277,7 +284,9 @@ internal sealed class RolloutWorld
         if (_workers.Count != Replicas || _workers.Exists(worker => worker.Version != Platform.Template.Version))
         {
             // With volumes, a host of a newer version can return. So only an operator can bring its work back to the older version.
-            bool isRolledBack = Platform.HasVolumes && state.GetByName<Service>("web")?.Spec.Annotations.Labels[ServiceDeclaration.Label][0] > '0' + Platform.Template.Version;
+            bool isRolledBack =
+                Platform.HasVolumes
+                && state.GetByName<Service>("web")?.Spec.Annotations.Labels[ServiceDeclaration.Label][0] > '0' + Platform.Template.Version;
             if (!isRolledBack)
             {
                 return $"{_workers.Count} replicas run: {string.Join("; ", state.All<ClusterTask>().Where(static t => t.DesiredState <= TaskState.Running).Select(static t => t.Status))}";

@@ -93,7 +93,8 @@ internal sealed class SimulatedPlatform : ILinkPolicy
     /// <summary>Gets the pods that the platform has not deleted.</summary>
     public IEnumerable<SimulatedPod> Active => Pods.Where(static pod => !pod.IsDeleted);
 
-    public bool IsRolledOut => Pods.Count == Replicas && Pods.TrueForAll(pod => pod is { IsReady: true, IsDeleted: false } && pod.Template == Template);
+    public bool IsRolledOut =>
+        Pods.Count == Replicas && Pods.TrueForAll(pod => pod is { IsReady: true, IsDeleted: false } && pod.Template == Template);
 
     public void Note(string text) => _history.Add($"{Loop.Now:HH:mm:ss.fff} {text}");
 
@@ -243,9 +244,10 @@ internal sealed class SimulatedPlatform : ILinkPolicy
         int needed = Replicas - (Replicas / 4);
         foreach (SimulatedPod pod in Active.Reverse().OrderBy(static pod => pod.IsReady).ToArray())
         {
-            bool isSurplus = pod.Template == Template
-                ? Active.Count(other => other.Template == Template) > Replicas
-                : !pod.IsReady || Active.Count(static other => other.IsReady) > needed;
+            bool isSurplus =
+                pod.Template == Template
+                    ? Active.Count(other => other.Template == Template) > Replicas
+                    : !pod.IsReady || Active.Count(static other => other.IsReady) > needed;
             if (isSurplus)
             {
                 Delete(pod);
@@ -266,12 +268,17 @@ internal sealed class SimulatedPlatform : ILinkPolicy
         }
 
         // An operator must delete a pod whose version cannot start: Kubernetes waits for it forever.
-        foreach (SimulatedPod pod in Pods.Where(pod => !names.Contains(pod.Name) || (pod.Template.CrashesAtStart && pod.Template != Template)))
+        foreach (
+            SimulatedPod pod in Pods.Where(pod => !names.Contains(pod.Name) || (pod.Template.CrashesAtStart && pod.Template != Template))
+        )
         {
             Delete(pod);
         }
 
-        if (Pods.TrueForAll(static pod => pod.IsReady) && Pods.Where(pod => pod.Template != Template).MaxBy(static pod => pod.Name) is { } old)
+        if (
+            Pods.TrueForAll(static pod => pod.IsReady)
+            && Pods.Where(pod => pod.Template != Template).MaxBy(static pod => pod.Name) is { } old
+        )
         {
             Delete(old);
         }
@@ -279,7 +286,10 @@ internal sealed class SimulatedPlatform : ILinkPolicy
 
     private void Create(string name, MachineDirectory directory)
     {
-        string[] free = [.. Enumerable.Range(1, Addresses + Pods.Count).Select(static i => $"10.0.0.{i}").Where(a => !_byAddress.ContainsKey(a))];
+        string[] free =
+        [
+            .. Enumerable.Range(1, Addresses + Pods.Count).Select(static i => $"10.0.0.{i}").Where(a => !_byAddress.ContainsKey(a)),
+        ];
         string address = free[_random.Next(free.Length)];
         var pod = new SimulatedPod(name, IPAddress.Parse(address), Template, directory)
         {

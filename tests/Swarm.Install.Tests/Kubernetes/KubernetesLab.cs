@@ -12,7 +12,12 @@ internal sealed class KubernetesLab : IAsyncDisposable
     private KubernetesLab()
     {
         // Each request has its own connection, so the service selects a pod each time.
-        var handler = new SocketsHttpHandler { ConnectCallback = ConnectAsync, PooledConnectionLifetime = TimeSpan.Zero, UseProxy = false };
+        var handler = new SocketsHttpHandler
+        {
+            ConnectCallback = ConnectAsync,
+            PooledConnectionLifetime = TimeSpan.Zero,
+            UseProxy = false,
+        };
         Http = new HttpClient(handler) { Timeout = TimeSpan.FromSeconds(60) };
     }
 
@@ -41,12 +46,17 @@ internal sealed class KubernetesLab : IAsyncDisposable
 
     /// <summary>Runs a command of <c>eng/kube-lab.sh</c>.</summary>
     public Task<ToolResult> ControlAsync(params string[] arguments) =>
-        Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "kube-lab.sh"), new Dictionary<string, string> { ["LAB"] = Folder }, arguments);
+        Tool.RunLongProgramAsync(
+            Path.Combine(Tool.Root, "eng", "kube-lab.sh"),
+            new Dictionary<string, string> { ["LAB"] = Folder },
+            arguments
+        );
 
     /// <summary>Runs shell commands in the lab. They must succeed.</summary>
     public async Task<string> RunAsync(string script) => (await ControlAsync("run", "bash", "-euc", script)).Succeeded().Output.Trim();
 
-    public async Task<Uri> GetServiceAsync(string name) => new($"http://{await RunAsync($"kubectl get service {name} -o jsonpath={{.spec.clusterIP}}")}/");
+    public async Task<Uri> GetServiceAsync(string name) =>
+        new($"http://{await RunAsync($"kubectl get service {name} -o jsonpath={{.spec.clusterIP}}")}/");
 
     public async ValueTask DisposeAsync()
     {
@@ -62,7 +72,9 @@ internal sealed class KubernetesLab : IAsyncDisposable
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
         string network = $"/proc/{(await File.ReadAllTextAsync(Path.Combine(Folder, "pid"), cancellationToken)).Trim()}/ns/net";
-        Socket socket = NamespaceThread.RunIn(network, static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+        Socket socket = NamespaceThread.RunIn(network, static () =>
+            new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+        );
         try
         {
             await socket.ConnectAsync(context.DnsEndPoint, cancellationToken);

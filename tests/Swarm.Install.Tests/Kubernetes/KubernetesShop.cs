@@ -54,17 +54,28 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
         get
         {
             string page = File.ReadAllText(Path.Combine(Tool.Root, "docs", "kubernetes.md"));
-            IEnumerable<string> others = Deployment.Split("---\n").Where(static part => !part.Contains("kind: Deployment", StringComparison.Ordinal));
+            IEnumerable<string> others = Deployment
+                .Split("---\n")
+                .Where(static part => !part.Contains("kind: Deployment", StringComparison.Ordinal));
             IEnumerable<string> volumes = Enumerable
                 .Range(0, 5)
-                .Select(static i => $$$"""
-                    apiVersion: v1
-                    kind: PersistentVolume
-                    metadata: {name: volume-{{{i}}}}
-                    spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /var/lib/volume-{{{i}}}, type: DirectoryOrCreate}}
+                .Select(static i =>
+                    $$$"""
+                        apiVersion: v1
+                        kind: PersistentVolume
+                        metadata: {name: volume-{{{i}}}}
+                        spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /var/lib/volume-{{{i}}}, type: DirectoryOrCreate}}
 
-                    """);
-            return string.Join("---\n", [.. volumes, .. others, StatefulSetOfPage().Match(page).Groups[1].Value.Replace("my-app", "dns-name", StringComparison.Ordinal)]);
+                        """
+                );
+            return string.Join(
+                "---\n",
+                [
+                    .. volumes,
+                    .. others,
+                    StatefulSetOfPage().Match(page).Groups[1].Value.Replace("my-app", "dns-name", StringComparison.Ordinal),
+                ]
+            );
         }
     }
 
@@ -74,8 +85,17 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
         var shop = new KubernetesShop(await KubernetesLab.StartAsync(), tenants);
         try
         {
-            (await shop.Lab.ControlAsync("image", "shop", Path.GetDirectoryName(Tool.Path("Shop"))!, Path.GetDirectoryName(Tool.Path("swarmctl"))!)).Succeeded();
-            manifest = manifest.Replace("image: dns-name:1.0.0", Image, StringComparison.Ordinal).Replace("dns-name", "shop", StringComparison.Ordinal);
+            (
+                await shop.Lab.ControlAsync(
+                    "image",
+                    "shop",
+                    Path.GetDirectoryName(Tool.Path("Shop"))!,
+                    Path.GetDirectoryName(Tool.Path("swarmctl"))!
+                )
+            ).Succeeded();
+            manifest = manifest
+                .Replace("image: dns-name:1.0.0", Image, StringComparison.Ordinal)
+                .Replace("dns-name", "shop", StringComparison.Ordinal);
             await shop.Lab.RunAsync(
                 $"kubectl create secret generic shop --from-literal Swarm__Secret=$(openssl rand -hex 32)\nkubectl apply --filename - <<'END'\n{manifest}END"
             );
@@ -94,7 +114,10 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
     {
         await WaitForPodsAsync(pods);
         await UntilAsync("the service responds", async () => await GetAsync("health") == "Healthy");
-        using HttpResponseMessage response = await Lab.Http.PutAsJsonAsync(new Uri(_service, "tenants"), Enumerable.Range(0, _tenants).Select(static i => $"tenant-{i}"));
+        using HttpResponseMessage response = await Lab.Http.PutAsJsonAsync(
+            new Uri(_service, "tenants"),
+            Enumerable.Range(0, _tenants).Select(static i => $"tenant-{i}")
+        );
         response.EnsureSuccessStatusCode();
         await WaitForTenantsAsync();
         _opened = Stopwatch.GetTimestamp();
@@ -119,7 +142,14 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
     public async Task<string[]> GetPodsAsync() => (await Lab.RunAsync("kubectl get pods -o jsonpath={..metadata.name}")).Split(' ');
 
     /// <summary>Gets the last pod that has started to lead.</summary>
-    public string FindLeader() => WithOutput(static output => output.Log.Order(StringComparer.Ordinal).Last(static line => line.Contains("started leading", StringComparison.Ordinal)).Split(' ')[1].TrimEnd(':'));
+    public string FindLeader() =>
+        WithOutput(static output =>
+            output
+                .Log.Order(StringComparer.Ordinal)
+                .Last(static line => line.Contains("started leading", StringComparison.Ordinal))
+                .Split(' ')[1]
+                .TrimEnd(':')
+        );
 
     public Task<string> SwarmctlAsync(string pod, string arguments) =>
         Lab.RunAsync($"kubectl exec {pod} -- /usr/share/dotnet/dotnet /app/1/swarmctl.dll --socket /home/app/swarm/swarm.sock {arguments}");
@@ -171,16 +201,21 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
     {
         _customers.Dispose();
         _reading.Dispose();
-        await Task.WhenAll(_read, _requests).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Task.WhenAll(_read, _requests)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         string logs = Directory.CreateDirectory(Path.Combine(Tool.Root, "artifacts", "test-logs")).FullName;
-        await File.WriteAllLinesAsync(Path.Combine(logs, $"Kubernetes-{TestContext.Current.TestMethod?.MethodName}.log"), _output.Log.Concat(FailedRequests).Order(StringComparer.Ordinal));
+        await File.WriteAllLinesAsync(
+            Path.Combine(logs, $"Kubernetes-{TestContext.Current.TestMethod?.MethodName}.log"),
+            _output.Log.Concat(FailedRequests).Order(StringComparer.Ordinal)
+        );
         _output.Dispose();
         await Lab.DisposeAsync();
     }
 
     private string LastLog => WithOutput(static output => string.Join('\n', output.Log.TakeLast(60)));
 
-    private Task WaitForTenantsAsync() => UntilAsync("all tenants run", () => Task.FromResult(WithOutput(static output => output.Tenants) == _tenants));
+    private Task WaitForTenantsAsync() =>
+        UntilAsync("all tenants run", () => Task.FromResult(WithOutput(static output => output.Tenants) == _tenants));
 
     private T WithOutput<T>(Func<PodOutput, T> read)
     {
@@ -246,7 +281,9 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
         {
-            FailedRequests.Enqueue($"{DateTime.UtcNow:HH:mm:ss.fff} {method} {path} of {sent:HH:mm:ss.fff} failed: {e.Message} {e.InnerException?.Message}");
+            FailedRequests.Enqueue(
+                $"{DateTime.UtcNow:HH:mm:ss.fff} {method} {path} of {sent:HH:mm:ss.fff} failed: {e.Message} {e.InnerException?.Message}"
+            );
             return false;
         }
     }

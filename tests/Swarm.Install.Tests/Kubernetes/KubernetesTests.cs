@@ -36,7 +36,9 @@ public sealed class KubernetesTests
         await shop.OpenAsync();
 
         await shop.Lab.RunAsync("kubectl set env deployment/shop Swarm__NoSuchKey=1");
-        await shop.UntilAsync("the new version has crashed", () => Task.FromResult(shop.Log.Contains("'Swarm:NoSuchKey' is unknown", StringComparison.Ordinal)));
+        await shop.UntilAsync("the new version has crashed", () =>
+            Task.FromResult(shop.Log.Contains("'Swarm:NoSuchKey' is unknown", StringComparison.Ordinal))
+        );
         await shop.ChangeAsync($"kubectl rollout undo deployment/shop && {Wait}");
 
         string[] before = await shop.GetPodsAsync();
@@ -68,7 +70,14 @@ public sealed class KubernetesTests
 
         string leaving = shop.FindLeader();
         await shop.Lab.RunAsync($"kubectl delete pod --wait=false {leaving}");
-        await shop.UntilAsync("the handover begins", () => Task.FromResult(shop.Log.Split('\n').Any(line => line.Contains(leaving, StringComparison.Ordinal) && line.Contains("this manager stops", StringComparison.Ordinal))));
+        await shop.UntilAsync("the handover begins", () =>
+            Task.FromResult(
+                shop.Log.Split('\n')
+                    .Any(line =>
+                        line.Contains(leaving, StringComparison.Ordinal) && line.Contains("this manager stops", StringComparison.Ordinal)
+                    )
+            )
+        );
         await shop.KillAsync(leaving);
         await shop.WaitForPodsAsync(3);
         await AssertNodesAsync(shop, 3);
@@ -76,7 +85,9 @@ public sealed class KubernetesTests
         // Only the leader is sure to have each accepted order.
         string survivor = shop.FindLeader();
         await shop.KillAsync([.. (await shop.GetPodsAsync()).Except([survivor])]);
-        await shop.UntilAsync("the log says what to do", () => Task.FromResult(shop.Log.Contains("run 'swarmctl cluster recover'", StringComparison.Ordinal)));
+        await shop.UntilAsync("the log says what to do", () =>
+            Task.FromResult(shop.Log.Contains("run 'swarmctl cluster recover'", StringComparison.Ordinal))
+        );
         Assert.Equal("Unhealthy", await shop.GetFromPodAsync(survivor, "health"));
         Assert.Equal("ready\n", await shop.GetFromPodAsync(survivor, "health/ready"));
         Assert.Contains("has a leader again", await shop.SwarmctlAsync(survivor, "cluster recover"), StringComparison.Ordinal);
@@ -92,7 +103,9 @@ public sealed class KubernetesTests
     [Fact]
     public async Task StatefulSet_ShrinksFromFiveToThree_RollsOut_AndSurvivesTheLossOfAllPods()
     {
-        await using KubernetesShop shop = await KubernetesShop.StartAsync(KubernetesShop.StatefulSet.Replace("replicas: 3", "replicas: 5", StringComparison.Ordinal));
+        await using KubernetesShop shop = await KubernetesShop.StartAsync(
+            KubernetesShop.StatefulSet.Replace("replicas: 3", "replicas: 5", StringComparison.Ordinal)
+        );
         await shop.OpenAsync(pods: 5);
 
         await shop.ChangeAsync("kubectl scale statefulset/shop --replicas 3");
@@ -108,13 +121,21 @@ public sealed class KubernetesTests
     [Fact]
     public async Task StatefulSet_StartsItsPodsInOrder_TheProbeNamesTheSetting()
     {
-        await using KubernetesShop shop = await KubernetesShop.StartAsync(KubernetesShop.StatefulSet.Replace("Parallel", "OrderedReady", StringComparison.Ordinal));
+        await using KubernetesShop shop = await KubernetesShop.StartAsync(
+            KubernetesShop.StatefulSet.Replace("Parallel", "OrderedReady", StringComparison.Ordinal)
+        );
 
-        await shop.UntilAsync("the first pod waits", () => Task.FromResult(shop.Log.Contains("podManagementPolicy", StringComparison.Ordinal)));
+        await shop.UntilAsync("the first pod waits", () =>
+            Task.FromResult(shop.Log.Contains("podManagementPolicy", StringComparison.Ordinal))
+        );
 
-        await shop.UntilAsync("the probe says why", async () => (await shop.GetFromPodAsync("shop-0", "health/ready")).Contains("'podManagementPolicy: Parallel'", StringComparison.Ordinal));
+        await shop.UntilAsync("the probe says why", async () =>
+            (await shop.GetFromPodAsync("shop-0", "health/ready")).Contains("'podManagementPolicy: Parallel'", StringComparison.Ordinal)
+        );
     }
 
     private static Task AssertNodesAsync(KubernetesShop shop, int count) =>
-        shop.UntilAsync("only the present pods are nodes", async () => (await shop.SwarmctlAsync(shop.FindLeader(), "node ls --quiet")).Split('\n').Length == count);
+        shop.UntilAsync("only the present pods are nodes", async () =>
+            (await shop.SwarmctlAsync(shop.FindLeader(), "node ls --quiet")).Split('\n').Length == count
+        );
 }

@@ -33,7 +33,8 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
     {
         string app = await CreateImageAsync("Composed");
         await using DockerMachines machines = await DockerMachines.StartAsync(1, app);
-        const string Ready = "for port in 5001 5002 5003; do curl --fail --silent --retry 200 --retry-delay 1 --retry-all-errors localhost:$port/health/ready; done";
+        const string Ready =
+            "for port in 5001 5002 5003; do curl --fail --silent --retry 200 --retry-delay 1 --retry-all-errors localhost:$port/health/ready; done";
 
         ToolResult result = await machines.RunAsync(
             "node-1",
@@ -72,8 +73,13 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
             "three hosts are healthy, and each runs a copy",
             async () =>
                 FindHosts(app) is { Length: 3 } hosts
-                && (await Task.WhenAll(hosts.Select(host => PackedPackages.GetAsync(http, $"{host}/health")))).All(static h => h == "Healthy")
-                && Regex.Matches(await PackedPackages.GetAsync(http, hosts[0]), @"is Running on node (\w+)").DistinctBy(static m => m.Value).Count() == 3,
+                && (await Task.WhenAll(hosts.Select(host => PackedPackages.GetAsync(http, $"{host}/health")))).All(static h =>
+                    h == "Healthy"
+                )
+                && Regex
+                    .Matches(await PackedPackages.GetAsync(http, hosts[0]), @"is Running on node (\w+)")
+                    .DistinctBy(static m => m.Value)
+                    .Count() == 3,
             () => Task.FromResult(appHost.Output)
         );
 

@@ -14,7 +14,10 @@ public sealed class TemplateTests(PackedPackages packages)
     {
         string app = await packages.CreateApplicationAsync(Name);
 
-        ToolResult tests = await packages.RunAsync("cd \"$0\" && dotnet build -p:TreatWarningsAsErrors=true && dotnet test --no-build", app);
+        ToolResult tests = await packages.RunAsync(
+            "cd \"$0\" && dotnet build -p:TreatWarningsAsErrors=true && dotnet test --no-build",
+            app
+        );
         Assert.Contains("succeeded: 3", tests.Output, StringComparison.Ordinal);
 
         string url = $"http://127.0.0.1:{TestPorts.Take()}/";
@@ -35,8 +38,15 @@ public sealed class TemplateTests(PackedPackages packages)
         );
 
         await Eventually.TrueAsync("the host is ready", async () => await PackedPackages.GetAsync(http, $"{url}health/ready") == "ready\n");
-        Assert.Contains("image: my-shop:1.0.0", await File.ReadAllTextAsync(Path.Combine(app, "kubernetes.yaml"), TestContext.Current.CancellationToken), StringComparison.Ordinal);
-        Assert.Matches("^Swarm__Secret=[0-9a-f]{32}$", await File.ReadAllTextAsync(Path.Combine(app, "secret.env"), TestContext.Current.CancellationToken));
+        Assert.Contains(
+            "image: my-shop:1.0.0",
+            await File.ReadAllTextAsync(Path.Combine(app, "kubernetes.yaml"), TestContext.Current.CancellationToken),
+            StringComparison.Ordinal
+        );
+        Assert.Matches(
+            "^Swarm__Secret=[0-9a-f]{32}$",
+            await File.ReadAllTextAsync(Path.Combine(app, "secret.env"), TestContext.Current.CancellationToken)
+        );
         Assert.Equal(0, await node.StopAsync());
     }
 }

@@ -249,7 +249,11 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             Outputs.Add(_inFlight);
         }
 
-        bool hasDelay = _awaySince.Count + _stoppingSince.Count > 0 || _improvableSince is not null || _replacedId is not null || _pauses.Next is not null;
+        bool hasDelay =
+            _awaySince.Count + _stoppingSince.Count > 0
+            || _improvableSince is not null
+            || _replacedId is not null
+            || _pauses.Next is not null;
         bool isIdle = _inFlight is null && !hasDelay && now >= _reportsFrom;
         NextTimer = isIdle ? null : now + CheckInterval;
     }
