@@ -126,34 +126,42 @@ need_prometheus() {
   return 1
 }
 
-# need_current_docker: downloads a current Docker Engine, the docker command and its plugins to artifacts/tools/docker, from Debian's release "forky". It does
-# not install them. eng/engine.sh uses this engine, and tests of builds use its plugins.
-need_current_docker() {
-  local folder=$PWD/artifacts/tools/docker keyring=/usr/share/keyrings/debian-archive-keyring.gpg mirror packages
-  [ -x "$folder/usr/sbin/dockerd" ] && return 0
+# unpack_debian FOLDER RELEASE download|install PACKAGE...: unpacks the folder usr of packages of another Debian release into FOLDER. It installs nothing on
+# this machine. With "install", it also unpacks all packages that they depend on.
+unpack_debian() {
+  local folder=$1 release=$2 keyring=/usr/share/keyrings/debian-archive-keyring.gpg mirror
+  shift 2
   if ! command -v apt-get >/dev/null 2>&1; then
-    echo "Error: the tests need apt-get, to download a current Docker Engine." >&2
+    echo "Error: the tests need apt-get, to download: ${*:2}" >&2
     return 1
   fi
   [ -e $keyring ] || need debian-archive-keyring $keyring || return 1
-  echo "Downloading: a current Docker Engine"
-  # The programs need the newer C library, too.
-  packages=(docker.io docker-cli docker-buildx docker-compose containerd runc tini-static libc6 libseccomp2)
   # shellcheck disable=SC2016 # apt-get replaces this variable.
   debian_mirror() { apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Label: Debian' 2>/dev/null | head -n 1; }
   mirror=$(debian_mirror)
   [ -n "$mirror" ] || { apt-get update -qq >/dev/null 2>&1; mirror=$(debian_mirror); }
   (
-    rm -rf "$folder" && mkdir -p "$folder/new" && cd "$folder/new" || exit 1
-    echo "deb [signed-by=$keyring] ${mirror:-http://deb.debian.org/debian} forky main" >sources.list
+    rm -rf "$folder" && mkdir -p "$folder/new" && cd "$folder/new" && touch status || exit 1
+    echo "deb [signed-by=$keyring] ${mirror:-http://deb.debian.org/debian} $release main" >sources.list
     # With its own lists, apt-get does not offer packages of this release to other programs.
-    own=(-qq -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::SourceParts=/dev/null -o "Dir::State=$PWD" -o "Dir::Cache=$PWD" -o APT::Sandbox::User=root)
-    apt-get "${own[@]}" update && apt-get "${own[@]}" download "${packages[@]}" || exit 1
+    own=(-qq -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::SourceParts=/dev/null -o "Dir::State=$PWD" -o "Dir::State::status=$PWD/status"
+      -o "Dir::Cache=$PWD" -o "Dir::Cache::archives=$PWD" -o APT::Sandbox::User=root)
+    apt-get "${own[@]}" update && apt-get "${own[@]}" --download-only --no-install-recommends "$@" || exit 1
     for package in *.deb; do dpkg-deb -x "$package" . || exit 1; done
     mv usr .. && rm -rf "$folder/new"
   ) >/dev/null 2>&1 && return 0
-  echo "Error: apt-get could not download: ${packages[*]}" >&2
+  echo "Error: apt-get could not download: ${*:2}" >&2
   return 1
+}
+
+# need_current_docker: downloads a current Docker Engine, the docker command and its plugins to artifacts/tools/docker, from Debian's release "forky". It does
+# not install them. eng/engine.sh uses this engine, and tests of builds use its plugins.
+need_current_docker() {
+  local folder=$PWD/artifacts/tools/docker
+  [ -x "$folder/usr/sbin/dockerd" ] && return 0
+  echo "Downloading: a current Docker Engine"
+  # The programs need the newer C library, too.
+  unpack_debian "$folder" forky download docker.io docker-cli docker-buildx docker-compose containerd runc tini-static libc6 libseccomp2
 }
 
 # need_postgresql: installs the programs of Debian's PostgreSQL. It creates no database, so no server starts.
