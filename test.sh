@@ -4,7 +4,7 @@
 #
 #   (no level)      the fast level, as 'dotnet test' runs it, and the walkthrough with real processes. This needs no root
 #   --smoke         the fast level, then the smoke level: each real part once, such as a Docker Engine, a second kernel and a browser
-#   --all           the fast level with more and random seeds, the smoke level, then the long level. This takes hours
+#   --all           the fast level with more and random seeds, the smoke level, then the long level and Wine. This takes hours
 #   --fail-skips    a test fails if this machine lacks something that it needs. Without this option, it is skipped
 #   NAME...         only the projects with NAME in their name, such as Store. If there is none, only the classes, such as Tree
 #
@@ -50,18 +50,23 @@ run() {
   env --default-signal=INT,QUIT "${@:2}" "${options[@]}" >"$log" 2>&1 &
   attended_wait $!
   code=$?
-  read -r good bad skip < <(awk '/^  succeeded: /{g=$2} /^  failed: /{b=$2} /^  skipped: /{s=$2} END{print g+0, b+0, s+0}' "$log")
-  # A program that crashes or ends early reports no failed test.
-  if [ "$bad" -eq 0 ] && { [ "$code" -ne 0 ] || ! grep -aq '^Test run summary' "$log"; }; then bad=1; fi
+  read -r good bad skip < <(count_tests "$log" $code)
   passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + skip))
   [ $((good + bad + skip)) -gt 0 ] || { rm "$log"; return; }
 
   printf '%-40s %5d passed %3d failed %3d skipped %5d s\n' "$1" "$good" "$bad" "$skip" $((SECONDS - started))
   [ "$skip" -eq 0 ] || grep -aho 'This test needs .*' "$log" | sort -u
-  if [ "$bad" -gt 0 ]; then
-    { grep -a -m 10 -A 25 '^failed ' "$log" || tail -n 40 "$log"; } | cut -c 1-400
-    echo "The complete log is $log."
-  fi
+  [ "$bad" -eq 0 ] || show_failures "$log"
+}
+
+# run_under_wine: repeats the fast level on the runtime for Windows. The script lists the tests that it leaves out. They are not counted here.
+run_under_wine() {
+  local log=artifacts/test-logs/Wine.log good bad
+  SWARM_SEEDS='' attended eng/wine.sh test --no-build >"$log" 2>&1
+  cat "$log"
+  read -r good bad < <(tail -n 1 "$log" | awk '/^[0-9]+ passed, /{print $1, $3}')
+  [ "${good:-0}" -gt 0 ] || fail "no test has passed under Wine."
+  passed=$((passed + ${good:-0})) failed=$((failed + ${bad:-0}))
 }
 
 # run_levels NAME: runs the projects or classes with this name. The empty name runs all.
@@ -91,6 +96,8 @@ run_levels() {
     done
     [ -n "$1" ] || [ "$(counted)" -gt "$before" ] || fail "the level $level has no tests."
   done
+  # Without root, the tests of Swarm.Wine.Tests were skipped, and have said why.
+  if [[ ${levels[1]:-} = Long && -z ${filter[*]} && " ${projects[*]} " = *" Swarm.Wine.Tests "* && $(id -u) = 0 ]]; then run_under_wine; fi
   [ "$(counted)" -gt "$start" ] || fail "'$1' has no tests in the levels that ran. Add --smoke or --all."
 }
 

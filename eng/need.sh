@@ -242,6 +242,23 @@ attended_end() {
   exit "$1"
 }
 
+# ---- results of tests
+
+# count_tests LOG EXIT_CODE: prints how many tests have passed, have failed and were skipped.
+count_tests() {
+  local good bad skip
+  read -r good bad skip < <(awk '/^  succeeded: /{g=$2} /^  failed: /{b=$2} /^  skipped: /{s=$2} END{print g+0, b+0, s+0}' "$1")
+  # A program that crashes or ends early reports no failed test.
+  if [ "$bad" -eq 0 ] && { [ "$2" -ne 0 ] || ! grep -aq '^Test run summary' "$1"; }; then bad=1; fi
+  echo "$good $bad $skip"
+}
+
+# show_failures LOG: prints the first tests that failed.
+show_failures() {
+  { grep -a -m 10 -A 25 '^failed ' "$1" || tail -n 40 "$1"; } | cut -c 1-400
+  echo "The complete log is $1."
+}
+
 # ---- builds
 
 # build_with_dotnet ARGUMENT...: runs dotnet build. The settings switch off optimisations for long-running programs, which saves a third of the time.

@@ -22,8 +22,8 @@ windows() {
   local namespaces=(--mount)
   [ "$(id -u)" = 0 ] || namespaces+=(--map-root-user)
   unset DOTNET_ROOT_X64 TMPDIR DISPLAY WAYLAND_DISPLAY
-  # Without mscoree=b, Wine cannot load assemblies. The other two entries prevent downloads and entries in the user's menu.
-  export WINEPREFIX=$tools/prefix WINEDEBUG=${WINEDEBUG:--all} WINEDLLOVERRIDES='mscoree=b;mshtml=;winemenubuilder.exe=' LC_ALL=C.UTF-8
+  # Without mscoree=b, Wine cannot load assemblies. The other entries prevent downloads, entries in the user's menu, and a debugger.
+  export WINEPREFIX=$tools/prefix WINEDEBUG=${WINEDEBUG:--all} WINEDLLOVERRIDES='mscoree=b;mshtml=;winemenubuilder.exe=;winedbg.exe=' LC_ALL=C.UTF-8
   export DOTNET_ROOT='D:\artifacts\tools\wine\dotnet' DOTNET_EnableDiagnostics=0
   # shellcheck disable=SC2016 # The inner shell replaces these variables.
   exec unshare "${namespaces[@]}" sh -c 'mount --bind "$0" /usr && exec /usr/lib/wine/wine64 "$@"' "$tools/usr" "$@"
@@ -47,7 +47,13 @@ download_runtime() (
     mv packages/microsoft.netcore.app.host.win-x64/*/runtimes/win-x64/native/apphost.exe .. && rm -rf "$tools/new"
 )
 
-need_wine() {
+# Programs that start at the same time wait for one download.
+need_wine() (
+  mkdir -p artifacts/tools && exec 9>artifacts/tools/wine.lock && flock 9 || exit 1
+  download_wine 9>&-
+)
+
+download_wine() {
   [ ! -e "$tools/ready" ] || return 0
   [ "$architecture_here" = x64 ] || { echo "Error: Wine runs programs for win-x64 only on x64, not on $(uname -m)." >&2; return 1; }
   need util-linux unshare mount mount || return 1
@@ -58,8 +64,7 @@ need_wine() {
   cp "$tools/usr/x86_64-w64-mingw32/lib/zlib1.dll" "$zlib" && write_into "$zlib" 64 'Wine builtin DLL' || return 1
   # The script wineserver needs a shell, which this /usr does not have.
   ln -sf wineserver64 "$tools/usr/lib/wine/wineserver" || return 1
-  # Without a debugger, a program that crashes ends at once.
-  if ! { (windows wineboot --init) && (windows reg delete 'HKLM\Software\Microsoft\Windows NT\CurrentVersion\AeDebug' /f); } >"$tools/start.log" 2>&1; then
+  if ! (windows wineboot --init) >"$tools/start.log" 2>&1; then
     echo "Error: Wine does not start. Run this script as root. The log is $tools/start.log." >&2
     return 1
   fi
@@ -92,6 +97,54 @@ wine_run() {
   [[ $program = *.exe ]] || write_launcher "$program" || exit 1
   [[ $from != "$repository"/* ]] || cd "$from" || exit 1
   windows "${program%.*}.exe" "${@:2}"
+}
+
+# list_left_out LOG: prints the reason and the name of each test that was left out, with a tab between them.
+list_left_out() { awk '/^skipped /{ name = $2; sub(/\(.*/, "", name); getline; sub(/^ +/, ""); print $0 "\t" name }' "$1"; }
+
+# test_project PROJECT: runs its tests, keeps their log, and adds their results.
+test_project() {
+  local log=artifacts/test-logs/Wine-$1.log started=$SECONDS code good bad skip name
+  SWARM_LEFT_OUT=$left_out attended wine_run "$1" --no-ansi --progress off --output Detailed --ignore-exit-code 8 >"$log" 2>&1 </dev/null
+  code=$?
+  sed -i 's/\r$//' "$log"
+  read -r good bad skip < <(count_tests "$log" $code)
+  list_left_out "$log" >>"$report"
+  # A name that was changed must not stay in the list.
+  while read -r name; do
+    grep -qE "^skipped $name\b" "$log" || { echo "Error: $left_out names $name, but there is no such test."; bad=$((bad + 1)); }
+  done < <(grep "^  $1\\." $left_out)
+  passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + skip))
+  [ $((good + bad + skip)) -gt 0 ] || { rm "$log"; return; }
+  printf '%-40s %5d passed %3d failed %3d left out %4d s\n' "Wine-$1" "$good" "$bad" "$skip" $((SECONDS - started))
+  [ "$bad" -eq 0 ] || show_failures "$log"
+}
+
+wine_test() {
+  local build=true projects=() project name passed=0 failed=0 skipped=0
+  local left_out=tests/not-under-wine.txt report=artifacts/test-logs/Wine-left-out.txt
+  [ "${1:-}" != --no-build ] || { build=false; shift; }
+  for name in "${@:-}"; do
+    compgen -G "tests/*$name*/*.Tests.csproj" >/dev/null || { echo "Error: no project in tests/ has '$name' in its name." >&2; exit 2; }
+    mapfile -t -O ${#projects[@]} projects < <(compgen -G "tests/*$name*/*.Tests.csproj" | cut -d/ -f2 | sort)
+  done
+  need_wine || exit 1
+  if $build && [ $# -eq 0 ]; then
+    build_with_dotnet Swarm.sln || exit 1
+  elif $build; then
+    for project in "${projects[@]}"; do build_with_dotnet "tests/$project" || exit 1; done
+  fi
+
+  mkdir -p artifacts/test-logs && : >"$report" || exit 1
+  for project in "${projects[@]}"; do test_project "$project"; done
+  echo "Left out, with the number of test cases:"
+  sort "$report" | uniq -c | awk -F '\t' '{
+    count = $1 + 0; sub(/^ *[0-9]+ /, "", $1)
+    if ($1 != reason) print "  " (reason = $1)
+    printf "    %4d %s\n", count, $2
+  }'
+  echo "$passed passed, $failed failed, $skipped left out"
+  [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
 }
 
 run_named wine "$@"

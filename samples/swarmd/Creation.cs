@@ -48,7 +48,7 @@ internal static class Creation
             Other nodes join with --join-addr {address} and --join-token:
               Worker: {tokens.Worker}
               Manager: {tokens.Manager}
-            """
+            """.ReplaceLineEndings()
         );
         if (await node.Client.Clusters.GetUnlockKeyAsync(stop) is { } key)
         {

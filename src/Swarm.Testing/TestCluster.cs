@@ -10,6 +10,7 @@ using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
 using Swarm.Manager;
+using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 using Swarm.Store;
@@ -48,11 +49,14 @@ public sealed class TestCluster : IAsyncDisposable
 
         _clock = new TestClusterClock(_mailboxes, advance);
         _network = new InMemoryNetwork(
-            new InMemoryNetworkOptions { Policy = _links },
+            new InMemoryNetworkOptions { Policy = _links, Issuer = Issuer },
             logger: options.Loggers.CreateLogger<InMemoryNetwork>()
         );
         _watch = new TestClusterWatch(() => FindLeader()?.Node!.Manager!.Writer, Workload);
     }
+
+    /// <summary>The issuer of all test clusters. Only our own tests replace it, on a system that cannot create its keys.</summary>
+    internal static CertificateIssuer Issuer { get; set; } = OperatingSystemCertificateIssuer.Instance;
 
     /// <summary>Gets all nodes, also those that do not run. At the start, the managers come first.</summary>
     public IReadOnlyList<TestClusterNode> Nodes => _nodes;
@@ -379,6 +383,7 @@ public sealed class TestCluster : IAsyncDisposable
             Identity = node.Identity,
             Tasks = node.Tasks,
             Transport = new InMemoryNodeTransport(host, process.Create("services")),
+            Issuer = Issuer,
             Mailboxes = process,
             Ids = new SeededIdGenerator(random.Fork()),
             Seed = random.NextUInt64(),

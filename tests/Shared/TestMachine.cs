@@ -6,6 +6,9 @@ namespace Swarm.Tests;
 /// <summary>Finds the repository, its built programs, and the programs and rights of the machine on which the tests run.</summary>
 internal static class TestMachine
 {
+    /// <summary>The operating system Linux. This is the only need that a test of the fast level can have.</summary>
+    public const string Linux = "Linux";
+
     /// <summary>The user root, with the right to create namespaces.</summary>
     public const string Root = "root";
 
@@ -30,7 +33,7 @@ internal static class TestMachine
     public static string BuiltProgram(string project)
     {
         var configuration = new DirectoryInfo(AppContext.BaseDirectory);
-        return Path.Combine(configuration.Parent!.Parent!.FullName, project, configuration.Name, project);
+        return Path.Combine(configuration.Parent!.Parent!.FullName, project, configuration.Name, OperatingSystem.IsWindows() ? $"{project}.exe" : project);
     }
 
     /// <summary>Gets the path of a program that is installed, or that <c>./test.sh</c> has downloaded. Null if there is none.</summary>
@@ -46,14 +49,15 @@ internal static class TestMachine
     }
 
     /// <summary>Gets why this machine cannot run a test with these needs. Null if it can.</summary>
-    public static string? FindLack(IEnumerable<string> needs) =>
-        OperatingSystem.IsLinux() ? needs.Select(FindLack).FirstOrDefault(static lack => lack is not null) : "This test needs Linux.";
+    public static string? FindLack(IEnumerable<string> needs) => needs.Select(FindLack).FirstOrDefault(static lack => lack is not null);
 
     private static string? FindLack(string need)
     {
         const string Install = "As root, ./test.sh --smoke and --all install what eng/need.sh lists for their level.";
         switch (need)
         {
+            case Linux:
+                return OperatingSystem.IsLinux() ? null : "This test needs Linux.";
             case Root:
                 return MayCreateNamespaces() ? null : "This test needs root. Use sudo. A container also needs the option --privileged.";
             case Ipvs:

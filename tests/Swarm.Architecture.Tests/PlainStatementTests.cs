@@ -5,7 +5,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Rejects forms of C# that readers must read twice, and for which no analyzer exists.</summary>
+/// <summary>Rejects forms of C# that readers must read twice or that depend on the checkout, and for which no analyzer exists.</summary>
 public sealed class PlainStatementTests
 {
     private const int LinesOfAScreen = 45;
@@ -49,6 +49,13 @@ public sealed class PlainStatementTests
     [InlineData("return a = 1;", 1)]
     [InlineData("foreach (var a in b\n.Where(c)) { }", 1)]
     [InlineData("foreach (var a in b)\n{ }", 0)]
+    [InlineData("x = \"\"\"\ncd /\nls\n\"\"\";", 1)]
+    [InlineData("x = $\"\"\"\ncd {a}\nls\n\"\"\";", 1)]
+    [InlineData("x = @\"cd /\nls\";", 1)]
+    [InlineData("x = \"\"\"\ncd /\nls\n\"\"\"u8;", 1)]
+    [InlineData("x = \"\"\"\ncd /\nls\n\"\"\".ReplaceLineEndings(\"\\n\");", 0)]
+    [InlineData("x = \"\"\"\nls\n\"\"\";", 0)]
+    [InlineData("x = \"cd /\\nls\";", 0)]
     public void Find_FindsEachForm(string code, int count) => Assert.Equal(count, Find(code).Count());
 
     private static IEnumerable<SyntaxNode> Parse(string code) => CSharpSyntaxTree.ParseText(code).GetRoot().DescendantNodes();
@@ -71,8 +78,16 @@ public sealed class PlainStatementTests
             ReturnStatementSyntax result when result.Expression.IsKind(SyntaxKind.SimpleAssignmentExpression) =>
                 "assign first, then return",
             CommonForEachStatementSyntax loop when HasLongHeader(loop) => "give the sequence a name",
+            LiteralExpressionSyntax or InterpolatedStringExpressionSyntax when HasLineEndsOfItsFile(node) =>
+                "call ReplaceLineEndings on this text: in a copy of the file with CRLF, the text has CRLF, which a shell rejects",
             _ => null,
         };
+
+    private static bool HasLineEndsOfItsFile(SyntaxNode text) =>
+        text.Parent is not MemberAccessExpressionSyntax { Name.Identifier.Text: nameof(string.ReplaceLineEndings) }
+        && text.DescendantTokens(child => child is not InterpolationSyntax)
+            .Where(static token => token.Parent is LiteralExpressionSyntax or InterpolatedStringTextSyntax)
+            .Any(static token => token.Text.Contains('\n') && token.ValueText.Contains('\n'));
 
     private static bool AssignsSeveral(AssignmentExpressionSyntax assignment)
     {

@@ -102,6 +102,18 @@ public sealed partial class TidyTests
                 )
         );
 
+    // Scripts need LF, and many tests compare texts with their own source or with files.
+    [Fact]
+    public void TextFiles_HaveLineFeedsOnEachSystem()
+    {
+        Assert.Contains("* text=auto eol=lf", File.ReadLines(Path.Combine(RepositoryRoot.Path, ".gitattributes")));
+        AssertNone(
+            TextFiles
+                .All.Where(f => File.ReadAllText(Path.Combine(RepositoryRoot.Path, f)).Contains('\r', StringComparison.Ordinal))
+                .Select(f => $"{f} has CRLF: save it with LF, or clone the repository again with git")
+        );
+    }
+
     // With a wrong name, a script runs no test, or a test that it must leave out.
     [Fact]
     public void Scripts_SelectTestsThatExist() =>

@@ -100,6 +100,7 @@ public sealed class ComposeTests : IDisposable
     [Level(TestLevel.Long)]
     [InlineData("200 OK", 0)]
     [InlineData("500 Internal Server Error", 1)]
+    [Needs(TestMachine.Linux)]
     public async Task Probe_RunsInAContainer_AndExplainsAFailure(string status, int exitCode)
     {
         Stack stack = await _application.PublishAsync(

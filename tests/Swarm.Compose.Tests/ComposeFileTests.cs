@@ -183,7 +183,7 @@ public sealed class ComposeFileTests
 
         Assert.All(stack.Services, static s => Assert.Equal("nginx", s.Task.Container.Image));
         Assert.All(stack.Services, static s => Assert.Equal(["A=1", "B=2"], s.Task.Container.Env));
-        Assert.All(stack.Services, static s => Assert.Equal("/app/lib/html", s.Task.Container.Mounts[0].Source));
+        Assert.All(stack.Services, static s => Assert.Equal(Composed.PathOf("lib/html"), s.Task.Container.Mounts[0].Source));
         Assert.Equal(["work"], stack.Services[1].Task.Container.Args);
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Swarm.Api;
@@ -136,6 +137,7 @@ public sealed class ComposeKeysTests
         {
             string[] parts = result.Trim('`').Split(": ", 2);
             string json = parts[0].Split('.').Reverse().Aggregate(parts[1], static (value, field) => $$"""{"{{field}}":{{value}}}""");
+            json = json.Replace("\"/app/html\"", JsonSerializer.Serialize(Composed.PathOf("html")), StringComparison.Ordinal);
             expected.MergeFrom(JsonParser.Default.Parse(json, expected.Descriptor).ToByteArray());
         }
 

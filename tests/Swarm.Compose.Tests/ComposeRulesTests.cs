@@ -80,7 +80,7 @@ public sealed class ComposeRulesTests
         (
             "compose-value",
             "services: { web: { image: a } }\nsecrets:\n  pw: { file: pw.txt }\n",
-            "compose.yml:3: secrets.pw.file: cannot read /app/pw.txt: it does not exist"
+            $"compose.yml:3: secrets.pw.file: cannot read {Composed.PathOf("pw.txt")}: it does not exist"
         ),
         (
             "compose-value",
@@ -90,7 +90,7 @@ public sealed class ComposeRulesTests
         (
             "compose-value",
             "services:\n  web: { image: a, env_file: web.env }\n",
-            "compose.yml:2: services.web.env_file: cannot read /app/web.env: it does not exist"
+            $"compose.yml:2: services.web.env_file: cannot read {Composed.PathOf("web.env")}: it does not exist"
         ),
         ("compose-value", "include: [{}]", "compose.yml:1: include: the key path is missing"),
         (
@@ -138,7 +138,7 @@ public sealed class ComposeRulesTests
             "services:\n  web: *base\n",
             "compose.yml:2: services.web: this is not valid YAML: the anchor &base does not exist"
         ),
-        ("compose-unreadable", "include: [other.yml]", "cannot read /app/other.yml: it does not exist"),
+        ("compose-unreadable", "include: [other.yml]", $"cannot read {Composed.PathOf("other.yml")}: it does not exist"),
     ];
 
     public static TheoryData<string, string, string> Files

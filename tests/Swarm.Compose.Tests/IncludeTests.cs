@@ -52,7 +52,7 @@ public sealed class IncludeTests
         // The variables of the user have priority, then the last file.
         ContainerSpec db = Assert.Single(stack.Services).Task.Container;
         Assert.Equal(("postgres:1.27", "ann", "b"), (db.Image, db.User, db.Hostname));
-        Assert.Equal("/app/shared/data", db.Mounts[0].Source);
+        Assert.Equal(Composed.PathOf("shared/data"), db.Mounts[0].Source);
     }
 
     [Fact]
@@ -83,7 +83,7 @@ public sealed class IncludeTests
         );
 
         Assert.Equal(["serve first", "serve second", ""], stack.Services.Select(static s => string.Join(' ', s.Task.Container.Args)));
-        Assert.Equal("/app/c/one/data", stack.Services[2].Task.Container.Mounts[0].Source);
+        Assert.Equal(Composed.PathOf("c/one/data"), stack.Services[2].Task.Container.Mounts[0].Source);
     }
 
     [Theory]

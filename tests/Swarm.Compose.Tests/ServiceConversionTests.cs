@@ -138,6 +138,44 @@ public sealed class ServiceConversionTests
             string.Join(' ', Composed.Service(yaml).Task.Networks.Select(static n => $"{n.Target}:{string.Join(',', n.Aliases)}"))
         );
 
+    // Only the node knows whether "current" is a link.
+    [Theory]
+    [InlineData("/srv/data")]
+    [InlineData("/srv/current/../data")]
+    [InlineData("//var/run/docker.sock")]
+    [InlineData("/run/desktop/mnt/host/c/data")]
+    [InlineData("C:/srv/data")]
+    [InlineData(@"C:\srv\data")]
+    public void Mount_AbsoluteSource_IsNotChanged(string source)
+    {
+        ServiceSpec service = Composed.Service($"volumes: ['{source}:/a', {{ type: bind, source: '{source}', target: /b }}]");
+
+        Assert.Equal([source, source], service.Task.Container.Mounts.Select(static m => m.Source));
+    }
+
+    [Fact]
+    public void Mount_HomeWithoutTheVariable_IsTheFolderOfTheUser()
+    {
+        ComposeOptions options = Composed.With();
+        options.Variables = new Dictionary<string, string>();
+
+        Stack stack = ComposeFile.Parse("st", "services: { web: { image: nginx, volumes: ['~/k:/k'] } }", options);
+
+        Assert.Equal(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile) + "/k", stack.Services[0].Task.Container.Mounts[0].Source);
+    }
+
+    [Fact]
+    public void Files_WithCrLf_GiveTheSameService()
+    {
+        const string Text = "services:\n  web:\n    image: nginx:${V}\n    env_file: web.env\n    command:\n      - |\n        cd /\n        ls\n";
+        ServiceSpec Read(string end) =>
+            Composed
+                .Read(Text.ReplaceLineEndings(end), (".env", $"V=1{end}W=2{end}"), ("web.env", $"A=1{end}{end}B=\"2\"{end}"))
+                .Services[0];
+
+        Assert.Equal(Read("\n"), Read("\r\n"));
+    }
+
     [Fact]
     public void SecurityOptions_SeccompProfile_IsReadFromItsFile()
     {

@@ -22,8 +22,7 @@ internal sealed class ManagerKit : IAsyncDisposable
 {
     private static readonly TimeSpan MaxVirtualTime = TimeSpan.FromMinutes(30);
 
-    private readonly InMemoryNetwork _network = new();
-    private readonly OperatingSystemCertificateIssuer _issuer = new();
+    private readonly InMemoryNetwork _network = TestIssuer.CreateNetwork();
     private readonly NodeKit _lines = new();
     private readonly ILoggerFactory _loggers;
     private readonly List<SwarmNode> _nodes = [];
@@ -87,7 +86,7 @@ internal sealed class ManagerKit : IAsyncDisposable
                         mailboxes.Create($"{place.Name}/services")
                     )
                 ),
-                Issuer = _issuer,
+                Issuer = TestIssuer.Instance,
                 Mailboxes = mailboxes,
                 ManagerState = place.State,
                 Discovery = place.Discovery,

@@ -19,7 +19,7 @@ namespace Swarm.Hosting.Tests;
 internal sealed class NodeKit : ILoggerProvider, ILogger
 {
     public const string ManagerAddress = "10.0.0.1:4242";
-    private readonly InMemoryNetwork _network = new();
+    private readonly InMemoryNetwork _network = TestIssuer.CreateNetwork();
     private readonly TestClusterMailboxes _mailboxes;
     private readonly ILoggerFactory _loggers;
 
@@ -35,7 +35,7 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
 
     public FakeTimeProvider Time { get; } = new();
 
-    public OperatingSystemCertificateIssuer Issuer { get; } = new();
+    public CertificateIssuer Issuer => TestIssuer.Instance;
 
     public ConcurrentQueue<string> Lines { get; } = new();
 

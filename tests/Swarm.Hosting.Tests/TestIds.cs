@@ -22,6 +22,6 @@ internal static class TestIds
     /// <summary>Creates the generator for one node.</summary>
     public static IIdGenerator Create() => new SeededIdGenerator(new SeededRandom(NextSeed()));
 
-    /// <summary>Adds the generator for the node of a host.</summary>
-    public static IServiceCollection AddFixedIds(this IServiceCollection services) => services.AddSingleton(Create());
+    /// <summary>Adds the generator for the node of a host, and <see cref="TestIssuer"/>.</summary>
+    public static IServiceCollection AddFixedIds(this IServiceCollection services) => services.AddSingleton(Create()).AddSingleton(TestIssuer.Instance);
 }

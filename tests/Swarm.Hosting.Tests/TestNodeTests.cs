@@ -154,7 +154,7 @@ public sealed class TestNodeTests
             builder
                 .UseContentRoot(AppContext.BaseDirectory)
                 .Configure(static app => app.UseHealthChecks("/health"))
-                .ConfigureTestServices(services => services.UseSwarmTestNode(Clock));
+                .ConfigureTestServices(services => services.UseSwarmTestNode(Clock).AddSingleton(TestIssuer.Instance));
 
         private void AddApplication(IServiceCollection services)
         {

@@ -10,8 +10,10 @@ public class RpcAddressTests
     [InlineData("127.0.0.1:4242", "127.0.0.1:4242")]
     [InlineData("[::1]:4242", "[::1]:4242")]
     [InlineData("manager-1.example:4242", "Unspecified/manager-1.example:4242")]
-    [InlineData("unix:///run/s.sock", "/run/s.sock")]
     public void Parse_Good_IsTaken(string address, string expected) => Assert.Equal(expected, RpcAddress.Parse(address).ToString());
+
+    [Fact]
+    public void Parse_Socket_HasItsPath() => Assert.Equal(Path.GetFullPath("/run/s.sock"), RpcAddress.Parse("unix:///run/s.sock").ToString());
 
     [Theory]
     [InlineData("")]

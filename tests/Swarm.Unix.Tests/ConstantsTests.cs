@@ -4,6 +4,7 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Unix.Tests;
 
+[Needs(TestMachine.Linux)]
 public sealed class ConstantsTests
 {
     [Theory]

@@ -3,6 +3,7 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Unix.Tests;
 
+[Needs(TestMachine.Linux)]
 public sealed class DirectoryHandleTests : IDisposable
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;

@@ -21,7 +21,8 @@ internal static class CompletionCommand
             var command = new Command(shell, $"Print the script for {shell}. Its first lines show how to install it");
             command.SetAction(_ =>
             {
-                cli.Output.WriteLine(script);
+                // The shells need LF, also on Windows.
+                cli.Output.Write($"{script}\n");
                 return 0;
             });
             return command;
@@ -57,7 +58,7 @@ internal static class CompletionCommand
                     .Concat(await ReadNamesAsync(cli, root.Parse(before), position, start, cancellationToken));
                 foreach (CompletionWord word in found.Where(w => w.Value.StartsWith(start, StringComparison.Ordinal)))
                 {
-                    cli.Output.WriteLine($"{word.Value}\t{word.Description}");
+                    cli.Output.Write($"{word.Value}\t{word.Description}\n");
                 }
 
                 return 0;

@@ -7,7 +7,7 @@ namespace Swarm.Samples.Swarmctl;
 internal static class ShellScripts
 {
     /// <summary>The script for bash. If there are no words, bash completes the names of files.</summary>
-    public const string Bash = """
+    public static readonly string Bash = """
         # Add this line to ~/.bashrc:  source <(swarmctl completion bash)
         _swarmctl() {
             local word
@@ -20,10 +20,10 @@ internal static class ShellScripts
             fi
         }
         complete -o default -F _swarmctl swarmctl
-        """;
+        """.ReplaceLineEndings("\n");
 
     /// <summary>The script for zsh.</summary>
-    public const string Zsh = """
+    public static readonly string Zsh = """
         #compdef swarmctl
         # Add this line to ~/.zshrc, after compinit:  source <(swarmctl completion zsh)
         _swarmctl() {
@@ -39,15 +39,15 @@ internal static class ShellScripts
             fi
         }
         compdef _swarmctl swarmctl
-        """;
+        """.ReplaceLineEndings("\n");
 
     /// <summary>The script for fish.</summary>
-    public const string Fish = """
+    public static readonly string Fish = """
         # Run this command once:  swarmctl completion fish > ~/.config/fish/completions/swarmctl.fish
         function __swarmctl_complete
             set -l words (commandline -opc) (commandline -ct)
             $words[1] __complete -- $words[2..-1] 2>/dev/null
         end
         complete -c swarmctl -f -a '(__swarmctl_complete)'
-        """;
+        """.ReplaceLineEndings("\n");
 }

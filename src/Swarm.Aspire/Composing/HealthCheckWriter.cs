@@ -11,7 +11,7 @@ internal static class HealthCheckWriter
 {
     // Images contain different programs for this: Alpine has wget, and Debian has bash. A response with an error status is a failure. Users
     // see the output of a failed check.
-    private const string Request = """
+    private static readonly string Request = """
         url="http://127.0.0.1:$0$1";
         if command -v wget >/dev/null; then wget -q -O /dev/null "$url";
         elif command -v curl >/dev/null; then curl -sSf -o /dev/null "$url";
@@ -21,7 +21,7 @@ internal static class HealthCheckWriter
         ' "$0" "$1";
         else echo "the image needs wget, curl or bash for this check"; exit 1;
         fi || { echo "$url does not respond with success"; exit 1; }
-        """;
+        """.ReplaceLineEndings(" ");
 
     /// <summary>Writes the health check of a resource.</summary>
     /// <returns>The section of the Compose file. Null if the resource has no probe.</returns>
@@ -39,7 +39,7 @@ internal static class HealthCheckWriter
 
         string port = endpoint.Port.ToString(CultureInfo.InvariantCulture);
         string path = "/" + probe.Path.TrimStart('/');
-        string[] test = ["CMD", "/bin/sh", "-c", Request.ReplaceLineEndings(" "), port, path];
+        string[] test = ["CMD", "/bin/sh", "-c", Request, port, path];
         return new JsonObject
         {
             ["test"] = new JsonArray([.. test.Select(static word => JsonValue.Create(ValueWriter.Escape(word)))]),

@@ -125,16 +125,12 @@ internal static class ContainerConverter
 
     private static void SetSecurity(ComposeMap service, ContainerSpec spec, StackNames names, ComposeScope scope)
     {
-        const string Profile = "seccomp=/";
+        const string Profile = "seccomp=";
         foreach (ComposeNode option in service.List("security_opt"))
         {
             string text = ((ComposeScalar)option).Text;
-            StackConverter.Check(option.At, () =>
-                SecurityText.Apply(
-                    spec,
-                    text.StartsWith(Profile, StringComparison.Ordinal) ? "seccomp=" + scope.ReadText(text[(Profile.Length - 1)..]) : text
-                )
-            );
+            bool isFile = text.StartsWith(Profile, StringComparison.Ordinal) && ComposeScope.IsAbsolute(text[Profile.Length..]);
+            StackConverter.Check(option.At, () => SecurityText.Apply(spec, isFile ? Profile + scope.ReadText(text[Profile.Length..]) : text));
         }
 
         foreach (ComposeEntry source in service.Map("credential_spec")?.Entries ?? [])

@@ -144,24 +144,30 @@ internal sealed class ComposeScope
         }
     }
 
-    /// <summary>Gets whether a path is absolute on Windows. The nodes can have another operating system than this machine.</summary>
-    /// <returns>True for a path with a drive, and for a named pipe.</returns>
-    public static bool IsWindowsPath(string path) =>
-        path.StartsWith(@"\\", StringComparison.Ordinal)
-        || (path.Length > 2 && char.IsAsciiLetter(path[0]) && path[1] == ':' && path[2] is '\\' or '/');
+    /// <summary>Gets whether a path is absolute on Linux or on Windows.</summary>
+    /// <returns>The same result on each operating system.</returns>
+    public static bool IsAbsolute(string path) => path.StartsWith('/') || IsWindowsPath(path);
 
-    /// <summary>Makes a path absolute.</summary>
+    /// <summary>Makes the path of a file on this machine absolute.</summary>
     /// <param name="path">A path relative to the directory of the file. <c>~</c> is the home directory.</param>
-    /// <returns>The absolute path. A path with variables that stay as they are does not change, and a path of Windows neither.</returns>
+    /// <returns>The absolute path. A path with variables that stay as they are does not change, and a path of another system neither.</returns>
     public string GetPath(string path)
     {
-        if (Keeps(path) || IsWindowsPath(path))
+        if (Keeps(path) || (IsWindowsPath(path) && !OperatingSystem.IsWindows()))
         {
             return path;
         }
 
-        string start = path == "~" || path.StartsWith("~/", StringComparison.Ordinal) ? FindVariable("HOME") + path[1..] : path;
-        return Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Combine(Directory, start)));
+        return Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Combine(Directory, ExpandHome(path))));
+    }
+
+    /// <summary>Makes a path absolute that a node uses. The node can have another operating system and other links than this machine.</summary>
+    /// <param name="path">The path. As in Docker, a relative path starts at the directory of the file.</param>
+    /// <returns>The absolute path. A path that is already absolute does not change.</returns>
+    public string GetNodePath(string path)
+    {
+        string expanded = Keeps(path) ? path : ExpandHome(path);
+        return IsAbsolute(expanded) ? expanded : GetPath(expanded);
     }
 
     /// <summary>Reads a file.</summary>
@@ -171,6 +177,22 @@ internal sealed class ComposeScope
     /// <summary>Reads a text file.</summary>
     /// <exception cref="Swarm.Core.SwarmException">The file cannot be read.</exception>
     public string ReadText(string path) => ToText(ReadData(path));
+
+    // A path with a drive, or a named pipe.
+    private static bool IsWindowsPath(string path) =>
+        path.StartsWith(@"\\", StringComparison.Ordinal)
+        || (path.Length > 2 && char.IsAsciiLetter(path[0]) && path[1] == ':' && path[2] is '\\' or '/');
+
+    // Windows has no variable HOME.
+    private string ExpandHome(string path)
+    {
+        if (path is not (['~'] or ['~', '/' or '\\', ..]))
+        {
+            return path;
+        }
+
+        return (FindVariable("HOME") ?? Environment.GetFolderPath(Environment.SpecialFolder.UserProfile)) + path[1..];
+    }
 
     // As in Docker Compose, the variables of the user have priority, also if a file refers to one of them.
     private Dictionary<string, string> ReadVariables(IEnumerable<string>? files, Dictionary<string, string> own)

@@ -68,7 +68,7 @@ internal static partial class MountShape
         }
 
         return type == "bind" && mount.Text("source") is { Length: > 0 } source
-            ? mount.With("source", new ComposeScalar(node.At, scope.GetPath(source)))
+            ? mount.With("source", new ComposeScalar(node.At, scope.GetNodePath(source)))
             : mount.WithDefault(new ComposeScalar(node.At, "volume"), "type");
     }
 
@@ -82,7 +82,7 @@ internal static partial class MountShape
         }
 
         string source = parts.Groups["source"].Value;
-        bool isPath = source.Length > 0 && (source[0] is '.' or '/' or '~' || ComposeScope.IsWindowsPath(source));
+        bool isPath = source.Length > 0 && (source[0] is '.' or '~' || ComposeScope.IsAbsolute(source));
         ComposeMap mount = new ComposeMap(scalar.At, []).With("type", Text(isPath ? "bind" : "volume"));
         mount = source.Length == 0 ? mount : mount.With("source", Text(source));
         mount = mount.With("target", Text(parts.Groups["target"].Value));

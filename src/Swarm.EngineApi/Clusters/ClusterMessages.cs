@@ -184,12 +184,12 @@ internal sealed record DockerUnlockKey
 internal sealed record DockerSwarmInfo
 {
     // Docker's text, with its line breaks.
-    private const string TwoManagers = """
+    private static readonly string TwoManagers = """
         WARNING: Running Swarm in a two-manager configuration. This configuration provides
                  no fault tolerance, and poses a high risk to lose control over the cluster.
                  Refer to https://docs.docker.com/engine/swarm/admin_guide/ to configure the
                  Swarm for fault-tolerance.
-        """;
+        """.ReplaceLineEndings("\n");
 
     [JsonPropertyName("NodeID")]
     public string NodeId { get; set; } = "";

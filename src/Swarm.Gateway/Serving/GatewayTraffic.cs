@@ -21,7 +21,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
     private const int MaxWaiting = 10_000;
     private const int MaxFailedTasks = 3;
 
-    private const string Page = """
+    private static readonly string Page = """
         <!doctype html>
         <html lang="en">
         <meta charset="utf-8"><meta name="viewport" content="width=device-width"><meta name="color-scheme" content="light dark">
@@ -30,7 +30,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         <h1>This site is not available at the moment</h1>
         <p>This page tries again every few seconds.</p>
 
-        """;
+        """.ReplaceLineEndings("\n");
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Clients> _clients = new(StringComparer.Ordinal);

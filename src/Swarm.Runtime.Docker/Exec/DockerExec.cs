@@ -261,13 +261,13 @@ internal sealed class DockerExec(
 internal sealed class ExecMarker
 {
     // The shell itself reads the files and sends the signal, so the image needs no other program. Shells ignore NUL characters in a line.
-    private const string Script = """
+    private static readonly string Script = """
         for process in /proc/[0-9]*; do
             while IFS= read -r line || [ -n "$line" ]; do
                 case $line in *"$1"*) kill -"$2" "${process#/proc/}"; break ;; esac
             done <"$process/environ"
         done 2>/dev/null
-        """;
+        """.ReplaceLineEndings("\n");
 
     /// <summary>The environment variable of the program, in the form NAME=VALUE.</summary>
     public string Variable { get; } = $"SWARM_EXEC_ID={SystemIdGenerator.Instance.NewId()}";

@@ -112,7 +112,7 @@ internal static class ExecScript
 {
     public const int GoDescriptor = 9;
 
-    private const string Text = """
+    private static readonly string Text = """
         read -r SWARM_SUPERVISOR_WORD <&9 || exit 125
         exec 9<&-
         cd "$1" || exit 126
@@ -120,7 +120,7 @@ internal static class ExecScript
         exec 8<&-
         shift
         exec "$@"
-        """;
+        """.ReplaceLineEndings("\n");
 
     public static List<string> Arguments(string workingDirectory, ProcessPlan plan) =>
         [

@@ -28,7 +28,7 @@ internal static class SupervisorScript
     public const string WorkByDescriptor = "/proc/self/fd/8";
 
     // The shell passes its environment variables to the command. So this variable has a name that no task uses.
-    private const string Text = """
+    private static readonly string Text = """
         trap : HUP INT QUIT USR1 USR2 PIPE ALRM TERM
         cd /
         read -r SWARM_SUPERVISOR_WORD || exit 125
@@ -37,7 +37,7 @@ internal static class SupervisorScript
         /bin/sh -c 'echo "pid $$" >&9; exec 9>&- 2>&7 7>&-; cd "$1" || exit 126
             [ "$1" != /proc/self/fd/8 ] || cd -P .; exec 8>&-; shift; exec "$@"' swarm-task "$@"
         echo "exit $?" >&9
-        """;
+        """.ReplaceLineEndings("\n");
 
     /// <summary>The line that the supervisor waits for.</summary>
     public static ReadOnlySpan<byte> Go => "go\n"u8;

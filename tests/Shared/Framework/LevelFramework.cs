@@ -32,10 +32,10 @@ public sealed class LevelFramework : XunitTestFramework
         {
             TestLevel? named = AttributesOf<LevelAttribute>(testMethod).FirstOrDefault()?.Level;
             string[] needs = [.. AttributesOf<NeedsAttribute>(testMethod).Reverse().SelectMany(static attribute => attribute.Needs)];
-            if (named is null && needs.Length > 0)
+            if (named is null && needs.Any(static need => need != TestMachine.Linux))
             {
                 throw new InvalidOperationException(
-                    "A test of the fast level cannot have needs. Add [Level(TestLevel.Long)], or remove [Needs]."
+                    "A test of the fast level can only need Linux. Add [Level(TestLevel.Long)], or remove [Needs]."
                 );
             }
 
@@ -45,7 +45,8 @@ public sealed class LevelFramework : XunitTestFramework
                 return ValueTask.FromResult(true);
             }
 
-            string? lack = level == TestLevel.Fast ? null : TestMachine.FindLack(needs);
+            string? lack = TestMachine.FindLack(level == TestLevel.Fast ? needs : [TestMachine.Linux, .. needs]);
+            lack ??= LeftOutTests.FindReason(testMethod.TestClass.Class, testMethod.MethodName);
             return base.FindTestsForMethod(testMethod, discoveryOptions, found =>
             {
                 var test = (XunitTestCase)found;

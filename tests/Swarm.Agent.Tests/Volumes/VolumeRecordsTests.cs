@@ -43,6 +43,7 @@ public sealed class VolumeRecordsTests : IDisposable
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     public void Load_OneFileCannotBeRead_ReturnsTheOthersAndReportsTheReason()
     {
         Save(new VolumeAssignment { Id = "a" });

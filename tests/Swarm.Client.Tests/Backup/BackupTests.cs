@@ -44,7 +44,7 @@ public sealed class BackupTests : IDisposable
         Assert.Equal((ulong)saved.Counts.Sum(static c => c.Value), restored.Restored);
         Assert.Equal(new FileInfo(Path).Length, saved.Bytes);
         Assert.Equal("host-1", Assert.Single(saved.Nodes).Description.Hostname);
-        Assert.True(OperatingSystem.IsWindows() || File.GetUnixFileMode(Path) == (UnixFileMode.UserRead | UnixFileMode.UserWrite));
+        Assert.True(FileRights.IsPrivate(Path));
         OnlyTheFile();
         byte[] bytes = await File.ReadAllBytesAsync(Path, Cancellation);
         Secret secret = from.Writer.Committed.All<Secret>().First(static s => s.Spec.Data.Length > 20);

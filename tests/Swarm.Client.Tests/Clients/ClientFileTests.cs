@@ -33,10 +33,7 @@ public sealed class ClientFileTests : IDisposable
         Assert.Equal(_file.Credentials.Pair.KeyPem, loaded.Credentials.Pair.KeyPem);
         Assert.Equal(["alice.swarm"], Directory.GetFiles(_home).Select(Path.GetFileName));
         Assert.DoesNotContain("PRIVATE", loaded.ToString(), StringComparison.Ordinal);
-        if (!OperatingSystem.IsWindows())
-        {
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));
-        }
+            Assert.True(FileRights.IsPrivate(path));
     }
 
     [Fact]

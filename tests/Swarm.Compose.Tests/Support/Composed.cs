@@ -36,17 +36,20 @@ internal static class Composed
             ["EMPTY"] = "",
         };
 
+    /// <summary>Gets the absolute path of a file in the directory. On Windows, it has a drive.</summary>
+    public static string PathOf(string file) => Path.GetFullPath($"{Directory}/{file}");
+
     /// <summary>Creates options for files in memory.</summary>
     /// <param name="files">The paths, relative to the directory, and the texts.</param>
     public static ComposeOptions With(params (string Path, string Text)[] files)
     {
-        var texts = files.ToDictionary(static f => $"{Directory}/{f.Path}", static f => f.Text, StringComparer.Ordinal);
+        var texts = files.ToDictionary(static f => PathOf(f.Path), static f => f.Text, StringComparer.Ordinal);
         return new ComposeOptions
         {
             Variables = Variables,
             Directory = Directory,
             ReadFile = path =>
-                texts.TryGetValue(path, out string? text)
+                texts.TryGetValue(Path.GetFullPath(path), out string? text)
                     ? Encoding.UTF8.GetBytes(text)
                     : throw new FileNotFoundException("Could not find file."),
         };

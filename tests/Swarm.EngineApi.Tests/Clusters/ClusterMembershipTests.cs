@@ -38,7 +38,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
     {
         // Nothing listens at the address. The clock stands still, so the node never gives up.
         EngineApp app = await _kit.StartAsync(configure: WithoutPatience, time: new FakeTimeProvider());
-        string token = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow).CreateToken().Text;
+        string token = ClusterCa.Create(TestIssuer.Instance, DateTimeOffset.UtcNow).CreateToken().Text;
         Assert.Equal(ClusterMembership.JoinContinues, (await app.JoinAsync(token, "10.0.0.9:2377")).Error);
         Assert.Equal(ClusterMembership.AlreadyInSwarm, (await app.InitAsync()).Error);
 
@@ -97,7 +97,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
         {
             ListenAddr = "10.0.0.1:2377",
             RemoteAddrs = ["10.0.0.9:2377"],
-            JoinToken = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow).CreateToken().Text,
+            JoinToken = ClusterCa.Create(TestIssuer.Instance, DateTimeOffset.UtcNow).CreateToken().Text,
         };
         Task joining = membership.JoinAsync(join, TestContext.Current.CancellationToken);
         using var client = new CancellationTokenSource();

@@ -102,7 +102,7 @@ public sealed class ClusterStateTests : IAsyncDisposable
         AssertError(503, ClusterMembership.AlreadyInSwarm, await app.InitAsync());
         AssertError(503, ClusterMembership.LeaveLocked, await app.LeaveAsync());
         AssertError(400, "invalid key string", await app.UnlockAsync("bogus"));
-        string wrong = UnlockKey.Create(OperatingSystemCertificateIssuer.Instance).Text;
+        string wrong = UnlockKey.Create(TestIssuer.Instance).Text;
         AssertError(401, "swarm could not be unlocked: invalid key provided", await app.UnlockAsync(wrong));
         AssertEmpty(await app.UnlockAsync(key));
         Assert.Equal("active/manager", await app.GetStateAsync());

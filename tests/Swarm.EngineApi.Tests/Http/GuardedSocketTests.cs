@@ -8,6 +8,7 @@ using Swarm.EngineApi.Http;
 namespace Swarm.EngineApi.Tests.Http;
 
 [UnsupportedOSPlatform("windows")]
+[Needs(TestMachine.Linux)]
 public sealed class GuardedSocketTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-docker-").FullName;

@@ -20,7 +20,7 @@ internal sealed class EngineKit : IAsyncDisposable
     /// <summary>The name of work that runs until it is stopped.</summary>
     public const string Work = "endless";
 
-    private readonly InMemoryNetwork _network = new();
+    private readonly InMemoryNetwork _network = TestIssuer.CreateNetwork();
     private readonly List<EngineApp> _apps = [];
     private int _places;
 
@@ -101,6 +101,7 @@ internal sealed class EngineKit : IAsyncDisposable
                 Executors = [new InProcessExecutor(mailboxes).Register(Work, place.WorkAsync)],
                 Identity = place.Identity,
                 Tasks = new InMemoryTaskStateStore(),
+                Issuer = TestIssuer.Instance,
                 Transport = new InMemoryNodeTransport(
                     _network.AddHost(name, mailboxes.Create($"{name}/network")),
                     mailboxes.Create($"{name}/services")

@@ -6,7 +6,8 @@ using Swarm.Manager;
 
 namespace Swarm.Hosting.Tests.Introductions;
 
-/// <summary>Forwards real connections between several loopback addresses.</summary>
+/// <summary>Forwards real connections between several loopback addresses. macOS has only one.</summary>
+[Needs(TestMachine.Linux)]
 public sealed class ForwardedConnectionsTests : IAsyncDisposable
 {
     private static readonly IPAddress Manager = IPAddress.Loopback;

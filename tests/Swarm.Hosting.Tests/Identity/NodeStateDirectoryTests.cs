@@ -11,6 +11,7 @@ public sealed class NodeStateDirectoryTests : IDisposable
     public void Dispose() => Directory.Delete(_parent, recursive: true);
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     public void Directory_OfANewNode_AllowsOthersToTraverseButNotToList()
     {
         using var state = new NodeStateDirectory(Path.Combine(_parent, "node"), new OperatingSystemCertificateIssuer());

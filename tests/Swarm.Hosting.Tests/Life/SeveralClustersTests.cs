@@ -85,7 +85,7 @@ public sealed class SeveralClustersTests : IAsyncDisposable
             ManagerPlace placeB = _kit.Place("b");
             SwarmNode a = await _kit.StartAsync(placeA);
             SwarmNode b = await _kit.StartAsync(placeB, o => o.IsClusterOptional = true);
-            JoinToken other = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, _kit.Time.GetUtcNow()).CreateToken();
+            JoinToken other = ClusterCa.Create(TestIssuer.Instance, _kit.Time.GetUtcNow()).CreateToken();
 
             await Assert.ThrowsAsync<SwarmException>(() => b.JoinAsync(placeA.Address, other.Text, Cancellation));
             Assert.Equal(SwarmNodeState.NoCluster, b.Status.State);
@@ -107,7 +107,7 @@ public sealed class SeveralClustersTests : IAsyncDisposable
             node = await _kit.StartAsync(place, o => o.IsClusterOptional = true);
             Assert.Equal(SwarmNodeState.Locked, node.Status.State);
             Assert.Contains("locked", node.Status.StateReason, StringComparison.Ordinal);
-            string wrong = UnlockKey.Create(OperatingSystemCertificateIssuer.Instance).Text;
+            string wrong = UnlockKey.Create(TestIssuer.Instance).Text;
             await Assert.ThrowsAsync<SwarmException>(() => node.UnlockAsync(wrong, Cancellation));
             Assert.Equal(SwarmNodeState.Locked, node.Status.State);
 

@@ -257,7 +257,7 @@ public sealed class ManagerLifeTests : IAsyncDisposable
 
             // The node was promoted and joined the managers. They removed it again before it received anything from them.
             RootCA root = a.Manager!.Writer.Committed.All<Cluster>().Single().RootCa;
-            var ca = new ClusterCa(OperatingSystemCertificateIssuer.Instance, new CertificateKeyPair(root.CaCert, root.CaKey));
+            var ca = new ClusterCa(TestIssuer.Instance, new CertificateKeyPair(root.CaCert, root.CaKey));
             placeB.Identity.Save(
                 ca.IssueCredentials(b.NodeId, NodeRole.Manager, b.ClusterId, TimeSpan.FromHours(1), _kit.Time.GetUtcNow())
             );
@@ -298,7 +298,7 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
             SwarmNode[] nodes = await _kit.StartAsync(places);
             RootCA root = nodes[0].Manager!.Writer.Committed.All<Cluster>().Single().RootCa;
-            var ca = new ClusterCa(OperatingSystemCertificateIssuer.Instance, new CertificateKeyPair(root.CaCert, root.CaKey));
+            var ca = new ClusterCa(TestIssuer.Instance, new CertificateKeyPair(root.CaCert, root.CaKey));
             foreach ((SwarmNode node, ManagerPlace place) in nodes.Zip(places))
             {
                 await node.DisposeAsync();

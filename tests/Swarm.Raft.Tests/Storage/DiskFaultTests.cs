@@ -111,6 +111,18 @@ public sealed class DiskFaultTests : DiskTestBase
     }
 
     [Fact]
+    public void SimulatedDisk_PathWithTheSeparatorOfWindows_IsTheSameFile()
+    {
+        var disk = new SimulatedDisk(seed: 1);
+        disk.Create(@"/state\raft\1.log").Dispose();
+        disk.SyncDirectory(@"/state\raft");
+
+        disk.CutPower();
+
+        Assert.Equal(["1.log"], disk.List("/state/raft"));
+    }
+
+    [Fact]
     public void FlushThatFailed_IsNotTriedAgain()
     {
         using RaftDisk disk = Open();

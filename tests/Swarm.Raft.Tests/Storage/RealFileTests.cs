@@ -38,20 +38,15 @@ public sealed class RealFileTests : IDisposable
         using RaftDisk again = RaftDisk.Open(options, DiskTestBase.Me, out RaftRecovery recovered, new AesTestCipher(1));
         Assert.Equal(50, recovered.State.Entries.Length);
         Assert.Equal(DiskTestBase.Data(1, 260, 500_000), DiskTestBase.ReadAll(again.OpenSnapshot()!));
-        if (!OperatingSystem.IsWindows())
-        {
-            Assert.Equal(
-                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
-                File.GetUnixFileMode(options.Directory)
-            );
+            Assert.True(FileRights.IsPrivate(options.Directory));
             foreach (string file in Directory.GetFiles(options.Directory))
             {
-                Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
+                Assert.True(FileRights.IsPrivate(file));
             }
-        }
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     public void Errors_CarryTheSystemsNumberAndWords()
     {
         SystemBlockFileSystem files = SystemBlockFileSystem.Instance;

@@ -7,6 +7,7 @@ using Swarm.Unix;
 namespace Swarm.Runtime.Docker.Tests.Containers;
 
 /// <summary>Tests which socket a task gets that mounts the socket of the engine.</summary>
+[Needs(TestMachine.Linux)]
 public sealed class TaskSocketsTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-sockets-").FullName;

@@ -20,6 +20,8 @@ internal sealed class FakeEngine : IAsyncDisposable
     private readonly Func<FakeCall, Task> _answer;
     private readonly SslServerAuthenticationOptions? _tls;
     private readonly bool _isTcp;
+    private readonly string _host;
+    private readonly int _port;
     private Socket? _listener;
     private Task _accepting = Task.CompletedTask;
 
@@ -27,11 +29,15 @@ internal sealed class FakeEngine : IAsyncDisposable
     {
         _answer = answer;
         _tls = tls;
-        _isTcp = isTcp || tls is not null;
+
+        // On Windows, an engine has no Unix socket.
+        _isTcp = isTcp || tls is not null || OperatingSystem.IsWindows();
+        _host = isTcp || tls is not null ? "localhost" : "127.0.0.1";
+        _port = _isTcp ? TestPorts.Take() : 0;
         Open();
     }
 
-    public Uri Endpoint => new(_isTcp ? $"tcp://localhost:{((IPEndPoint)_listener!.LocalEndPoint!).Port}" : "unix://" + SocketPath);
+    public Uri Endpoint => new(_isTcp ? $"tcp://{_host}:{_port}" : "unix://" + SocketPath);
 
     public ConcurrentQueue<FakeCall> Calls { get; } = new();
 
@@ -58,7 +64,7 @@ internal sealed class FakeEngine : IAsyncDisposable
         _listener = _isTcp
             ? new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
             : new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        _listener.Bind(_isTcp ? new IPEndPoint(IPAddress.Loopback, 0) : new UnixDomainSocketEndPoint(SocketPath));
+        _listener.Bind(_isTcp ? new IPEndPoint(IPAddress.Loopback, _port) : new UnixDomainSocketEndPoint(SocketPath));
         _listener.Listen();
         _accepting = AcceptAsync(_listener);
     }

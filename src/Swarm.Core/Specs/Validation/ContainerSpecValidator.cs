@@ -98,7 +98,7 @@ internal static class ContainerSpecValidator
     {
         // Paths such as ../x are valid, as in Docker, but not paths of directories.
         SpecRules.SecretReference.Require(
-            Path.GetFileName(file.Name.TrimEnd('/')) is not ("" or "." or ".."),
+            file.Name.TrimEnd('/').Split('/')[^1] is not ("" or "." or ".."),
             kind,
             "no file target name provided"
         );

@@ -4,8 +4,8 @@ namespace Swarm.Raft.Storage;
 /// <summary>
 /// A disk in memory for tests. A seed decides its behaviour. After a power failure, it keeps or loses each sector (512 bytes) and each file
 /// name that was not durable. A failed flush loses some data, and the next flush reports success, as on Linux. Any call can fail, the disk
-/// can become full, and bits can flip. This class is public, so that you can also test your own programs with it. Thread-safe, but with
-/// several threads the behaviour is no longer deterministic.
+/// can become full, and bits can flip. This class is public, so that you can also test your own programs with it. In paths, a backslash
+/// is the same as a slash. Thread-safe, but with several threads the behaviour is no longer deterministic.
 /// </summary>
 public sealed class SimulatedDisk : IBlockFileSystem
 {
@@ -129,6 +129,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     /// <param name="bit">The bit: 0 to 7.</param>
     public void FlipBit(string path, long offset, int bit)
     {
+        path = Normalize(path);
         lock (_lock)
         {
             Find(DiskOperation.Write, path).Flip((int)offset, (byte)(1 << bit));
@@ -140,6 +141,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     /// <returns>A copy of the content.</returns>
     public byte[] ReadAll(string path)
     {
+        path = Normalize(path);
         lock (_lock)
         {
             return Find(DiskOperation.Read, path).Visible.ToArray();
@@ -164,21 +166,23 @@ public sealed class SimulatedDisk : IBlockFileSystem
     }
 
     /// <inheritdoc/>
-    public void CreateDirectory(string path) => Call(DiskOperation.Create, path, 0);
+    public void CreateDirectory(string path) => Call(DiskOperation.Create, Normalize(path), 0);
 
     /// <inheritdoc/>
     public IReadOnlyList<string> List(string directory)
     {
+        directory = Normalize(directory);
         lock (_lock)
         {
             Call(DiskOperation.List, directory, 0);
-            return [.. _visible.Keys.Where(p => Path.GetDirectoryName(p) == directory).Select(p => Path.GetFileName(p))];
+            return [.. _visible.Keys.Where(p => DirectoryOf(p) == directory).Select(p => Path.GetFileName(p))];
         }
     }
 
     /// <inheritdoc/>
     public bool Exists(string path)
     {
+        path = Normalize(path);
         lock (_lock)
         {
             return _visible.ContainsKey(path);
@@ -188,6 +192,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     /// <inheritdoc/>
     public IBlockFile Create(string path)
     {
+        path = Normalize(path);
         lock (_lock)
         {
             Call(DiskOperation.Create, path, 0);
@@ -200,6 +205,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     /// <inheritdoc/>
     public IBlockFile Open(string path, bool writable)
     {
+        path = Normalize(path);
         lock (_lock)
         {
             Call(DiskOperation.Open, path, 0);
@@ -210,6 +216,8 @@ public sealed class SimulatedDisk : IBlockFileSystem
     /// <inheritdoc/>
     public void Rename(string from, string to)
     {
+        from = Normalize(from);
+        to = Normalize(to);
         lock (_lock)
         {
             Call(DiskOperation.Rename, from, 0);
@@ -220,6 +228,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     /// <inheritdoc/>
     public void Delete(string path)
     {
+        path = Normalize(path);
         lock (_lock)
         {
             Call(DiskOperation.Delete, path, 0);
@@ -233,6 +242,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     /// <inheritdoc/>
     public void SyncDirectory(string path)
     {
+        path = Normalize(path);
         lock (_lock)
         {
             Call(DiskOperation.SyncDirectory, path, 0);
@@ -248,6 +258,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     /// <inheritdoc/>
     public IDisposable Lock(string path)
     {
+        path = Normalize(path);
         lock (_lock)
         {
             Call(DiskOperation.Lock, path, 0);
@@ -329,6 +340,11 @@ public sealed class SimulatedDisk : IBlockFileSystem
         }
     }
 
+    // On Windows, Path.Combine adds a backslash. A simulation has the same names on each system, so that a seed gives the same result.
+    private static string Normalize(string path) => path.Replace('\\', '/');
+
+    private static string DirectoryOf(string path) => Normalize(Path.GetDirectoryName(path) ?? "");
+
     private void Restart()
     {
         _starts++;
@@ -390,7 +406,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     // order.
     private sealed record NameChange(string? From, string? To, SimulatedContents File)
     {
-        internal string? Directory => Path.GetDirectoryName(To ?? From);
+        internal string Directory => DirectoryOf(To ?? From!);
 
         internal void Apply(SortedDictionary<string, SimulatedContents> names)
         {

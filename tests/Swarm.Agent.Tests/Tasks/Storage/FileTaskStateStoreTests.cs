@@ -45,17 +45,12 @@ public sealed class FileTaskStateStoreTests : IDisposable
     [Fact]
     public async Task Load_NewFile_IsForTheOwnerOnly()
     {
-        if (OperatingSystem.IsWindows())
-        {
-            return; // Windows has no file modes. These tests run on Linux.
-        }
-
         await using var store = new FileTaskStateStore(FilePath);
         await store.LoadAsync(Cancelled);
         await store.WriteAsync([Put("a", null)], Cancelled);
         foreach (string file in Directory.GetFiles(Path.GetDirectoryName(FilePath)!))
         {
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
+            Assert.True(FileRights.IsPrivate(file));
         }
     }
 
@@ -173,13 +168,9 @@ public sealed class FileTaskStateStoreTests : IDisposable
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     public async Task Load_DiskCannotReadTheFile_ContinuesWithANewFile()
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            return;
-        }
-
         // Each read at the start of this file fails with an I/O error.
         Directory.CreateDirectory(Path.GetDirectoryName(FilePath)!);
         File.CreateSymbolicLink(FilePath, "/proc/self/mem");

@@ -32,7 +32,7 @@ public sealed class ControlSocketTests : IDisposable
     {
         await using (await ServeAsync())
         {
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(SocketPath));
+            Assert.True(FileRights.IsPrivate(SocketPath));
         }
 
         Assert.False(File.Exists(SocketPath));
@@ -141,6 +141,7 @@ public sealed class ControlSocketTests : IDisposable
     [Theory]
     [InlineData("precious")]
     [InlineData("nothing")]
+    [Needs(TestMachine.Linux)]
     public async Task Start_LinkInThePlace_IsRejectedAndKept(string target)
     {
         File.WriteAllText(Path.Combine(_directory, "precious"), "");
@@ -210,6 +211,7 @@ public sealed class ControlSocketTests : IDisposable
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     public async Task Start_PathOf108Bytes_IsOneClearLineAnd107IsTaken()
     {
         string longest = Path.Combine(_directory, new string('s', 107 - _directory.Length - 1));

@@ -197,10 +197,7 @@ public sealed class ManagerKeysTests
         {
             ManagerKeys.Open(directory, A).Dispose();
             string file = Assert.Single(Directory.GetFiles(directory));
-            if (!OperatingSystem.IsWindows())
-            {
-                Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
-            }
+                Assert.True(FileRights.IsPrivate(file));
 
             using ManagerKeys again = ManagerKeys.Open(directory, A);
             Assert.True(again.IsLocked);

@@ -28,8 +28,8 @@ public sealed class CertificateDirectoryTests : IDisposable
         Assert.Equal(saved.Info, loaded.Info);
         string[] files = Directory.GetFiles(_directory.Path);
         Assert.Equal(["swarm-node.crt", "swarm-node.key", "swarm-root-ca.crt"], files.Select(Path.GetFileName).Order());
-        Assert.All(files, f => Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(f)));
-        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(_directory.Path));
+        Assert.All(files, f => Assert.True(FileRights.IsPrivate(f)));
+        Assert.True(FileRights.IsPrivate(_directory.Path));
     }
 
     [Fact]
@@ -118,6 +118,12 @@ public sealed class CertificateDirectoryTests : IDisposable
             Assert.Throws<SwarmException>(() => directory.Save(Credentials("n1"))).Message,
             StringComparison.Ordinal
         );
+    }
+
+    [Fact]
+    [Needs(TestMachine.Linux)]
+    public void Save_FileSystemAllowsNoDirectory_IsRejected()
+    {
         Assert.Throws<SwarmException>(() => new CertificateDirectory("/proc/swarm-test", Issuer).Save(Credentials("n1")));
     }
 
@@ -128,10 +134,7 @@ public sealed class CertificateDirectoryTests : IDisposable
         _directory.SaveRoot(new CertificateKeyPair(_ca.CertificatePem, _ca.KeyPem));
         _directory.Save(Credentials("n1"));
         Assert.Equal(_ca.KeyPem, new ClusterCa(Issuer, _directory.LoadRoot()!).KeyPem);
-        Assert.Equal(
-            UnixFileMode.UserRead | UnixFileMode.UserWrite,
-            File.GetUnixFileMode(Path.Combine(_directory.Path, "swarm-root-ca.key"))
-        );
+        Assert.True(FileRights.IsPrivate(Path.Combine(_directory.Path, "swarm-root-ca.key")));
         _directory.RemoveRootKey();
         Assert.Null(_directory.LoadRoot());
         Assert.NotNull(_directory.Load());

@@ -88,6 +88,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     public void Write_ThenDeleteAndSweep_LeavesNothing()
     {
         string root = Path.Combine(Path.GetTempPath(), "swarm-" + Path.GetRandomFileName());
@@ -120,6 +121,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     public void Write_IntoADirectoryOthersMayWrite_IsRejected()
     {
         string root = Directory.CreateTempSubdirectory("swarm-").FullName;
@@ -138,6 +140,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     public void Write_OneFileCannotBeWritten_LeavesNoneAndSaysWhy()
     {
         string root = Path.Combine(Path.GetTempPath(), "swarm-" + Path.GetRandomFileName());
@@ -163,6 +166,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     public void Write_DirectoryCannotBeMade_SaysWhy()
     {
         string file = Path.GetTempFileName();
@@ -189,6 +193,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     public void FindMemory_GivesAPlaceOfThisNode()
     {
         if (SecretsFiles.FindMemory("node1") is { } place)

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Google.Protobuf;
+using Grpc.Core;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+using Swarm.Core;
+using Swarm.Hosting;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Wine.Node;
+
+/// <summary>
+/// Connects nodes with Kestrel and HTTP/2, but without TLS, which Wine cannot run with client certificates. Each call has the certificate of
+/// its caller in a header. Nothing proves that the caller has its key.
+/// </summary>
+/// <param name="control">The address that replaces the control socket, because Wine has no Unix sockets.</param>
+/// <param name="loggers">Creates the loggers.</param>
+internal sealed class PlainTransport(IPEndPoint control, ILoggerFactory loggers) : INodeTransport
+{
+    public const string CertificateHeader = "certificate-bin";
+
+    public IRpcConnector CreateConnector(RpcTrust trust) => new Connector(trust);
+
+    public async Task<IAsyncDisposable> ServeAsync(
+        RpcServerOptions options,
+        NodeCredentialsSource credentials,
+        CancellationToken cancellationToken
+    )
+    {
+        var authorizer = new CallerAuthorizer(options, credentials, options.Time);
+        var servers = new Servers();
+        await StartAsync(RpcAddress.ParseListen(options.RemoteAddress!), options.RemoteServices, call => ReadCaller(call, credentials));
+
+        // A node that has no cluster yet only responds to its peers.
+        if (options.LocalServices.Count > 0)
+        {
+            await StartAsync(control, options.LocalServices, static _ => new PeerIdentity(null, DateTimeOffset.MaxValue, "", IsLocal: true));
+        }
+
+        return servers;
+
+        Task StartAsync(IPEndPoint address, IReadOnlyList<ServerServiceDefinition> services, Func<ServerCallContext, PeerIdentity> caller)
+        {
+            var errors = new ErrorMappingInterceptor(loggers.CreateLogger<PlainTransport>());
+            ServerServiceDefinition[] guarded = [.. services.Select(s => s.With(errors, new AuthorizationInterceptor(authorizer, caller)))];
+            WebApplication server = KestrelListener.Build(options, guarded, address, static _ => { }, bind: null, gate: null, loggers);
+            servers.Add(server);
+            return server.StartAsync(cancellationToken);
+        }
+    }
+
+    private static PeerIdentity ReadCaller(ServerCallContext call, NodeCredentialsSource credentials)
+    {
+        ConnectionInfo connection = call.GetHttpContext().Connection;
+        string address = new IPEndPoint(connection.RemoteIpAddress!, connection.RemotePort).ToString();
+        if (call.RequestHeaders.GetValueBytes(CertificateHeader) is not { } header)
+        {
+            return new PeerIdentity(null, DateTimeOffset.MaxValue, address);
+        }
+
+        var certificate = ByteString.CopyFrom(header);
+        TestIssuer.Instance.Verify(certificate, credentials.Current!.RootPem, DateTimeOffset.UtcNow);
+        CertificateInfo info = TestIssuer.Instance.ReadSubject(certificate);
+        return new PeerIdentity(info.Subject, info.NotAfter, address)
+        {
+            CertificateDigest = PemCertificates.GetDigest(certificate),
+            NotBefore = info.NotBefore,
+        };
+    }
+
+    private sealed class Connector(RpcTrust trust) : IRpcConnector
+    {
+        public IRpcConnection Connect(string address, string serverName) => new PlainConnection(address, trust);
+    }
+
+    private sealed class Servers : List<WebApplication>, IAsyncDisposable
+    {
+        public async ValueTask DisposeAsync()
+        {
+            foreach (WebApplication server in this)
+            {
+                await server.StopAsync();
+                await server.DisposeAsync();
+            }
+
+            Clear();
+        }
+    }
+}
