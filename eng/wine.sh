@@ -77,7 +77,8 @@ write_launcher() {
   local launcher=${1%.dll}.exe offset
   [ ! "$launcher" -nt "$tools/ready" ] || return 0
   offset=$(grep -obUa "$(printf foobar | sha256sum | cut -c 1-64)" "$tools/apphost.exe" | cut -d: -f1)
-  cp "$tools/apphost.exe" "$launcher" && chmod +x "$launcher" && write_into "$launcher" "$offset" "${1##*/}"
+  # Programs that start at the same time must see only complete files.
+  install "$tools/apphost.exe" "$launcher.$$" && write_into "$launcher.$$" "$offset" "${1##*/}" && mv -f "$launcher.$$" "$launcher"
 }
 
 wine_run() {
