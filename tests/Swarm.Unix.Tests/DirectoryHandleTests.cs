@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.Versioning;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Unix.Tests;
 
 [Needs(TestMachine.Linux)]
+[SupportedOSPlatform("linux")]
 public sealed class DirectoryHandleTests : IDisposable
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.Versioning;
 using Swarm.Unix;
 using Swarm.Unix.Internal;
 
@@ -9,6 +10,7 @@ namespace Swarm.Runtime.Docker.Secrets;
 /// can enter. Engines on this host mount the single files into containers. The files are in memory if the system supports it. Thread-safe
 /// for different tasks.
 /// </summary>
+[SupportedOSPlatform("linux")]
 internal static class SecretsFiles
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -17,21 +19,14 @@ internal static class SecretsFiles
     // The lock prevents the deletion of an empty directory between its creation and its first file.
     private static readonly Lock CreationLock = new();
 
-    /// <summary>Gets the directory for the files of a task.</summary>
-    /// <exception cref="TaskControllerException">The task id is not a valid directory name.</exception>
-    public static string DirectoryOf(string root, string taskId) =>
-        IsName(taskId) ? Path.Combine(root, taskId) : throw new TaskControllerException($"'{taskId}' is not a valid id");
-
     /// <summary>Finds a directory in memory for a node on this host. Returns null if there is none.</summary>
     /// <param name="nodeKey">A key that is unique on this host, for example the node id. It can contain letters, digits, '-' and
     /// '_'.</param>
     public static string? FindMemory(string nodeKey) =>
-        OperatingSystem.IsLinux()
-            ? new[] { "/run", "/dev/shm" }
-                .Where(static root => LibC.FileSystemType(root) == Linux.TMPFS_MAGIC && LibC.access(root, WriteAndEnter) == 0)
-                .Select(root => DirectoryOf(root, $"swarm-docker-{LibC.geteuid()}-{nodeKey}"))
-                .FirstOrDefault()
-            : null;
+        new[] { "/run", "/dev/shm" }
+            .Where(static root => LibC.FileSystemType(root) == Linux.TMPFS_MAGIC && LibC.access(root, WriteAndEnter) == 0)
+            .Select(root => DependencyPlanner.DirectoryOf(root, $"swarm-docker-{LibC.geteuid()}-{nodeKey}"))
+            .FirstOrDefault();
 
     /// <summary>Writes the files of a task. Deletes old files first. Does nothing if the list is empty.</summary>
     /// <exception cref="TaskControllerException">The files cannot be written. Examples: the directory belongs to another user, or the disk
@@ -47,7 +42,7 @@ internal static class SecretsFiles
             return;
         }
 
-        _ = DirectoryOf(root, taskId);
+        _ = DependencyPlanner.DirectoryOf(root, taskId);
         DirectoryHandle? own = null;
         try
         {
@@ -73,7 +68,7 @@ internal static class SecretsFiles
     /// <exception cref="TaskControllerException">The files cannot be deleted.</exception>
     public static void Delete(string root, string taskId)
     {
-        _ = DirectoryOf(root, taskId);
+        _ = DependencyPlanner.DirectoryOf(root, taskId);
         try
         {
             using DirectoryHandle? own = FindOwn(root);
@@ -99,7 +94,7 @@ internal static class SecretsFiles
 
             foreach (string name in Directory.GetDirectories(root).Select(static path => Path.GetFileName(path)))
             {
-                if (IsName(name) && FileStatus.Get(Path.Combine(root, name)).Kind == FileKind.Directory && !isKnown(name))
+                if (DependencyPlanner.IsName(name) && FileStatus.Get(Path.Combine(root, name)).Kind == FileKind.Directory && !isKnown(name))
                 {
                     own.Delete(name);
                 }
@@ -141,7 +136,7 @@ internal static class SecretsFiles
         uint? group = LibC.IsRoot || file.Group != 0 ? file.Group : null;
         try
         {
-            directory.CreateFile(Path.GetFileName(file.HostPath), file.Data.Span, file.Mode, user, group);
+            directory.CreateFile(Path.GetFileName(file.HostPath!), file.Data.Span, file.Mode, user, group);
         }
         catch (IOException e) when (e.HResult == Linux.EPERM)
         {
@@ -204,6 +199,4 @@ internal static class SecretsFiles
             return null;
         }
     }
-
-    private static bool IsName(string id) => id.Length > 0 && id.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
 }
