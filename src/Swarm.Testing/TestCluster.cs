@@ -55,7 +55,7 @@ public sealed class TestCluster : IAsyncDisposable
         _watch = new TestClusterWatch(() => FindLeader()?.Node!.Manager!.Writer, Workload);
     }
 
-    /// <summary>The issuer of all test clusters. Only our own tests replace it, on a system that cannot create its keys.</summary>
+    /// <summary>The issuer of all test clusters and test nodes. Only our own tests replace it, on a system that cannot create its keys.</summary>
     internal static CertificateIssuer Issuer { get; set; } = OperatingSystemCertificateIssuer.Instance;
 
     /// <summary>Gets all nodes, also those that do not run. At the start, the managers come first.</summary>

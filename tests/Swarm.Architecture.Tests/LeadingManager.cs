@@ -19,7 +19,7 @@ internal sealed class LeadingManager : IAsyncDisposable
     private LeadingManager()
     {
         var ids = new SeededIdGenerator(new SeededRandom(1));
-        OperatingSystemCertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
+        CertificateIssuer issuer = TestIssuer.Instance;
         var mailboxes = new ThreadPoolMailboxFactory();
         var bootstrap = ClusterBootstrap.Create(issuer, ids, TimeProvider.System);
         _directory = Directory.CreateTempSubdirectory("swarm-wire").FullName;

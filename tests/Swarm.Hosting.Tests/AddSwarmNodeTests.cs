@@ -200,7 +200,7 @@ public sealed class AddSwarmNodeTests : IDisposable
     {
         var identity = new InMemoryNodeIdentityStore();
         var services = new ServiceCollection();
-        services.AddLogging();
+        services.AddLogging().AddFixedIds();
         services.AddSingleton<INodeIdentityStore>(identity);
         services.AddSingleton(new ManagerStateDirectory("/state", new SimulatedDisk(1)));
         services.AddSingleton<Agent.ITaskStateStore, Agent.InMemoryTaskStateStore>();
@@ -271,7 +271,7 @@ public sealed class AddSwarmNodeTests : IDisposable
     [Fact]
     public void TwoNodes_OnOneStateDirectory_TheSecondIsRejected()
     {
-        var issuer = new OperatingSystemCertificateIssuer();
+        CertificateIssuer issuer = TestIssuer.Instance;
         using var first = new NodeStateDirectory(_temporary.At("state"), issuer);
 
         SwarmException e = Assert.Throws<SwarmException>(() => new NodeStateDirectory(_temporary.At("state"), issuer));

@@ -12,7 +12,7 @@ namespace Swarm.Hosting.Tests;
 /// <summary>
 /// Proves that an operating system can run a cluster: with its TLS, its files and its sockets. Needs no shell, no other program and no root.
 /// </summary>
-[Level(TestLevel.Smoke)]
+[Level(TestLevel.Smoke, IsPortable = true)]
 public sealed class PlatformTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();

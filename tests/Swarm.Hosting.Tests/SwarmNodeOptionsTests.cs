@@ -10,7 +10,7 @@ namespace Swarm.Hosting.Tests;
 public sealed class SwarmNodeOptionsTests
 {
     private static readonly string Token = ClusterCa
-        .Create(new OperatingSystemCertificateIssuer(), DateTimeOffset.UnixEpoch)
+        .Create(TestIssuer.Instance, DateTimeOffset.UnixEpoch)
         .CreateToken()
         .Text;
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
+using Swarm.Hosting;
 using Xunit.Sdk;
 
 namespace Swarm.Tests;
@@ -22,6 +24,15 @@ internal static class TestIds
     /// <summary>Creates the generator for one node.</summary>
     public static IIdGenerator Create() => new SeededIdGenerator(new SeededRandom(NextSeed()));
 
-    /// <summary>Adds the generator for the node of a host, and <see cref="TestIssuer"/>.</summary>
-    public static IServiceCollection AddFixedIds(this IServiceCollection services) => services.AddSingleton(Create()).AddSingleton(TestIssuer.Instance);
+    /// <summary>Adds the generator for the node of a host. Under Wine, it also replaces the certificates and TLS.</summary>
+    public static IServiceCollection AddFixedIds(this IServiceCollection services)
+    {
+        if (TestIssuer.IsWine)
+        {
+            services.AddSingleton(TestIssuer.Instance);
+            services.AddSingleton<INodeTransport>(new PlainTransport(NullLoggerFactory.Instance));
+        }
+
+        return services.AddSingleton(Create());
+    }
 }

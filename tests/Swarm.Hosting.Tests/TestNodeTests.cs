@@ -154,7 +154,7 @@ public sealed class TestNodeTests
             builder
                 .UseContentRoot(AppContext.BaseDirectory)
                 .Configure(static app => app.UseHealthChecks("/health"))
-                .ConfigureTestServices(services => services.UseSwarmTestNode(Clock).AddSingleton(TestIssuer.Instance));
+                .ConfigureTestServices(services => services.UseSwarmTestNode(Clock));
 
         private void AddApplication(IServiceCollection services)
         {

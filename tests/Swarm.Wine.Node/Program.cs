@@ -9,7 +9,6 @@ using Swarm.Hosting;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Samples.Swarmctl;
-using Swarm.Wine.Node;
 
 // The value of --socket is the address that the node got with --Control.
 if (args is ["swarmctl", .. string[] command])
@@ -24,7 +23,7 @@ IPEndPoint control = IPEndPoint.Parse(builder.Configuration["Control"]!);
 builder.Logging.AddSimpleConsole(static console => console.SingleLine = true);
 builder
     .Services.AddSingleton(TestIssuer.Instance)
-    .AddSingleton<INodeTransport>(services => new PlainTransport(control, services.GetRequiredService<ILoggerFactory>()))
+    .AddSingleton<INodeTransport>(services => new PlainTransport(services.GetRequiredService<ILoggerFactory>(), control))
     .AddSwarmNode(builder.Configuration.GetSection("Node"))
     .AddWork<Mailer>("mailer", replicas: 3)
     .AddLeaderOnly<Billing>()

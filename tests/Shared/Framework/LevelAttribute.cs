@@ -9,4 +9,7 @@ namespace Swarm.Tests;
 internal sealed class LevelAttribute(TestLevel level) : Attribute
 {
     public TestLevel Level => level;
+
+    /// <summary>Gets or sets whether these tests also run on Windows and macOS. By default, the levels smoke and long need Linux.</summary>
+    public bool IsPortable { get; set; }
 }

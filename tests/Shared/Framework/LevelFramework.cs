@@ -30,7 +30,7 @@ public sealed class LevelFramework : XunitTestFramework
             Func<ITestCase, ValueTask<bool>> discoveryCallback
         )
         {
-            TestLevel? named = AttributesOf<LevelAttribute>(testMethod).FirstOrDefault()?.Level;
+            LevelAttribute? named = AttributesOf<LevelAttribute>(testMethod).FirstOrDefault();
             string[] needs = [.. AttributesOf<NeedsAttribute>(testMethod).Reverse().SelectMany(static attribute => attribute.Needs)];
             if (named is null && needs.Any(static need => need != TestMachine.Linux))
             {
@@ -39,13 +39,14 @@ public sealed class LevelFramework : XunitTestFramework
                 );
             }
 
-            TestLevel level = named ?? TestLevel.Fast;
+            TestLevel level = named?.Level ?? TestLevel.Fast;
             if (level != TestLevel.Fast && !IsLevelNamed)
             {
                 return ValueTask.FromResult(true);
             }
 
-            string? lack = TestMachine.FindLack(level == TestLevel.Fast ? needs : [TestMachine.Linux, .. needs]);
+            bool isPortable = level == TestLevel.Fast || named is { IsPortable: true };
+            string? lack = TestMachine.FindLack(isPortable ? needs : [TestMachine.Linux, .. needs]);
             lack ??= LeftOutTests.FindReason(testMethod.TestClass.Class, testMethod.MethodName);
             return base.FindTestsForMethod(testMethod, discoveryOptions, found =>
             {

@@ -12,7 +12,8 @@ internal static class TestIssuer
     /// <summary>Gets the real issuer, or a simulated one under Wine. Thread-safe.</summary>
     public static CertificateIssuer Instance { get; } = IsWine ? new Simulated() : OperatingSystemCertificateIssuer.Instance;
 
-    private static bool IsWine =>
+    /// <summary>Gets whether this program runs under Wine.</summary>
+    public static bool IsWine =>
         OperatingSystem.IsWindows() && NativeLibrary.TryGetExport(NativeLibrary.Load("ntdll.dll"), "wine_get_version", out _);
 
     /// <summary>Creates a network whose connections check the certificates of this issuer.</summary>

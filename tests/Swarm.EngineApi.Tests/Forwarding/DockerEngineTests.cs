@@ -130,7 +130,7 @@ public sealed class DockerEngineTests : IAsyncDisposable
 
         Assert.Equal(503, rejected.Status);
         Assert.StartsWith(
-            $"the Docker Engine at {engine.Endpoint} cannot be reached: the socket does not exist.",
+            $"the Docker Engine at {engine.Endpoint} cannot be reached: {engine.ClosedReason}.",
             rejected.Error,
             StringComparison.Ordinal
         );

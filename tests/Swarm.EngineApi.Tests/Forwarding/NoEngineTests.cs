@@ -41,6 +41,7 @@ public sealed class NoEngineTests : IAsyncDisposable
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     public async Task Requests_EngineWasNeverStarted_FailWithTheReason()
     {
         EngineApp app = await StartAsync(new Uri("unix:///nonexistent/docker.sock"));

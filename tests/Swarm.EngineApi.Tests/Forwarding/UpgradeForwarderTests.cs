@@ -164,6 +164,6 @@ public sealed class UpgradeForwarderTests : IAsyncDisposable
         await client.SendUpgradeAsync("/exec/1/start", "{}");
 
         Assert.StartsWith("HTTP/1.1 503 ", await client.ReadUntilAsync("\r\n"), StringComparison.Ordinal);
-        Assert.Contains("the socket does not exist", await client.ReadUntilAsync("}"), StringComparison.Ordinal);
+        Assert.Contains(engine.ClosedReason, await client.ReadUntilAsync("}"), StringComparison.Ordinal);
     }
 }

@@ -21,8 +21,8 @@ public sealed class FormationCallsTests
 
     public FormationCallsTests()
     {
-        _host = new InMemoryNetwork().AddHost("host", _mailbox);
-        _calls = new FormationCalls(PeersTests.Secret, _host, OperatingSystemCertificateIssuer.Instance, TimeProvider.System);
+        _host = TestIssuer.CreateNetwork().AddHost("host", _mailbox);
+        _calls = new FormationCalls(PeersTests.Secret, _host, TestIssuer.Instance, TimeProvider.System);
     }
 
     [Theory]
@@ -79,7 +79,7 @@ public sealed class FormationCallsTests
     private static NodeCredentialsSource CreateCredentials() =>
         new(
             ClusterCa
-                .Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow)
+                .Create(TestIssuer.Instance, DateTimeOffset.UtcNow)
                 .IssueCredentials("node", NodeRole.Manager, "cluster", TimeSpan.FromDays(1), DateTimeOffset.UtcNow)
         );
 

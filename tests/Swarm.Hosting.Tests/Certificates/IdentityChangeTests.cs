@@ -16,7 +16,7 @@ namespace Swarm.Hosting.Tests;
 public sealed class IdentityChangeTests
 {
     private static readonly DateTimeOffset Now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
-    private readonly OperatingSystemCertificateIssuer _issuer = new();
+    private readonly CertificateIssuer _issuer = TestIssuer.Instance;
 
     [Fact]
     public void RoleChanged_TheCertificateIsRenewedInTheNewRole()
@@ -83,7 +83,7 @@ public sealed class IdentityChangeTests
         var identity = new InMemoryNodeIdentityStore();
         var renewed = new List<int>();
         var transport = new InMemoryNodeTransport(
-            new InMemoryNetwork().AddHost("node", mailboxes.Create("network")),
+            TestIssuer.CreateNetwork().AddHost("node", mailboxes.Create("network")),
             mailboxes.Create("services")
         );
         var keeper = new CertificateRenewer(

@@ -88,7 +88,7 @@ public sealed class FaultyCodeTests : IDisposable
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         using var directory = new TemporaryDirectory();
-        builder.Services.AddSwarmNode(node => node.StateDirectory = directory.At("node")).AddLocks();
+        builder.Services.AddFixedIds().AddSwarmNode(node => node.StateDirectory = directory.At("node")).AddLocks();
         using IHost host = builder.Build();
         await host.StartAsync();
         SwarmNode failing = host.Services.GetRequiredService<SwarmNode>();

@@ -8,7 +8,7 @@ namespace Swarm.Hosting.Tests;
 /// <summary>Tests the state directory of a node when the disk reports errors.</summary>
 public sealed class NodeStateDirectoryFailureTests : IDisposable
 {
-    private static readonly OperatingSystemCertificateIssuer Issuer = new();
+    private static readonly CertificateIssuer Issuer = TestIssuer.Instance;
     private static readonly DateTimeOffset Now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private readonly TemporaryDirectory _temporary = new();
 

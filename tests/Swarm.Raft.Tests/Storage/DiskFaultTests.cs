@@ -120,6 +120,7 @@ public sealed class DiskFaultTests : DiskTestBase
         disk.CutPower();
 
         Assert.Equal(["1.log"], disk.List("/state/raft"));
+        Assert.Equal(["1.log"], disk.List("/state/raft/"));
     }
 
     [Fact]

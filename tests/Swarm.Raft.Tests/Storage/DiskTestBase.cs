@@ -6,7 +6,8 @@ namespace Swarm.Raft.Tests.Storage;
 /// <summary>Contains a simulated disk with the directory of one member, and short methods for tests.</summary>
 public abstract class DiskTestBase
 {
-    internal const string Home = "/raft";
+    // After a slash, Path.Combine adds no backslash. So the paths in errors are the same on Windows.
+    internal const string Home = "/raft/";
     internal const int NoSpace = 28;
     internal const int InputOutput = 5;
 

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Net;
 using System.Net.Sockets;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
@@ -15,6 +14,7 @@ public sealed class ConnectionWordsTests : IDisposable
     private string SocketPath => Path.Combine(_directory, "s");
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     public async Task Describe_NoSocket_SaysSoAndWhatToDo()
     {
         string text = await ErrorAsync(new Uri("unix://" + SocketPath));
@@ -29,6 +29,7 @@ public sealed class ConnectionWordsTests : IDisposable
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     public async Task Describe_SocketNobodyListensAt_SaysSo()
     {
         using (var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified))
@@ -45,21 +46,23 @@ public sealed class ConnectionWordsTests : IDisposable
     [Fact]
     public async Task Describe_PortNobodyListensAt_SaysSo()
     {
-        using var free = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        free.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-
         Assert.Contains(
             "cannot be reached: no program listens on this port",
-            await ErrorAsync(new Uri($"tcp://{free.LocalEndPoint}")),
+            await ErrorAsync(new Uri($"tcp://127.0.0.1:{TestPorts.Take()}")),
             StringComparison.Ordinal
         );
     }
 
+    [Fact]
+    public void Of_AccessIsDenied_NamesTheGroupOfThisSystem() =>
+        Of_ErrorsOfSockets_AreSaidInWordsOfEngines(
+            SocketError.AccessDenied,
+            OperatingSystem.IsWindows()
+                ? "permission to its pipe is denied. Add this user to the group 'docker-users'"
+                : "permission to its socket is denied. Run this program as root or as a member of the socket's group"
+        );
+
     [Theory]
-    [InlineData(
-        SocketError.AccessDenied,
-        "permission to its socket is denied. Run this program as root or as a member of the socket's group"
-    )]
     [InlineData(SocketError.HostNotFound, "its host name cannot be resolved")]
     [InlineData(SocketError.TimedOut, "its host does not respond")]
     [InlineData(SocketError.ConnectionReset, "it closed the connection")]

@@ -39,6 +39,9 @@ internal sealed class FakeEngine : IAsyncDisposable
 
     public Uri Endpoint => new(_isTcp ? $"tcp://{_host}:{_port}" : "unix://" + SocketPath);
 
+    /// <summary>Gets the reason in the error of a client, while this engine is closed.</summary>
+    public string ClosedReason => _isTcp ? "no program listens on this port" : "the socket does not exist";
+
     public ConcurrentQueue<FakeCall> Calls { get; } = new();
 
     /// <summary>The API version of the engine. Set it before the first call.</summary>

@@ -65,6 +65,7 @@ public sealed class ReconcileTests : IDisposable
 
     [Fact]
     [SupportedOSPlatform("linux")]
+    [Needs(TestMachine.Linux)]
     public async Task Reconcile_FilesOfOldTasks_AreDeletedOthersStay()
     {
         string own = Path.Combine(_directory, "node"),
@@ -95,6 +96,7 @@ public sealed class ReconcileTests : IDisposable
 
     [Fact]
     [SupportedOSPlatform("linux")]
+    [Needs(TestMachine.Linux)]
     public async Task Reconcile_FilesOfATaskThatIsBeingRun_Stay()
     {
         string file = Path.Combine(_directory, "node", "task1", "0");

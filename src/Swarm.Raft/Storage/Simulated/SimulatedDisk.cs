@@ -341,7 +341,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     }
 
     // On Windows, Path.Combine adds a backslash. A simulation has the same names on each system, so that a seed gives the same result.
-    private static string Normalize(string path) => path.Replace('\\', '/');
+    private static string Normalize(string path) => path.Replace('\\', '/').TrimEnd('/');
 
     private static string DirectoryOf(string path) => Normalize(Path.GetDirectoryName(path) ?? "");
 

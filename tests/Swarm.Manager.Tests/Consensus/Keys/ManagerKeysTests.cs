@@ -37,7 +37,7 @@ public sealed class ManagerKeysTests
 
         ManagerLockedException none = Assert.Throws<ManagerLockedException>(() => Open());
         Assert.False(none.IsKeyWrong);
-        Assert.Equal("/state/manager-keys", none.File);
+        Assert.Equal(Path.Combine("/state", "manager-keys"), none.File);
         Assert.Contains("--unlock-key", none.Message, StringComparison.Ordinal);
         ManagerLockedException wrong = Assert.Throws<ManagerLockedException>(() => Open(B));
         Assert.True(wrong.IsKeyWrong);

@@ -6,7 +6,7 @@ namespace Swarm.Rpc.Tests;
 
 public sealed class CertificateDirectoryTests : IDisposable
 {
-    private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
+    private static readonly CertificateIssuer Issuer = TestIssuer.Instance;
     private readonly string _root = Directory.CreateTempSubdirectory("swarm-security-").FullName;
     private readonly ClusterCa _ca = ClusterCa.Create(Issuer, TestTime.Now);
     private readonly CertificateDirectory _directory;

@@ -9,7 +9,7 @@ namespace Swarm.Rpc.Tests;
 /// <summary>Tests the private keys of a locked manager.</summary>
 public sealed class EncryptedDirectoryTests : IDisposable
 {
-    private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
+    private static readonly CertificateIssuer Issuer = TestIssuer.Instance;
     private readonly string _root = Directory.CreateTempSubdirectory("swarm-sealed-").FullName;
     private readonly ClusterCa _ca = ClusterCa.Create(Issuer, TestTime.Now);
     private readonly CertificateDirectory _directory;

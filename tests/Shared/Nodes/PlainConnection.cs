@@ -6,7 +6,7 @@ using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Rpc.Tls;
 
-namespace Swarm.Wine.Node;
+namespace Swarm.Tests;
 
 /// <summary>A connection to a <see cref="PlainTransport"/>. It accepts any server. Thread-safe.</summary>
 internal sealed class PlainConnection : IRpcConnection

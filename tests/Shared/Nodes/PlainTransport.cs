@@ -10,19 +10,21 @@ using Swarm.Hosting;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
-namespace Swarm.Wine.Node;
+namespace Swarm.Tests;
 
 /// <summary>
 /// Connects nodes with Kestrel and HTTP/2, but without TLS, which Wine cannot run with client certificates. Each call has the certificate of
 /// its caller in a header. Nothing proves that the caller has its key.
 /// </summary>
-/// <param name="control">The address that replaces the control socket, because Wine has no Unix sockets.</param>
 /// <param name="loggers">Creates the loggers.</param>
-internal sealed class PlainTransport(IPEndPoint control, ILoggerFactory loggers) : INodeTransport
+/// <param name="control">The address that replaces the control socket, because Wine has no Unix sockets. Null for none.</param>
+internal sealed class PlainTransport(ILoggerFactory loggers, IPEndPoint? control = null) : INodeTransport
 {
     public const string CertificateHeader = "certificate-bin";
 
     public IRpcConnector CreateConnector(RpcTrust trust) => new Connector(trust);
+
+    public int SelectPort(IPAddress address, int preferred) => new KestrelNodeTransport().SelectPort(address, preferred);
 
     public async Task<IAsyncDisposable> ServeAsync(
         RpcServerOptions options,
@@ -30,12 +32,17 @@ internal sealed class PlainTransport(IPEndPoint control, ILoggerFactory loggers)
         CancellationToken cancellationToken
     )
     {
+        if (options.ControlSocketPath is not null)
+        {
+            throw new PlatformNotSupportedException("Wine has no Unix sockets.");
+        }
+
         var authorizer = new CallerAuthorizer(options, credentials, options.Time);
         var servers = new Servers();
         await StartAsync(RpcAddress.ParseListen(options.RemoteAddress!), options.RemoteServices, call => ReadCaller(call, credentials));
 
         // A node that has no cluster yet only responds to its peers.
-        if (options.LocalServices.Count > 0)
+        if (control is not null && options.LocalServices.Count > 0)
         {
             await StartAsync(control, options.LocalServices, static _ => new PeerIdentity(null, DateTimeOffset.MaxValue, "", IsLocal: true));
         }
