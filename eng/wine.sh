@@ -97,6 +97,8 @@ wine_run() {
   done
   [[ $program = *.exe ]] || write_launcher "$program" || exit 1
   [[ $from != "$repository"/* ]] || cd "$from" || exit 1
+  # The first program starts the services of Wine. They outlive it, so they must not get the pipes of our caller.
+  (windows cmd /c exit) </dev/null >/dev/null 2>&1
   windows "${program%.*}.exe" "${@:2}"
 }
 

@@ -131,7 +131,8 @@ public sealed class WebApplicationTests : IDisposable
         {
             using HttpResponseMessage response = await _http.GetAsync(new Uri(url));
             string text = await response.Content.ReadAsStringAsync();
-            Assert.Equal(text == "Healthy" ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable, response.StatusCode);
+            bool isUnhealthy = text.StartsWith("Unhealthy", StringComparison.Ordinal);
+            Assert.Equal(isUnhealthy ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK, response.StatusCode);
             return text;
         }
         catch (HttpRequestException e)

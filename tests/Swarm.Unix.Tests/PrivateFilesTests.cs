@@ -25,7 +25,7 @@ public sealed class PrivateFilesTests : IDisposable
         }
 
         Assert.Equal("secret", File.ReadAllText(At("key")));
-        Assert.True(IsPrivate(At("key")));
+        Assert.True(FileRights.IsPrivate(At("key")));
     }
 
     [Fact]
@@ -34,7 +34,7 @@ public sealed class PrivateFilesTests : IDisposable
         PrivateFiles.CreateDirectory(At("app/state"));
         PrivateFiles.CreateDirectory(At("app/state"));
 
-        Assert.True(IsPrivate(At("app/state")));
+        Assert.True(FileRights.IsPrivate(At("app/state")));
     }
 
     [Fact]
@@ -57,9 +57,9 @@ public sealed class PrivateFilesTests : IDisposable
             File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.OtherRead);
         }
 
-        Assert.False(IsPrivate(path));
+        Assert.False(FileRights.IsPrivate(path));
         PrivateFiles.Restrict(path);
-        Assert.True(IsPrivate(path));
+        Assert.True(FileRights.IsPrivate(path));
     }
 
     [Fact]
@@ -137,29 +137,6 @@ public sealed class PrivateFilesTests : IDisposable
         Assert.Equal(At("app/state"), ApplicationFolders.Resolve("state", At("System32"), At("system32"), At("app")));
         Assert.Equal(At("other"), ApplicationFolders.Resolve(At("other"), At("System32"), At("system32"), At("app")));
         Assert.Equal("state", ApplicationFolders.Resolve("state", At("work"), At("system32"), At("app")));
-    }
-
-    private static bool IsPrivate(string path)
-    {
-        if (!OperatingSystem.IsWindows())
-        {
-            return (File.GetUnixFileMode(path) & ~(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute)) == 0;
-        }
-
-        using var user = WindowsIdentity.GetCurrent();
-        string[] allowed = [user.User!.Value, "S-1-5-18", "S-1-5-32-544"];
-        FileSystemSecurity security = Directory.Exists(path)
-            ? new DirectoryInfo(path).GetAccessControl()
-            : new FileInfo(path).GetAccessControl();
-        foreach (FileSystemAccessRule rule in security.GetAccessRules(true, true, typeof(SecurityIdentifier)))
-        {
-            if (!allowed.Contains(rule.IdentityReference.Value))
-            {
-                return false;
-            }
-        }
-
-        return true;
     }
 
     private string At(string name) => Path.GetFullPath(Path.Combine(_root, name));

@@ -22,6 +22,8 @@ public sealed class WindowsNodeTests : IAsyncDisposable
     private readonly string _folder = Path.Combine("artifacts", "wine-nodes", $"Jörg {Guid.NewGuid():N}");
     private readonly List<NodeProcess> _processes = [];
 
+    public WindowsNodeTests() => Directory.CreateDirectory(Path.Combine(TestMachine.Repository, _folder));
+
     [Fact]
     public async Task Application_OnOneMachine_RunsItsWork_AndKeepsItsStateAtTheSecondStart()
     {
@@ -44,7 +46,7 @@ public sealed class WindowsNodeTests : IAsyncDisposable
     public async Task ThreePeers_LeaderIsKilled_TheOthersContinue_AndItReturns()
     {
         Machine[] machines = [new("app-1"), new("app-2"), new("app-3")];
-        string[] peers = ["--Node:Peers", string.Join(',', machines.Select(static m => m.Address)), "--Node:Secret", new('s', 32)];
+        string[] peers = ["--Node:Peers", string.Join(',', machines.Select(static m => m.Address)), "--Node:Secret", Guid.NewGuid().ToString("N")];
         Dictionary<Machine, NodeProcess> running = machines.ToDictionary(static m => m, m => Start(m, peers));
         await WaitForAllWorkAsync([.. running.Values]);
         Machine leader = await WaitForThreeManagersAsync(machines[0], machines);
@@ -66,7 +68,6 @@ public sealed class WindowsNodeTests : IAsyncDisposable
     [Fact]
     public async Task Swarmctl_OnWindows_KeepsThePathsOfNodes_AndWritesShellScriptsWithLineFeeds()
     {
-        Directory.CreateDirectory(Path.Combine(TestMachine.Repository, _folder));
         await File.WriteAllTextAsync(
             Path.Combine(TestMachine.Repository, _folder, "compose.yml"),
             "services:\r\n  web:\r\n    image: nginx\r\n    volumes: [/srv/data:/data]\r\n"

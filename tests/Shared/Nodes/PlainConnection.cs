@@ -57,6 +57,8 @@ internal sealed class PlainConnection : IRpcConnection
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
+            // A forwarded call has the headers of its first caller.
+            request.Headers.Remove(PlainTransport.CertificateHeader);
             if (trust.Current is { } own)
             {
                 request.Headers.Add(PlainTransport.CertificateHeader, own.Pair.CertificatePem.ToBase64());

@@ -124,9 +124,10 @@ public sealed class PeersTests : IAsyncDisposable
     public async Task Worker_LosesItsManager_DoesNotTakeOtherWorkersForManagers()
     {
         var identity = new InMemoryNodeIdentityStore();
-        SwarmNode first = Start(1, Peers(3));
-        SwarmNode worker = Start(2, Peers(3), identity);
-        await OneClusterAsync(first, worker, Start(3, Peers(3)));
+        static void OneManager(SwarmNodeOptions options) => options.Managers = 1;
+        SwarmNode first = Start(1, Peers(3), configure: OneManager);
+        SwarmNode worker = Start(2, Peers(3), identity, configure: OneManager);
+        await OneClusterAsync(first, worker, Start(3, Peers(3), configure: OneManager));
         await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Status.IsReady, () => worker.Status.Problem, "the worker is ready"));
         _calls.Clear();
 

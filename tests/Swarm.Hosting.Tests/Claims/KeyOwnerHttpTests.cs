@@ -114,7 +114,10 @@ public sealed class KeyOwnerHttpTests : IDisposable
     [InlineData("http://unix:/run/app.sock", 0, " ")]
     public void Port_IsSelectedFromTheAddresses(string addresses, int option, string expected)
     {
-        WebEndpoint? selected = OwnWebServer.Select(addresses.Split(' '), option);
+        // ASP.NET Core accepts the path of a socket only in the form of this system.
+        string socket = OperatingSystem.IsWindows() ? "/c:/app.sock" : "/run/app.sock";
+
+        WebEndpoint? selected = OwnWebServer.Select(addresses.Replace("/run/app.sock", socket, StringComparison.Ordinal).Split(' '), option);
 
         Assert.Equal(expected, $"{selected?.Port} {selected?.IsHttps}");
     }
@@ -129,7 +132,7 @@ public sealed class KeyOwnerHttpTests : IDisposable
             .AddSwarmEndpoints()
             .ConfigureHttpClientDefaults(static http => http.AddServiceDiscovery().AddHttpMessageHandler(static () => new RetryPosition()));
         builder
-            .Services.AddSwarmNode(node =>
+            .Services.AddFixedIds().AddSwarmNode(node =>
             {
                 node.Hostname = name;
                 node.StateDirectory = _temporary.At(name);

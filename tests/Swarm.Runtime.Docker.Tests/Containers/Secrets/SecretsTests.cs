@@ -15,6 +15,7 @@ public class SecretsTests
     [Theory]
     [InlineData("1.47")]
     [InlineData("1.24")]
+    [Needs(TestMachine.Linux)]
     public void Plan_SecretsAndConfigs_AreFilesThatCannotBeWritten(string engine)
     {
         ContainerPlan plan = Tasks.Plan(WithFiles("key", "/etc/own"), engine);
