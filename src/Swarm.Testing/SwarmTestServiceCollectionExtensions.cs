@@ -50,7 +50,10 @@ public static class SwarmTestServiceCollectionExtensions
         }
 
         var mailboxes = new ThreadPoolMailboxFactory();
-        InMemoryHost host = new InMemoryNetwork(new InMemoryNetworkOptions { Issuer = TestCluster.Issuer }).AddHost("127.0.0.1", mailboxes.Create("network"));
+        InMemoryHost host = new InMemoryNetwork(new InMemoryNetworkOptions { Issuer = TestCluster.Issuer }).AddHost(
+            "127.0.0.1",
+            mailboxes.Create("network")
+        );
         services.AddSingleton<IMailboxFactory>(mailboxes);
         services.AddSingleton<INodeTransport>(new InMemoryNodeTransport(host, mailboxes.Create("services")));
         services.AddSingleton<INodeIdentityStore>(new InMemoryNodeIdentityStore());

@@ -33,7 +33,12 @@ internal static class TestMachine
     public static string BuiltProgram(string project)
     {
         var configuration = new DirectoryInfo(AppContext.BaseDirectory);
-        return Path.Combine(configuration.Parent!.Parent!.FullName, project, configuration.Name, OperatingSystem.IsWindows() ? $"{project}.exe" : project);
+        return Path.Combine(
+            configuration.Parent!.Parent!.FullName,
+            project,
+            configuration.Name,
+            OperatingSystem.IsWindows() ? $"{project}.exe" : project
+        );
     }
 
     /// <summary>Gets the path of a program that is installed, or that <c>./test.sh</c> has downloaded. Null if there is none.</summary>

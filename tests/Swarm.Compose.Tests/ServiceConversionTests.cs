@@ -161,17 +161,21 @@ public sealed class ServiceConversionTests
 
         Stack stack = ComposeFile.Parse("st", "services: { web: { image: nginx, volumes: ['~/k:/k'] } }", options);
 
-        Assert.Equal(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile) + "/k", stack.Services[0].Task.Container.Mounts[0].Source);
+        Assert.Equal(
+            Environment.GetFolderPath(Environment.SpecialFolder.UserProfile) + "/k",
+            stack.Services[0].Task.Container.Mounts[0].Source
+        );
     }
 
     [Fact]
     public void Files_WithCrLf_GiveTheSameService()
     {
-        const string Text = "services:\n  web:\n    image: nginx:${V}\n    env_file: web.env\n    command:\n      - |\n        cd /\n        ls\n";
+        const string Text =
+            "services:\n  web:\n    image: nginx:${V}\n    env_file: web.env\n    command:\n      - |\n        cd /\n        ls\n";
         ServiceSpec Read(string end) =>
-            Composed
-                .Read(Text.ReplaceLineEndings(end), (".env", $"V=1{end}W=2{end}"), ("web.env", $"A=1{end}{end}B=\"2\"{end}"))
-                .Services[0];
+            Composed.Read(Text.ReplaceLineEndings(end), (".env", $"V=1{end}W=2{end}"), ("web.env", $"A=1{end}{end}B=\"2\"{end}")).Services[
+                0
+            ];
 
         Assert.Equal(Read("\n"), Read("\r\n"));
     }

@@ -44,7 +44,10 @@ public sealed class ApplicationApiTests : IDisposable
         builder.Services.Configure<ManagerConsensusOptions>(builder.Configuration.GetSection("Consensus"));
         builder.Services.Configure<SwarmAgentOptions>(builder.Configuration.GetSection("Agent"));
         builder.Services.Configure<InProcessExecutorOptions>(builder.Configuration.GetSection("Executor"));
-        builder.Services.AddFixedIds().AddSwarmNode(node => node.StateDirectory = _temporary.At("state")).UseInProcessExecutor(static _ => { });
+        builder
+            .Services.AddFixedIds()
+            .AddSwarmNode(node => node.StateDirectory = _temporary.At("state"))
+            .UseInProcessExecutor(static _ => { });
         using IHost host = builder.Build();
 
         Exception error = await Assert.ThrowsAnyAsync<Exception>(() => host.StartAsync(TestContext.Current.CancellationToken));

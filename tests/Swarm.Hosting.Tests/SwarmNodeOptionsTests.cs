@@ -9,10 +9,7 @@ namespace Swarm.Hosting.Tests;
 /// <summary>Tests that wrong options are rejected with a message that says what to do.</summary>
 public sealed class SwarmNodeOptionsTests
 {
-    private static readonly string Token = ClusterCa
-        .Create(TestIssuer.Instance, DateTimeOffset.UnixEpoch)
-        .CreateToken()
-        .Text;
+    private static readonly string Token = ClusterCa.Create(TestIssuer.Instance, DateTimeOffset.UnixEpoch).CreateToken().Text;
 
     public static TheoryData<string, string> Rejected =>
         new()

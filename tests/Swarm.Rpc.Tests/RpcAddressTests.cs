@@ -13,7 +13,8 @@ public class RpcAddressTests
     public void Parse_Good_IsTaken(string address, string expected) => Assert.Equal(expected, RpcAddress.Parse(address).ToString());
 
     [Fact]
-    public void Parse_Socket_HasItsPath() => Assert.Equal(Path.GetFullPath("/run/s.sock"), RpcAddress.Parse("unix:///run/s.sock").ToString());
+    public void Parse_Socket_HasItsPath() =>
+        Assert.Equal(Path.GetFullPath("/run/s.sock"), RpcAddress.Parse("unix:///run/s.sock").ToString());
 
     [Theory]
     [InlineData("")]

@@ -46,7 +46,13 @@ public sealed class WindowsNodeTests : IAsyncDisposable
     public async Task ThreePeers_LeaderIsKilled_TheOthersContinue_AndItReturns()
     {
         Machine[] machines = [new("app-1"), new("app-2"), new("app-3")];
-        string[] peers = ["--Node:Peers", string.Join(',', machines.Select(static m => m.Address)), "--Node:Secret", Guid.NewGuid().ToString("N")];
+        string[] peers =
+        [
+            "--Node:Peers",
+            string.Join(',', machines.Select(static m => m.Address)),
+            "--Node:Secret",
+            Guid.NewGuid().ToString("N"),
+        ];
         Dictionary<Machine, NodeProcess> running = machines.ToDictionary(static m => m, m => Start(m, peers));
         await WaitForAllWorkAsync([.. running.Values]);
         Machine leader = await WaitForThreeManagersAsync(machines[0], machines);
@@ -99,7 +105,10 @@ public sealed class WindowsNodeTests : IAsyncDisposable
         string Output() => string.Join("\n\n", processes.Select(static p => p.Output));
         return Eventually.TrueAsync(
             pattern,
-            () => Task.FromResult(processes.All(static p => p.IsRunning) ? Regex.IsMatch(Output(), pattern) : throw new IOException(Output())),
+            () =>
+                Task.FromResult(
+                    processes.All(static p => p.IsRunning) ? Regex.IsMatch(Output(), pattern) : throw new IOException(Output())
+                ),
             () => Task.FromResult(Output())
         );
     }

@@ -130,7 +130,9 @@ internal static class ContainerConverter
         {
             string text = ((ComposeScalar)option).Text;
             bool isFile = text.StartsWith(Profile, StringComparison.Ordinal) && ComposeScope.IsAbsolute(text[Profile.Length..]);
-            StackConverter.Check(option.At, () => SecurityText.Apply(spec, isFile ? Profile + scope.ReadText(text[Profile.Length..]) : text));
+            StackConverter.Check(option.At, () =>
+                SecurityText.Apply(spec, isFile ? Profile + scope.ReadText(text[Profile.Length..]) : text)
+            );
         }
 
         foreach (ComposeEntry source in service.Map("credential_spec")?.Entries ?? [])

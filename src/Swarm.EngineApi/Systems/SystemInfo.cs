@@ -86,7 +86,9 @@ internal static class SystemInfo
               "Swarm": null, "LiveRestoreEnabled": false, "Isolation": "", "InitBinary": "", "ContainerdCommit": { "ID": "" },
               "RuncCommit": { "ID": "" }, "InitCommit": { "ID": "" }, "SecurityOptions": [], "CDISpecDirs": [], "Warnings": null
             }
-            """.ReplaceLineEndings("\n")
+            """.ReplaceLineEndings(
+                "\n"
+            )
         );
 
     private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text)}\"";

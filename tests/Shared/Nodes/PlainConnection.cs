@@ -26,7 +26,11 @@ internal sealed class PlainConnection : IRpcConnection
         var handler = new CertificateHandler(trust) { InnerHandler = new SocketsHttpHandler { UseProxy = false } };
         _channel = GrpcChannel.ForAddress(
             $"http://{address}",
-            new GrpcChannelOptions { HttpClient = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan }, DisposeHttpClient = true }
+            new GrpcChannelOptions
+            {
+                HttpClient = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan },
+                DisposeHttpClient = true,
+            }
         );
         Invoker = _channel.CreateCallInvoker().Intercept(new WriteErrorInterceptor());
     }

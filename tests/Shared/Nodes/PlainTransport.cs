@@ -44,7 +44,12 @@ internal sealed class PlainTransport(ILoggerFactory loggers, IPEndPoint? control
         // A node that has no cluster yet only responds to its peers.
         if (control is not null && options.LocalServices.Count > 0)
         {
-            await StartAsync(control, options.LocalServices, static _ => new PeerIdentity(null, DateTimeOffset.MaxValue, "", IsLocal: true));
+            await StartAsync(control, options.LocalServices, static _ => new PeerIdentity(
+                null,
+                DateTimeOffset.MaxValue,
+                "",
+                IsLocal: true
+            ));
         }
 
         return servers;

@@ -33,7 +33,7 @@ public sealed class ClientFileTests : IDisposable
         Assert.Equal(_file.Credentials.Pair.KeyPem, loaded.Credentials.Pair.KeyPem);
         Assert.Equal(["alice.swarm"], Directory.GetFiles(_home).Select(Path.GetFileName));
         Assert.DoesNotContain("PRIVATE", loaded.ToString(), StringComparison.Ordinal);
-            Assert.True(FileRights.IsPrivate(path));
+        Assert.True(FileRights.IsPrivate(path));
     }
 
     [Fact]

@@ -117,7 +117,10 @@ public sealed class KeyOwnerHttpTests : IDisposable
         // ASP.NET Core accepts the path of a socket only in the form of this system.
         string socket = OperatingSystem.IsWindows() ? "/c:/app.sock" : "/run/app.sock";
 
-        WebEndpoint? selected = OwnWebServer.Select(addresses.Replace("/run/app.sock", socket, StringComparison.Ordinal).Split(' '), option);
+        WebEndpoint? selected = OwnWebServer.Select(
+            addresses.Replace("/run/app.sock", socket, StringComparison.Ordinal).Split(' '),
+            option
+        );
 
         Assert.Equal(expected, $"{selected?.Port} {selected?.IsHttps}");
     }
@@ -132,7 +135,8 @@ public sealed class KeyOwnerHttpTests : IDisposable
             .AddSwarmEndpoints()
             .ConfigureHttpClientDefaults(static http => http.AddServiceDiscovery().AddHttpMessageHandler(static () => new RetryPosition()));
         builder
-            .Services.AddFixedIds().AddSwarmNode(node =>
+            .Services.AddFixedIds()
+            .AddSwarmNode(node =>
             {
                 node.Hostname = name;
                 node.StateDirectory = _temporary.At(name);

@@ -38,11 +38,11 @@ public sealed class RealFileTests : IDisposable
         using RaftDisk again = RaftDisk.Open(options, DiskTestBase.Me, out RaftRecovery recovered, new AesTestCipher(1));
         Assert.Equal(50, recovered.State.Entries.Length);
         Assert.Equal(DiskTestBase.Data(1, 260, 500_000), DiskTestBase.ReadAll(again.OpenSnapshot()!));
-            Assert.True(FileRights.IsPrivate(options.Directory));
-            foreach (string file in Directory.GetFiles(options.Directory))
-            {
-                Assert.True(FileRights.IsPrivate(file));
-            }
+        Assert.True(FileRights.IsPrivate(options.Directory));
+        foreach (string file in Directory.GetFiles(options.Directory))
+        {
+            Assert.True(FileRights.IsPrivate(file));
+        }
     }
 
     [Fact]
