@@ -116,7 +116,7 @@ test_project() {
   # A name that was changed must not stay in the list.
   while read -r name; do
     grep -qE "^skipped $name\b" "$log" || { echo "Error: $left_out names $name, but there is no such test."; bad=$((bad + 1)); }
-  done < <(grep "^  $1\\." $left_out)
+  done < <(grep "^  $1\\." "$left_out")
   passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + skip))
   [ $((good + bad + skip)) -gt 0 ] || { rm "$log"; return; }
   printf '%-40s %5d passed %3d failed %3d left out %4d s\n' "Wine-$1" "$good" "$bad" "$skip" $((SECONDS - started))

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.EngineApi.Tests.Standalone.Support;
+using Swarm.Unix.Internal;
 
 namespace Swarm.EngineApi.Tests.Standalone;
 
@@ -31,7 +32,7 @@ public sealed class StandaloneTlsTests : IDisposable
         {
             Tls = new HttpsConnectionAdapterOptions
             {
-                ServerCertificate = server,
+                ServerCertificate = TlsKeys.Prepare(server),
                 ClientCertificateMode = ClientCertificateMode.RequireCertificate,
                 ClientCertificateValidation = (certificate, _, _) =>
                 {

@@ -7,6 +7,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;
 
@@ -199,7 +200,7 @@ public sealed class EngineTlsTests : IDisposable
             static call => call.JsonAsync("""{"Name":"host","NCPU":2}"""),
             tls: new SslServerAuthenticationOptions
             {
-                ServerCertificate = _authority.Issue(name),
+                ServerCertificate = TlsKeys.Prepare(_authority.Issue(name)),
                 ClientCertificateRequired = true,
                 RemoteCertificateValidationCallback = (_, certificate, _, _) =>
                 {

@@ -6,6 +6,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Swarm.Rpc;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 
@@ -57,8 +58,8 @@ internal sealed class AnonymousClient : IDisposable
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         await socket.ConnectAsync(_server.RemoteEndPoint!, cancellationToken);
-        using X509Certificate2? certificate = _credentials?.Pair is { } pair
-            ? X509Certificate2.CreateFromPem(pair.CertificatePem.ToStringUtf8(), pair.KeyPem.ToStringUtf8())
+        X509Certificate2? certificate = _credentials?.Pair is { } pair
+            ? TlsKeys.Adopt(X509Certificate2.CreateFromPem(pair.CertificatePem.ToStringUtf8(), pair.KeyPem.ToStringUtf8()))
             : null;
         var tls = new SslStream(new WatchedStream(socket, _ended));
         await tls.AuthenticateAsClientAsync(

@@ -11,6 +11,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 
@@ -163,9 +164,13 @@ public sealed class ConnectionTests
         await DeniedAsync(worker, ManagerMethod, Origin(CallerRole.Manager, "manager2"));
     }
 
+    // macOS and Windows 10 lack this version.
+    [Fact]
+    [Needs(TestMachine.Linux)]
+    public Task Handshake_Tls13_IsAccepted() => Handshake_Version_AtLeastTls12(SslProtocols.Tls13, taken: true);
+
     [Theory]
     [InlineData(SslProtocols.Tls12, true)]
-    [InlineData(SslProtocols.Tls13, true)]
 #pragma warning disable CA5397, SYSLIB0039, CS0618 // The server must reject old versions.
     [InlineData(SslProtocols.Tls11, false)]
 #pragma warning restore CA5397, SYSLIB0039, CS0618
@@ -201,7 +206,9 @@ public sealed class ConnectionTests
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         NodeCredentials own = _cluster.Issue("manager1", NodeRole.Manager);
-        using var certificate = X509Certificate2.CreateFromPem(own.Pair.CertificatePem.ToStringUtf8(), own.Pair.KeyPem.ToStringUtf8());
+        X509Certificate2 certificate = TlsKeys.Adopt(
+            X509Certificate2.CreateFromPem(own.Pair.CertificatePem.ToStringUtf8(), own.Pair.KeyPem.ToStringUtf8())
+        );
         await using IRpcConnection connection = new GrpcTransport()
             .CreateConnector(RpcTrust.RootOnly(_cluster.Ca.CertificatePem))
             .Connect(listener.LocalEndpoint.ToString()!, SwarmRoleNames.Manager);

@@ -11,6 +11,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Rpc;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Tests;
 
@@ -36,7 +37,7 @@ internal sealed class ExternalCaServer : IAsyncDisposable
             .ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listen => listen.UseHttps(
                         new HttpsConnectionAdapterOptions
                         {
-                            ServerCertificate = server,
+                            ServerCertificate = TlsKeys.Prepare(server),
                             ClientCertificateMode = ClientCertificateMode.AllowCertificate,
                             ClientCertificateValidation = static (certificate, _, _) => certificate.Subject.Length > 0,
                         }

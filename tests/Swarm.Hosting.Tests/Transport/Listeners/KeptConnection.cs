@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Swarm.Rpc;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 
@@ -53,7 +54,9 @@ internal sealed class KeptConnection : IRpcConnection
         await socket.ConnectAsync(_server, cancellationToken);
         _ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var tls = new SslStream(new WatchedStream(socket, _ended));
-        using var certificate = X509Certificate2.CreateFromPem(Shown.Pair.CertificatePem.ToStringUtf8(), Shown.Pair.KeyPem.ToStringUtf8());
+        X509Certificate2 certificate = TlsKeys.Adopt(
+            X509Certificate2.CreateFromPem(Shown.Pair.CertificatePem.ToStringUtf8(), Shown.Pair.KeyPem.ToStringUtf8())
+        );
         await tls.AuthenticateAsClientAsync(
             new SslClientAuthenticationOptions
             {
