@@ -80,7 +80,10 @@ public sealed class WindowsNodeTests : IAsyncDisposable
         );
         string swarmctl = TestMachine.BuiltProgram("swarmctl") + ".dll";
 
-        Assert.Contains("source: /srv/data", await RunAsync(swarmctl, "stack", "config", "-c", WindowsPath("compose.yml")));
+        Assert.Contains(
+            "source: /srv/data",
+            await SwarmctlAsync(new Machine("unused"), "stack", "config", "-c", WindowsPath("compose.yml"))
+        );
         Assert.DoesNotContain('\r', await RunAsync(swarmctl, "completion", "bash"));
     }
 

@@ -45,8 +45,17 @@ public sealed class LevelFramework : XunitTestFramework
                 return ValueTask.FromResult(true);
             }
 
-            bool isPortable = level == TestLevel.Fast || named is { IsPortable: true };
-            string? lack = TestMachine.FindLack(isPortable ? needs : [TestMachine.Linux, .. needs]);
+            if (level == TestLevel.Fast)
+            {
+                // The other needs are those of its project.
+                needs = [.. needs.Where(static need => need == TestMachine.Linux)];
+            }
+            else if (named is { IsPortable: false })
+            {
+                needs = [TestMachine.Linux, .. needs];
+            }
+
+            string? lack = TestMachine.FindLack(needs);
             lack ??= LeftOutTests.FindReason(testMethod.TestClass.Class, testMethod.MethodName);
             return base.FindTestsForMethod(testMethod, discoveryOptions, found =>
             {

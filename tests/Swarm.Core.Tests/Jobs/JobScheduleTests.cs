@@ -27,6 +27,17 @@ public sealed class JobScheduleTests
         );
     }
 
+    // Windows has no rules for this zone. Only the managers need them.
+    [Fact]
+    public void Write_TimeZoneThatTheClientLacks_KeepsItsName()
+    {
+        var annotations = new Annotations();
+
+        JobSchedule.Write(annotations, "@daily", "Antarctica/Troll");
+
+        Assert.Equal("@daily (Antarctica/Troll)", JobSchedule.DescribeLabels(annotations));
+    }
+
     [Fact]
     public void Write_DeadlineBelowOneSecond_IsRejected()
     {
