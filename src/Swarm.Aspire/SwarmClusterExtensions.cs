@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using Aspire.Hosting.ApplicationModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -101,7 +100,7 @@ public static class SwarmClusterExtensions
         }
 
         string[] addresses = FindFreeAddresses(count);
-        string secret = RandomNumberGenerator.GetHexString(64);
+        string secret = new GenerateParameterDefault { MinLength = 64, Special = false }.GetDefaultValue();
         var hosts = new List<IResourceBuilder<ProjectResource>>();
         foreach (string address in addresses)
         {

@@ -4,6 +4,7 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Unix.Tests;
 
+[Needs(TestMachine.Linux)]
 [SupportedOSPlatform("linux")]
 public sealed class DirectoryHandleTests : IDisposable
 {

@@ -30,22 +30,33 @@ public sealed class LevelFramework : XunitTestFramework
             Func<ITestCase, ValueTask<bool>> discoveryCallback
         )
         {
-            TestLevel? named = AttributesOf<LevelAttribute>(testMethod).FirstOrDefault()?.Level;
+            LevelAttribute? named = AttributesOf<LevelAttribute>(testMethod).FirstOrDefault();
             string[] needs = [.. AttributesOf<NeedsAttribute>(testMethod).Reverse().SelectMany(static attribute => attribute.Needs)];
-            if (named is null && needs.Length > 0)
+            if (named is null && needs.Any(static need => need != TestMachine.Linux))
             {
                 throw new InvalidOperationException(
-                    "A test of the fast level cannot have needs. Add [Level(TestLevel.Long)], or remove [Needs]."
+                    "A test of the fast level can only need Linux. Add [Level(TestLevel.Long)], or remove [Needs]."
                 );
             }
 
-            TestLevel level = named ?? TestLevel.Fast;
+            TestLevel level = named?.Level ?? TestLevel.Fast;
             if (level != TestLevel.Fast && !IsLevelNamed)
             {
                 return ValueTask.FromResult(true);
             }
 
-            string? lack = level == TestLevel.Fast ? null : TestMachine.FindLack(needs);
+            if (level == TestLevel.Fast)
+            {
+                // The other needs are those of its project.
+                needs = [.. needs.Where(static need => need == TestMachine.Linux)];
+            }
+            else if (named is { IsPortable: false })
+            {
+                needs = [TestMachine.Linux, .. needs];
+            }
+
+            string? lack = TestMachine.FindLack(needs);
+            lack ??= LeftOutTests.FindReason(testMethod.TestClass.Class, testMethod.MethodName);
             return base.FindTestsForMethod(testMethod, discoveryOptions, found =>
             {
                 var test = (XunitTestCase)found;

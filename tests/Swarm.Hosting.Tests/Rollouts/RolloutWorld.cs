@@ -185,7 +185,7 @@ internal sealed class RolloutWorld
         }
 
         // Hosts with volumes keep their votes, so they must not stop together.
-        _isPlanned &= !Platform.HasVolumes || _voters.Count == 0 || 2 * voters.Length > _voters.Count;
+        _isPlanned &= !Platform.HasVolumes || !_hadReadyPod || 2 * voters.Count(static pod => pod.IsReady || pod.IsDeleted) > _voters.Count;
         bool hasReadyPod = Platform.Pods.Exists(static pod => pod.IsReady);
         _isPlanned &= hasReadyPod || !_hadReadyPod;
         _hadReadyPod |= hasReadyPod;

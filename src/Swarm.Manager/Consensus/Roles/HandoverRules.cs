@@ -35,9 +35,14 @@ public static class HandoverRules
     /// <returns>The reason in one line. Empty if the node is ready.</returns>
     public static string FindReadinessProblem(IReadOnlyList<Node> nodes, string nodeId, int wanted)
     {
-        if (nodes.FirstOrDefault(node => node.Id == nodeId) is not { Status.State: NodeState.Ready })
+        if (nodes.FirstOrDefault(node => node.Id == nodeId) is not { Status.State: NodeState.Ready } own)
         {
             return "the managers do not know yet that this node runs";
+        }
+
+        if (own.ManagerStatus?.Reachability == Reachability.Unreachable)
+        {
+            return "the leader does not reach this manager yet";
         }
 
         foreach (Node node in nodes)

@@ -37,7 +37,7 @@ public sealed class ManagerKeysTests
 
         ManagerLockedException none = Assert.Throws<ManagerLockedException>(() => Open());
         Assert.False(none.IsKeyWrong);
-        Assert.Equal("/state/manager-keys", none.File);
+        Assert.Equal(Path.Combine("/state", "manager-keys"), none.File);
         Assert.Contains("--unlock-key", none.Message, StringComparison.Ordinal);
         ManagerLockedException wrong = Assert.Throws<ManagerLockedException>(() => Open(B));
         Assert.True(wrong.IsKeyWrong);
@@ -197,10 +197,7 @@ public sealed class ManagerKeysTests
         {
             ManagerKeys.Open(directory, A).Dispose();
             string file = Assert.Single(Directory.GetFiles(directory));
-            if (!OperatingSystem.IsWindows())
-            {
-                Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
-            }
+            Assert.True(FileRights.IsPrivate(file));
 
             using ManagerKeys again = ManagerKeys.Open(directory, A);
             Assert.True(again.IsLocked);

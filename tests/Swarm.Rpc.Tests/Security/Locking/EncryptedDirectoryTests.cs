@@ -9,7 +9,7 @@ namespace Swarm.Rpc.Tests;
 /// <summary>Tests the private keys of a locked manager.</summary>
 public sealed class EncryptedDirectoryTests : IDisposable
 {
-    private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
+    private static readonly CertificateIssuer Issuer = TestIssuer.Instance;
     private readonly string _root = Directory.CreateTempSubdirectory("swarm-sealed-").FullName;
     private readonly ClusterCa _ca = ClusterCa.Create(Issuer, TestTime.Now);
     private readonly CertificateDirectory _directory;
@@ -59,7 +59,7 @@ public sealed class EncryptedDirectoryTests : IDisposable
             );
             Assert.Equal(saved.Pair.KeyPem, _directory.Load()!.Pair.KeyPem);
             Assert.Equal(_ca.KeyPem, _directory.LoadRoot()!.KeyPem);
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(KeyFile));
+            Assert.True(FileRights.IsPrivate(KeyFile));
             Assert.Empty(Directory.GetFiles(_directory.Path, "*.new"));
         }
     }

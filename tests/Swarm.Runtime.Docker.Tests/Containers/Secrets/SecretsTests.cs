@@ -15,6 +15,7 @@ public class SecretsTests
     [Theory]
     [InlineData("1.47")]
     [InlineData("1.24")]
+    [Needs(TestMachine.Linux)]
     public void Plan_SecretsAndConfigs_AreFilesThatCannotBeWritten(string engine)
     {
         ContainerPlan plan = Tasks.Plan(WithFiles("key", "/etc/own"), engine);
@@ -105,6 +106,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     [SupportedOSPlatform("linux")]
     public void Write_ThenDeleteAndSweep_LeavesNothing()
     {
@@ -138,6 +140,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     [SupportedOSPlatform("linux")]
     public void Write_IntoADirectoryOthersMayWrite_IsRejected()
     {
@@ -157,6 +160,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     [SupportedOSPlatform("linux")]
     public void Write_OneFileCannotBeWritten_LeavesNoneAndSaysWhy()
     {
@@ -183,6 +187,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     [SupportedOSPlatform("linux")]
     public void Write_DirectoryCannotBeMade_SaysWhy()
     {
@@ -210,6 +215,7 @@ public class SecretsTests
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
     [SupportedOSPlatform("linux")]
     public void FindMemory_GivesAPlaceOfThisNode()
     {
