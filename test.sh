@@ -104,7 +104,7 @@ run_levels() {
 if [ "${levels[1]:-}" = Long ]; then
   export SWARM_SEEDS=${SWARM_SEEDS:-random}
   # The long level starts swarmd and swarmctl thousands of times. Compiling them to machine code first saves time.
-  [ ${#names[@]} -gt 0 ] || precompile=true
+  [[ ${#names[@]} -gt 0 && ${names[*]} != *Kubernetes* ]] || precompile=true
 fi
 # These settings make the start of a .NET program cheaper.
 export DOTNET_EnableWriteXorExecute=0 DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=0x2000 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0

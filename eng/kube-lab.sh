@@ -36,10 +36,13 @@ load() { run ctr --namespace k8s.io images import - <"$1" >/dev/null; }
 # import NAME FOLDER: makes an image from a root file system, and deletes the folder.
 import() {
   local work layer
+  # All pods share the CPUs of one machine. These settings make the start of a .NET program cheaper.
+  local variables='"DOTNET_EnableWriteXorExecute=0", "DOTNET_TieredPGO=0", "DOTNET_TC_CallCountThreshold=0x2000", "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0"'
   work=$(mktemp -d "$LAB/image.XXXX")
   tar -C "$2" -cf "$work/layer.tar" .
   layer=$(sha256sum <"$work/layer.tar" | cut -d' ' -f1)
-  echo '{"architecture": "'"${architecture_here/x64/amd64}"'", "os": "linux", "config": {"Cmd": ["/busybox", "sleep", "inf"], "WorkingDir": "/app"},
+  echo '{"architecture": "'"${architecture_here/x64/amd64}"'", "os": "linux",
+    "config": {"Cmd": ["/busybox", "sleep", "inf"], "WorkingDir": "/app", "Env": ['"$variables"']},
     "rootfs": {"type": "layers", "diff_ids": ["sha256:'"$layer"'"]}}' >"$work/config.json"
   echo '[{"Config": "config.json", "RepoTags": ["localhost/'"$1"':lab"], "Layers": ["layer.tar"]}]' >"$work/manifest.json"
   load <(tar -C "$work" -c config.json manifest.json layer.tar)

@@ -8,6 +8,8 @@ namespace Swarm.Hosting;
 // The renewals of the lease, and the stream of its claims.
 internal sealed partial class ClaimRunner
 {
+    private const int UnsupportedLimit = 8;
+
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
     private CancellationTokenSource _leaseLost = new();
@@ -16,6 +18,7 @@ internal sealed partial class ClaimRunner
     private string _problem = "the host has not started. Start it first, or wait for ApplicationStarted";
     private string _rejection = "";
     private bool _isUnsupported;
+    private int _unsupportedCount;
 
     /// <summary>Waits until this host has a lease.</summary>
     /// <returns>Its id, and a token that is cancelled in the mailbox when it is lost.</returns>
@@ -140,6 +143,7 @@ internal sealed partial class ClaimRunner
         CheckLease();
         route.Term = response.Term;
         _isUnsupported = false;
+        _unsupportedCount = 0;
         _problem = response.IsValid
             ? "this process or the leader was paused, or the clock was set forward"
             : "the leader has ended the lease";
@@ -161,7 +165,9 @@ internal sealed partial class ClaimRunner
 
     private void OnRenewalFailed(SwarmException error)
     {
-        if (error.Code == SwarmErrorCode.Unimplemented && !_isUnsupported)
+        // A manager that is still joining gives the same response. The next attempts use other managers.
+        _unsupportedCount = error.Code == SwarmErrorCode.Unimplemented ? Math.Min(_unsupportedCount, UnsupportedLimit) + 1 : 0;
+        if (_unsupportedCount == UnsupportedLimit && !_isUnsupported)
         {
             _isUnsupported = true;
             ClaimLog.LeasesUnsupported(Logger);

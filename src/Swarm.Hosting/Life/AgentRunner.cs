@@ -29,11 +29,15 @@ internal sealed class AgentRunner(
 ) : IAgentObserver
 {
     private const ulong InstanceStream = 4;
+    private const int MaxUnknownCount = 4;
 
     private volatile SwarmAgent? _agent;
     private volatile bool _hasManagers;
     private CertificateRenewer? _renewer;
     private CancellationToken _stopping;
+
+    // How often the managers have not known this node since its last session.
+    private int _unknownCount;
 
     /// <summary>Gets the agent, also while it is starting. Null if there is none. Thread-safe.</summary>
     public SwarmAgent? Agent => _agent;
@@ -119,6 +123,7 @@ internal sealed class AgentRunner(
         telemetry.SessionOpened(manager);
         Post(() =>
         {
+            _unknownCount = 0;
             managers.OnSessionOpened();
             report(new NodeLifeInput.SessionOpened());
         });
@@ -153,7 +158,9 @@ internal sealed class AgentRunner(
 
         Post(() =>
         {
-            if (isRejected)
+            // A recovery can lose the join of this node. But a single manager may also just not have received it yet.
+            _unknownCount += code == SwarmErrorCode.NotFound ? 1 : 0;
+            if (isRejected || (context.IsEphemeral && code == SwarmErrorCode.NotFound && _unknownCount >= MaxUnknownCount))
             {
                 report(new NodeLifeInput.NodeRejected());
             }

@@ -19,7 +19,7 @@ public sealed class ProbeTests
     {
         WebApplicationBuilder builder = CreateBuilder();
         HealthStatus database = HealthStatus.Healthy;
-        builder.Services.AddSwarmNode().AddLocks();
+        builder.Services.AddFixedIds().AddSwarmNode().AddLocks();
         builder.Services.UseSwarmTestNode();
         builder.Services.AddAuthorizationBuilder().SetFallbackPolicy(new AuthorizationPolicyBuilder().RequireAuthenticatedUser().Build());
         builder

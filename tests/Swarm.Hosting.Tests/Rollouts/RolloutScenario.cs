@@ -43,7 +43,7 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
     {
         var random = new SeededRandom(Seed, ActionStream);
         var world = new RolloutWorld(Seed, keepsLogs) { WaitsForRemovals = Seed % 5 == 0 };
-        SimulatedPlatform platform = world.Platform;
+        using SimulatedPlatform platform = world.Platform;
         platform.HasVolumes = random.Next(5) == 0;
         bool hasFaults = random.Next(4) > 0;
         platform.Replicas = Pick(random, 3, 3, 3, 4, 5);

@@ -12,6 +12,6 @@ public sealed class RolloutSimulationTests
             fast: 3,
             all: 300,
             static seed => new RolloutScenario(seed),
-            failedBefore: [126, 361, 390]
+            failedBefore: [126, 361, 390, 1153, 1173]
         );
 }

@@ -6,11 +6,13 @@ using Swarm.Hosting.Tests.Hosts;
 namespace Swarm.Hosting.Tests.Rollouts;
 
 /// <summary>What a platform does to the hosts of an application, in simulated time. All options have their defaults, and <see cref="RolloutWorld"/> has the rules.</summary>
-public sealed class RolloutTests
+public sealed class RolloutTests : IDisposable
 {
     private readonly RolloutWorld _world = new(seed: 1);
 
     private SimulatedPlatform Platform => _world.Platform;
+
+    public void Dispose() => Platform.Dispose();
 
     [Theory]
     [InlineData(0.25, 0)]

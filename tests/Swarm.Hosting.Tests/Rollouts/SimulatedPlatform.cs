@@ -20,7 +20,7 @@ namespace Swarm.Hosting.Tests.Rollouts;
 /// A model of a Deployment or a StatefulSet of Kubernetes, with a headless service. Its pods are complete applications, in one thread with
 /// simulated time. It knows only their readiness, and gives them only a DNS name. The same seed gives the same run.
 /// </summary>
-internal sealed class SimulatedPlatform : ILinkPolicy
+internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
 {
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(30);
 
@@ -180,6 +180,8 @@ internal sealed class SimulatedPlatform : ILinkPolicy
         }
     }
 
+    public void Dispose() => Pods.ForEach(static pod => pod.Meters.Dispose());
+
     // An address at which nothing listens is its own host name.
     LinkDecision ILinkPolicy.Decide(string from, string to, int size)
     {
@@ -308,6 +310,7 @@ internal sealed class SimulatedPlatform : ILinkPolicy
             pod.Host!.Crash();
             _connections.Crash(pod.Name, silently);
             pod.Directory.Disk.CutPower();
+            pod.Meters.Dispose();
         }
 
         pod.IsReady = false;
@@ -317,6 +320,7 @@ internal sealed class SimulatedPlatform : ILinkPolicy
     {
         SimulatedHost host = Loop.AddHost(pod.Name);
         pod.Host = host;
+        pod.Meters = new SimulatedMeters();
         pod.StartsAt = null;
         pod.Probe = Task.FromResult("the program has just started");
         var dependencies = new SwarmNodeDependencies
@@ -357,6 +361,7 @@ internal sealed class SimulatedPlatform : ILinkPolicy
                 FindSource = _ => pod.Address,
             }
         );
+        node.Services.AddSingleton<System.Diagnostics.Metrics.IMeterFactory>(pod.Meters);
         bool sendsSnapshots = _random.Next(2) == 0;
         node.Services.AddSingleton(
             new ManagerConsensusOptions

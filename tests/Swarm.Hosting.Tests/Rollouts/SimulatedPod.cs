@@ -38,6 +38,8 @@ internal sealed class SimulatedPod(string name, IPAddress address, PodTemplate t
 
     public TestNodeHost Program { get; set; } = null!;
 
+    public Life.SimulatedMeters Meters { get; set; } = new();
+
     public Task Started { get; set; } = Task.CompletedTask;
 
     public Task? Stopped { get; set; }

@@ -62,7 +62,7 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
         RaftMember[] members = [.. consensus.Members.All.Where(m => !learners.Contains(m.RaftId))];
         Task<bool>[] checks =
         [
-            .. members.Select(m => m.RaftId == consensus.RaftId ? Task.FromResult(true) : consensus.Transport.IsHealthyAsync(m.RaftId)),
+            .. members.Select(m => m.RaftId == consensus.RaftId ? Task.FromResult(true) : IsReachableAsync(m)),
         ];
         var unreachable = new List<RaftMember>();
         foreach ((RaftMember member, Task<bool> check) in members.Zip(checks))
@@ -92,6 +92,12 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
             ConsensusLog.QuorumLost(logger, reachable, members.Length, needed, mailbox.Time.GetUtcNow() - (_clock.Now - since), advice);
         }
     }
+
+    // A new host can have the address of a lost manager.
+    private async Task<bool> IsReachableAsync(RaftMember member) =>
+        await consensus.Transport.IsHealthyAsync(member.RaftId)
+        && consensus.Members.Find(member.RaftId) is { } peer
+        && await new ManagerProbe(consensus.Connector, mailbox.Time).RespondsAsync(member.NodeId, peer.Address, CancellationToken.None);
 
     private string GetName(RaftMember member) =>
         $"{(writer.Committed.Get<Node>(member.NodeId)?.Description?.Hostname is { Length: > 0 } name ? name : member.NodeId)} ({member.Addr})";
