@@ -30,6 +30,7 @@ internal sealed class AgentRunner(
 {
     private const ulong InstanceStream = 4;
     private const int MaxUnknownCount = 4;
+    private const int UsualFailures = 3;
 
     private volatile SwarmAgent? _agent;
     private volatile bool _hasManagers;
@@ -38,6 +39,9 @@ internal sealed class AgentRunner(
 
     // How often the managers have not known this node since its last session.
     private int _unknownCount;
+
+    // How often a manager was unavailable since the last session. Used only in the mailbox of the agent.
+    private int _unavailableCount;
 
     /// <summary>Gets the agent, also while it is starting. Null if there is none. Thread-safe.</summary>
     public SwarmAgent? Agent => _agent;
@@ -119,6 +123,7 @@ internal sealed class AgentRunner(
 
     void IAgentObserver.OnSessionOpened(string sessionId, string manager)
     {
+        _unavailableCount = 0;
         HostingLog.SessionOpened(context.Logger, manager);
         telemetry.SessionOpened(manager);
         Post(() =>
@@ -146,7 +151,10 @@ internal sealed class AgentRunner(
 
         bool isRejected = RpcErrors.IsNodeRemovedError(code, reason, context.Credentials.Current?.NodeId);
         telemetry.SessionLost(reason);
-        if (!isRejected)
+
+        // The managers of peers leave in each deployment. The next attempts then use other managers.
+        bool isUsual = context.Peers is not null && code == SwarmErrorCode.Unavailable && ++_unavailableCount <= UsualFailures;
+        if (!isRejected && !isUsual)
         {
             string hint =
                 code == SwarmErrorCode.NotFound

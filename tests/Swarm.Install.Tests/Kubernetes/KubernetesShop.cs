@@ -16,6 +16,9 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
                   args: [--urls, "http://*:8080", --Swarm:StateDirectory, /home/app/swarm, --Logging:Console:FormatterName, simple, --Logging:Console:FormatterOptions:SingleLine, "true"]
         """;
 
+    // Each call of kubectl needs much CPU, which the pods then lack.
+    private const string Pause = "sleep 1";
+
     private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
@@ -134,12 +137,12 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
 
     public Task WaitForPodsAsync(int count) =>
         UntilAsync($"{count} pods are ready, and no other pod exists", async () =>
-            (await Lab.RunAsync("kubectl get pods --no-headers")).Split('\n') is var pods
+            (await Lab.RunAsync($"{Pause}; kubectl get pods --no-headers")).Split('\n') is var pods
             && pods.Length == count
             && Array.TrueForAll(pods, static pod => ReadyPod().IsMatch(pod))
         );
 
-    public async Task<string[]> GetPodsAsync() => (await Lab.RunAsync("kubectl get pods -o jsonpath={..metadata.name}")).Split(' ');
+    public async Task<string[]> GetPodsAsync() => (await Lab.RunAsync($"{Pause}; kubectl get pods -o jsonpath={{..metadata.name}}")).Split(' ');
 
     /// <summary>Gets the last pod that has started to lead.</summary>
     public string FindLeader() =>

@@ -20,6 +20,7 @@ public sealed class KubernetesTests
             await shop.Lab.RunAsync($"kubectl rollout restart deployment/shop && {Wait}");
         }
 
+        await shop.WaitForPodsAsync(3);
         foreach (int size in new[] { 7, 1, 3 })
         {
             await shop.ChangeAsync($"kubectl scale deployment/shop --replicas {size}", size);
