@@ -44,6 +44,8 @@ public sealed class ClusterConnection : IRpcConnection
     /// <inheritdoc/>
     public CallInvoker Invoker { get; }
 
+    internal bool IsDisposed => Volatile.Read(ref _disposed);
+
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {

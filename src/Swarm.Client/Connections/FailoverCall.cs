@@ -55,6 +55,12 @@ internal sealed class FailoverCall<TResponse>(ClusterConnection cluster, bool is
         AsyncUnaryCall<TResponse>? earlier = null;
         foreach (string manager in managers)
         {
+            // The owner can close the connection during a call.
+            if (errors.Count > 0 && cluster.IsDisposed)
+            {
+                break;
+            }
+
             AsyncUnaryCall<TResponse> call = Start(manager);
             try
             {

@@ -18,7 +18,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
 {
     /// <summary>Says what to do if only workers remain. They do not listen, so they look like missing peers.</summary>
     public const string IfAllManagersAreLost =
-        "If all managers have lost their state, the keys and waiting requests are lost: start all other hosts again with empty directories";
+        "If no manager with the state is left, the keys and waiting requests are lost: start all other hosts again with empty directories";
 
     private const int MinDifferentCharacters = 8;
     private const int MaxJoinPolls = 4;
@@ -306,7 +306,9 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         }
         catch (SwarmException e) when (e.Code != SwarmErrorCode.FailedPrecondition)
         {
-            Report($"{CannotJoin}: {e.Message}", isMistake: false);
+            // The only manager that is left can be one that has not received the log yet.
+            string advice = context.IsEphemeral ? $". {IfAllManagersAreLost}" : "";
+            Report($"{CannotJoin}: {e.Message.TrimEnd('.')}{advice}", isMistake: false);
             return null;
         }
     }

@@ -84,7 +84,8 @@ internal sealed class CertificateRenewer(
         _roleSinceRequest = node.Role;
 
         // After a forced new cluster, two clusters can disagree about the role. Each renewal would then cause the next one.
-        if (IsRenewalNeeded() && node.Role != _deniedRole)
+        _deniedRole = node.Role == _deniedRole ? _deniedRole : null;
+        if (IsRenewalNeeded() && _deniedRole is null)
         {
             Renew();
         }
@@ -207,7 +208,7 @@ internal sealed class CertificateRenewer(
             }
 
             NodeCredentials renewed = await enroller.RenewAsync(Pick, credentials, new JoinOptions(), _stopping);
-            _deniedRole = expected == renewed.Role ? null : expected;
+            _deniedRole = expected == _role && expected != renewed.Role ? expected : null;
             if (IsOutdated(renewed))
             {
                 _renewalRequested = true;

@@ -15,6 +15,7 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
     private volatile ImmutableSortedDictionary<string, string> _addresses = ImmutableSortedDictionary<string, string>.Empty;
     private volatile IReadOnlyList<string> _missing = [];
     private int _lostSessions;
+    private bool _hadSession;
     private bool _isDiscovering;
     private string _discoveryProblem = "";
 
@@ -101,12 +102,18 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
     }
 
     /// <summary>The agent opened a session.</summary>
-    public void OnSessionOpened() => _lostSessions = 0;
+    public void OnSessionOpened()
+    {
+        _lostSessions = 0;
+        _hadSession = true;
+    }
 
     /// <summary>The agent lost its session, or could not open one.</summary>
     public void OnSessionLost(CancellationToken cancellationToken)
     {
-        if (_isDiscovering || context.Dependencies.Discovery is not { } discovery || ++_lostSessions < _others.Count)
+        // In a rollout, all managers that a new node has found can leave before its first session.
+        int limit = context.IsEphemeral && !_hadSession ? 1 : _others.Count;
+        if (_isDiscovering || context.Dependencies.Discovery is not { } discovery || ++_lostSessions < limit)
         {
             return;
         }

@@ -65,7 +65,7 @@ internal sealed class NodeProbes(SwarmNode node, Func<bool> hasLease, IHostAppli
         {
             return HandoverRules.FindReadinessProblem(await node.Client.Nodes.ListAsync(null, cancellationToken), node.NodeId, wanted);
         }
-        catch (SwarmException e)
+        catch (Exception e) when (e is SwarmException or ObjectDisposedException)
         {
             return $"the list of nodes cannot be read: {e.Message}";
         }

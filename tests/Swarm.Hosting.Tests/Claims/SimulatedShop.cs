@@ -42,8 +42,11 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     /// <summary>Gets the longest time between the end of a shard and its next start.</summary>
     public TimeSpan LongestGap { get; private set; }
 
-    /// <summary>Gets the number of calls that have failed on hosts that do not stop.</summary>
+    /// <summary>Gets the number of calls that have failed on hosts that are in service.</summary>
     public int FailedCalls { get; private set; }
+
+    /// <summary>Gets or sets the function that checks whether the platform sends requests to a host.</summary>
+    public Func<SimulatedHost, bool> IsInService { get; set; } = static _ => true;
 
     private bool IsOpen => loop.Now < _openUntil;
 
@@ -252,6 +255,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
             while (true)
             {
                 await branch.WorkAsync(4, lifetime.ApplicationStopping);
+                bool isInService = _shop.IsInService(branch.Host);
                 try
                 {
                     await (_shop.IsOpen ? actions[_shop._random.Next(actions.Length)]() : Task.CompletedTask);
@@ -265,7 +269,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
 
                     // The outcome is unknown. So a later request of the group would have no defined order.
                     _failures++;
-                    _shop.FailedCalls += lifetime.ApplicationStopping.IsCancellationRequested ? 0 : 1;
+                    _shop.FailedCalls += isInService && _shop.IsInService(branch.Host) ? 1 : 0;
                 }
             }
         }

@@ -48,7 +48,7 @@ internal sealed class RolloutWorld
     public RolloutWorld(ulong seed, bool keepsLogs = true)
     {
         Platform = new SimulatedPlatform(seed, keepsLogs) { Application = AddApplication };
-        Shop = new SimulatedShop(Loop);
+        Shop = new SimulatedShop(Loop) { IsInService = host => Platform.Pods.Exists(pod => pod.Host == host && pod.IsReady) };
     }
 
     public SimulatedPlatform Platform { get; }

@@ -14,6 +14,8 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
 {
     // A normal election takes less time than this. It needs no warning.
     private const int ElectionTimeouts = 3;
+
+    private static readonly TimeSpan RemovalTime = TimeSpan.FromSeconds(20);
     private readonly MonotonicClock _clock = new(mailbox.Time);
     private DateTimeOffset? _since;
     private volatile string _advice = "";
@@ -68,7 +70,8 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
         foreach ((RaftMember member, Task<bool> check) in members.Zip(checks))
         {
             // A removed manager also finds no leader, although the other managers are running. They reject it, so they are reachable.
-            if (!await check && !consensus.Members.HasReportedRemoval(member.RaftId))
+            // If they were a quorum, it would have stopped soon.
+            if (!await check && !(consensus.Members.HasReportedRemoval(member.RaftId) && now - since < RemovalTime))
             {
                 unreachable.Add(member);
             }
