@@ -142,7 +142,8 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
             && Array.TrueForAll(pods, static pod => ReadyPod().IsMatch(pod))
         );
 
-    public async Task<string[]> GetPodsAsync() => (await Lab.RunAsync($"{Pause}; kubectl get pods -o jsonpath={{..metadata.name}}")).Split(' ');
+    public async Task<string[]> GetPodsAsync() =>
+        (await Lab.RunAsync($"{Pause}; kubectl get pods -o jsonpath={{..metadata.name}}")).Split(' ');
 
     /// <summary>Gets the last pod that has started to lead.</summary>
     public string FindLeader() =>

@@ -17,6 +17,8 @@ public sealed class PackedPackages : ICollectionFixture<PackedPackages>, IAsyncL
     /// <summary>The version of the packages. NuGet keeps packages by their version. So this version must never be published.</summary>
     public const string Version = "0.0.0-test";
 
+    private Task? _templates;
+
     /// <summary>Gets environment variables for <c>dotnet</c>. No process of a build remains after its end.</summary>
     public static IReadOnlyDictionary<string, string> Variables { get; } =
         new Dictionary<string, string>
@@ -78,7 +80,7 @@ public sealed class PackedPackages : ICollectionFixture<PackedPackages>, IAsyncL
     public async Task<string> CreateApplicationAsync(string name, string options = "")
     {
         string app = Path.Combine(Home, name);
-        await RunAsync("dotnet new install --force \"$0\"", PathOf("Swarm.Templates"));
+        await (_templates ??= RunAsync("dotnet new install \"$0\"", PathOf("Swarm.Templates")));
         await RunAsync($"mkdir \"$0\" && cd \"$0\" && dotnet new swarm-app {options}", app);
         return app;
     }

@@ -39,6 +39,7 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
         ToolResult result = await machines.RunAsync(
             "node-1",
             $"""
+            set -o pipefail
             mkdir -p ~/.docker && ln -s '{Tool.Root}/artifacts/tools/docker/usr/libexec/docker/cli-plugins' ~/.docker/cli-plugins
             docker load --input image.tar
             {ReadCommands(app, "Run it with Docker Compose")}

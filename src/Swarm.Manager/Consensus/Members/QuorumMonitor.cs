@@ -62,10 +62,7 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
         _isChecking = true;
         IReadOnlyList<ulong> learners = consensus.Node.Members.Learners;
         RaftMember[] members = [.. consensus.Members.All.Where(m => !learners.Contains(m.RaftId))];
-        Task<bool>[] checks =
-        [
-            .. members.Select(m => m.RaftId == consensus.RaftId ? Task.FromResult(true) : IsReachableAsync(m)),
-        ];
+        Task<bool>[] checks = [.. members.Select(m => m.RaftId == consensus.RaftId ? Task.FromResult(true) : IsReachableAsync(m))];
         var unreachable = new List<RaftMember>();
         foreach ((RaftMember member, Task<bool> check) in members.Zip(checks))
         {
