@@ -128,9 +128,13 @@ internal sealed class NodeContext
     public async Task<NodeCredentials> JoinAsync(IReadOnlyList<string> managers, JoinOptions join, CancellationToken cancellationToken)
     {
         int next = 0;
-        NodeCredentials joined = await Enroller.JoinAsync(() => managers[next++ % managers.Count], join, cancellationToken);
+        string called = "";
+        List<string> responding = [.. managers];
+        join.CallFailed += _ => responding.Remove(called);
+        NodeCredentials joined = await Enroller.JoinAsync(() => called = managers[next++ % managers.Count], join, cancellationToken);
 
-        Dependencies.Identity.SaveManagers(managers);
+        // A manager that has failed may be gone for ever. The first session would wait for it.
+        Dependencies.Identity.SaveManagers([.. responding.Prepend(called).Distinct()]);
         Dependencies.Identity.Save(joined);
         HostingLog.Joined(Logger, joined.Organization, joined.Role, joined.NodeId);
         return joined;

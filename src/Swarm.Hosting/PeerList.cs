@@ -98,7 +98,8 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
             );
         }
 
-        if (own.Length == 0 && DnsName is not null && GuessOwnEntry(options, found.SelectMany(static p => p.Addresses)) is { } unlisted)
+        bool isUnlisted = own.Length == 0 && DnsName is not null && all.Count > 0;
+        if (isUnlisted && GuessOwnEntry(options, found.SelectMany(static p => p.Addresses)) is { } unlisted)
         {
             own = [(unlisted, await ResolveAsync(unlisted, cancellationToken))];
         }

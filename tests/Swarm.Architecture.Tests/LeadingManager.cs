@@ -27,7 +27,7 @@ internal sealed class LeadingManager : IAsyncDisposable
         var connector = new GrpcConnector(RpcTrust.Mutual(new NodeCredentialsSource(bootstrap.Node)));
         _consensus = ManagerConsensus.CreateCluster(state, bootstrap, "127.0.0.1:4242", connector, mailboxes, seed: 1);
         Manager = new SwarmManager(
-            new SwarmManagerOptions { AdvertiseAddress = "127.0.0.1:4242" },
+            new SwarmManagerOptions { AdvertiseAddress = "127.0.0.1:4242", ForceNewCluster = static () => { } },
             _consensus,
             bootstrap.Node.NodeId,
             bootstrap,

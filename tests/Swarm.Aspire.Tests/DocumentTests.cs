@@ -63,6 +63,19 @@ public sealed class DocumentTests : IDisposable
     public Task Cluster_InAPipeline_IsIgnored() =>
         DocumentedCode.RunAsync(Document, "AddSwarmCluster", Projects, Arguments("build-prereq"));
 
+    // TemplateDeploymentTests starts the hosts.
+    [Fact]
+    public Task Peers_WithoutAStart_AreThreeResources() =>
+        DocumentedCode.RunAsync(
+            Document,
+            "AddSwarmPeers",
+            ("samples/", Path.Combine(Tool.Root, "samples") + "/"),
+            (
+                "builder.Build().Run();",
+                "Xunit.Assert.Equal([\"app-1\", \"app-2\", \"app-3\"], builder.Resources.OfType<Aspire.Hosting.ApplicationModel.ProjectResource>().Select(r => r.Name));"
+            )
+        );
+
     private static (string From, string To) Projects => ("samples/Orders", Path.Combine(Tool.Root, "samples", "Orders"));
 
     private (string From, string To) Arguments(string step) =>

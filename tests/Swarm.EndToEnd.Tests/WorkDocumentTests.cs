@@ -131,6 +131,34 @@ public sealed class WorkDocumentTests : IDisposable
     }
 
     [Fact]
+    public async Task Probes_OfASingleHost_BecomeReady()
+    {
+        string printed = await DocumentedCode.RunAsync(
+            "docs/kubernetes.md",
+            "MapSwarmProbes",
+            ("CreateBuilder(args)", $"CreateBuilder([.. args, \"--urls=http://127.0.0.1:0\", \"--Swarm:StateDirectory={_home}/node\"])"),
+            (
+                "await app.RunAsync();",
+                $$"""
+                await app.StartAsync();
+                using var http = new HttpClient { BaseAddress = new Uri(app.Urls.Single()) };
+                using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+                using var limit = new CancellationTokenSource({{TestLimits.HangSeconds}}000);
+                while (!(await http.GetAsync("/health/ready")).IsSuccessStatusCode)
+                {
+                    await timer.WaitForNextTickAsync(limit.Token);
+                }
+
+                Console.WriteLine(await http.GetStringAsync("/health/live"));
+                await app.StopAsync();
+                """
+            )
+        );
+
+        Assert.Equal("live", printed.Trim());
+    }
+
+    [Fact]
     public async Task Outbox_RelayEndsBeforeItsDelete_EachCommittedOrderHasOneRequest()
     {
         string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs/queues-keys-locks.md"));

@@ -150,9 +150,7 @@ public sealed class PeersTests : IAsyncDisposable
         SwarmNode alone = Start(1, [], identity);
         await StartOf(alone);
         await alone.StopAsync();
-
-        // Without the announcement of a stop, this node stays the manager.
-        SwarmNode withPeers = Start(1, Peers(2), identity, configure: static options => options.StopTasksOnShutdown = false);
+        SwarmNode withPeers = Start(1, Peers(2), identity);
         await OneClusterAsync(alone, withPeers, Start(2, Peers(2)));
         await withPeers.StopAsync();
 
@@ -214,6 +212,9 @@ public sealed class PeersTests : IAsyncDisposable
             Peers = peers,
             Secret = peers.Length > 0 ? secret : null,
             Listen = $"10.0.0.{number}:4242",
+
+            // So a manager keeps its vote when it stops. RolloutTests has the handovers.
+            StopTasksOnShutdown = false,
         };
         configure?.Invoke(options);
         SwarmNode node = _kit.Node(

@@ -255,8 +255,8 @@ internal sealed class ManagerMembership : IManagerMembership
 
     private ulong FindStayingSuccessor(RaftStatus status) =>
         MembershipRules.FindSuccessor(status, id =>
-            _writer.Committed.Get<Node>(_members.Find(id)?.NodeId ?? "") is { Spec.DesiredRole: NodeRole.Manager } node
-            && !node.HasAnnouncedStop()
+            _writer.Committed.Get<Node>(_members.Find(id)?.NodeId ?? "") is not { } node
+            || (node.Spec.DesiredRole == NodeRole.Manager && !node.HasAnnouncedStop())
         );
 
     private async Task<bool> TransferLeadershipAsync(ulong next)

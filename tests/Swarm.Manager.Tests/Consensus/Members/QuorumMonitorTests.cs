@@ -45,13 +45,16 @@ public sealed class QuorumMonitorTests
     }
 
     [Fact]
-    public void NoLeader_OneManagerHasRejectedThisOne_SoItIsReachable()
+    public void NoLeader_OneManagerHasRejectedThisOne_SoItIsReachableAtFirst()
     {
         _manager.Consensus.Members.ReportRemoved(2, withNode: true);
 
-        Check();
-
+        Check(seconds: 8);
         Assert.Empty(_log.Lines);
+
+        // A quorum would have removed this manager by now.
+        Check();
+        Assert.Contains("1 of 3 managers are reachable", Assert.Single(_log.Lines), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -73,13 +76,13 @@ public sealed class QuorumMonitorTests
     }
 
     // The first check only notes the time. The second one asks the other managers.
-    private void Check()
+    private void Check(int seconds = 60)
     {
         Mailbox mailbox = _manager.Host.Create("test");
         for (int i = 0; i < 2; i++)
         {
             mailbox.Post(() => _monitor.Check(hasLeader: false));
-            _manager.Host.Loop.RunFor(TimeSpan.FromMinutes(1));
+            _manager.Host.Loop.RunFor(TimeSpan.FromSeconds(seconds));
         }
     }
 }

@@ -378,8 +378,9 @@ public sealed class ManagerCountMachineTests
             kinds.UnionWith(world.Changes.Select(static c => c.Split(' ')[0]));
         });
 
-        // A blocked demotion needs two faults in the same second, so it has its own test.
-        Assert.Empty(Enum.GetNames<ManagerChangeKind>().Except([.. kinds, nameof(ManagerChangeKind.CancelDemotion)]));
+        // A blocked demotion needs two faults in the same second, so it has its own test. The simulation of rollouts has the handovers.
+        string[] elsewhere = [nameof(ManagerChangeKind.CancelDemotion), nameof(ManagerChangeKind.HandOver)];
+        Assert.Empty(Enum.GetNames<ManagerChangeKind>().Except([.. kinds, .. elsewhere]));
     }
 
     private static void Disturb(KeeperWorld world, SeededRandom random, string newId)
