@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Sockets;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
@@ -49,11 +51,20 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     public async Task UseOwnAddressesAsync(CancellationToken cancellationToken)
     {
         WarnAboutRisks();
-        if (await TryUseOwnAddressesAsync(cancellationToken) is null && !context.Options.HasListenPort)
+        if (await TryUseOwnAddressesAsync(cancellationToken) is not null || context.Options.HasListenPort)
         {
-            int port = Dependencies.Identity.LoadPort();
-            UseAddresses($"0.0.0.0:{(port > 0 ? port : list.FirstPort)}", context.Options.Advertise);
+            return;
         }
+
+        int port = Dependencies.Identity.LoadPort() is > 0 and var saved ? saved : list.FirstPort;
+        string advertise = context.Options.Advertise;
+        IPAddress? source = FindSourceForKnownManagers();
+        if (advertise.Length == 0 && source is not null)
+        {
+            advertise = new IPEndPoint(source, port).ToString();
+        }
+
+        UseAddresses(source?.AddressFamily == AddressFamily.InterNetworkV6 ? $"[::]:{port}" : $"0.0.0.0:{port}", advertise);
     }
 
     /// <summary>Waits until this node has joined the cluster of its peers, or must create it.</summary>
@@ -207,6 +218,15 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
 
         return own.Entry;
     }
+
+    // A failure of DNS must not move a machine with several networks into another one.
+    private IPAddress? FindSourceForKnownManagers() =>
+        Dependencies
+            .Identity.LoadManagers()
+            .Select(address =>
+                IPEndPoint.TryParse(address, out IPEndPoint? manager) ? Dependencies.Network.FindSource(manager.Address) : null
+            )
+            .FirstOrDefault(static source => source is not null && !IPAddress.IsLoopback(source));
 
     private void UseAddresses(string listen, string advertise)
     {

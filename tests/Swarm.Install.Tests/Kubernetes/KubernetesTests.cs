@@ -135,8 +135,9 @@ public sealed class KubernetesTests
         );
     }
 
+    // A join that was interrupted leaves a node without a name, for longer than this test waits.
     private static Task AssertNodesAsync(KubernetesShop shop, int count) =>
         shop.UntilAsync("only the present pods are nodes", async () =>
-            (await shop.SwarmctlAsync(shop.FindLeader(), "node ls --quiet")).Split('\n').Length == count
+            (await shop.SwarmctlAsync(shop.FindLeader(), "node ls")).AsSpan().Count(" shop-") == count
         );
 }
