@@ -22,7 +22,7 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
         await lab.RunAsync("kubectl rollout restart deployment/my-shop && kubectl rollout status deployment/my-shop --timeout 5m");
 
         const string Swarmctl = "kubectl exec service/my-shop -- dotnet swarmctl/swarmctl.dll";
-        Assert.Contains("reminder-7", await lab.RunAsync($"{Swarmctl} work ps send-reminder"), StringComparison.Ordinal);
+        Assert.Contains("reminder-7", await lab.RunAsync($"{Swarmctl} work ps sendreminder"), StringComparison.Ordinal);
         ToolResult recovery = await lab.ControlAsync("run", "bash", "-c", $"{Swarmctl} cluster recover");
         Assert.Contains("needs no recovery", recovery.Error, StringComparison.Ordinal);
     }
@@ -47,7 +47,7 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
             curl --fail --silent --request POST localhost:5001/orders/7
             docker compose up --detach --force-recreate
             {Ready}
-            docker compose exec app-2 dotnet swarmctl/swarmctl.dll work ps send-reminder | sed 's/^/stored: /'
+            docker compose exec app-2 dotnet swarmctl/swarmctl.dll work ps sendreminder | sed 's/^/stored: /'
             """
         );
 
