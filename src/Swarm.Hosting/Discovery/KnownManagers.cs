@@ -76,14 +76,12 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
     /// <summary>Stores the managers that a manager sent, also for the next start.</summary>
     public void OnManagersChanged(IReadOnlyList<WeightedPeer> managers)
     {
-        Peer[] peers = [.. managers.Select(static m => m.Peer).Where(static p => p?.Addr.Length > 0)];
+        // A call to a missing manager can wait for its timeout, so these come last.
+        Peer[] peers = [.. managers.OrderBy(IsMissing).Select(static m => m.Peer).Where(static p => p?.Addr.Length > 0)];
         if (peers.Length > 0)
         {
             Save([.. peers.Select(static p => p.Addr)]);
-            _missing =
-            [
-                .. managers.Where(static m => m.Weight == Manager.ManagerStatusList.MissingWeight).Select(static m => m.Peer?.Addr ?? ""),
-            ];
+            _missing = [.. managers.Where(IsMissing).Select(static m => m.Peer?.Addr ?? "")];
             _addresses = ImmutableSortedDictionary
                 .Create<string, string>(StringComparer.Ordinal)
                 .SetItems(peers.Select(static p => KeyValuePair.Create(p.NodeId, p.Addr)));
@@ -122,6 +120,8 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         _lostSessions = 0;
         context.Mailbox.Observe(RediscoverAsync(discovery, cancellationToken));
     }
+
+    private static bool IsMissing(WeightedPeer manager) => manager.Weight == Manager.ManagerStatusList.MissingWeight;
 
     private async Task RediscoverAsync(IManagerDiscovery discovery, CancellationToken cancellationToken)
     {

@@ -89,7 +89,7 @@ public sealed class KubernetesTests
         await shop.UntilAsync("the log says what to do", () =>
             Task.FromResult(shop.Log.Contains("run 'swarmctl cluster recover'", StringComparison.Ordinal))
         );
-        Assert.Equal("Unhealthy", await shop.GetFromPodAsync(survivor, "health"));
+        Assert.StartsWith("Unhealthy\n", await shop.GetFromPodAsync(survivor, "health"), StringComparison.Ordinal);
         Assert.Equal("ready\n", await shop.GetFromPodAsync(survivor, "health/ready"));
         Assert.Contains("has a leader again", await shop.SwarmctlAsync(survivor, "cluster recover"), StringComparison.Ordinal);
         await shop.WaitForPodsAsync(3);
