@@ -302,8 +302,9 @@ internal sealed partial class ClaimRunner : IHostedService
         }
 
         // Without a release, the work of this lease would wait for its end.
-        if (_lease.IsRequested)
+        if (_lease.IsRequested && _lease.Failures < MaxFailuresAtShutdown)
         {
+            _lease.Hurry();
             return;
         }
 

@@ -318,6 +318,21 @@ public sealed class RolloutTests : IDisposable
         Assert.NotEqual(first, pod.Node.NodeId);
     }
 
+    [Fact]
+    public void Manager_StartsAgainWhileDnsFails_KeepsItsAddress()
+    {
+        Start(replicas: 3);
+        SimulatedPod pod = _world.Leader!;
+
+        Platform.Isolate(pod);
+        Platform.Crash(pod, keepsDirectory: true);
+        _world.OnFault();
+        _world.RunFor(TimeSpan.FromSeconds(8));
+        Change(Platform.Heal);
+
+        Assert.Contains(pod, _world.Voters);
+    }
+
     [Theory]
     [InlineData(0, "", "MinPeers must be from 1 to 64")]
     [InlineData(1, "a,b,c", "MinPeers has an effect only if Peers is one DNS name")]

@@ -293,6 +293,13 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
             .. Enumerable.Range(1, Addresses + Pods.Count).Select(static i => $"10.0.0.{i}").Where(a => !_byAddress.ContainsKey(a)),
         ];
         string address = free[_random.Next(free.Length)];
+
+        // If new pods got all addresses of a cached response, it would list no member of the cluster. The page names this limit.
+        if (Loop.Now < _dns.Until && address == $"{_dns.Addresses.FirstOrDefault()}")
+        {
+            address = free.First(other => other != address);
+        }
+
         var pod = new SimulatedPod(name, IPAddress.Parse(address), Template, directory)
         {
             StartsAt = Template.CrashesAtStart ? null : Loop.Now + UpTo(3),

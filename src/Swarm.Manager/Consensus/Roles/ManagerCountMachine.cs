@@ -270,7 +270,8 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         Node[] lost = Array.FindAll(managers, n => FindSuccessor(n) is not null || GetTimeAway(n, now) >= GetMaxTimeAway(n, isUrgent));
         if (leaving.Length > 0)
         {
-            return lost.Length > 0 ? CancelBlockedDemotion(candidates, leaving) : null;
+            // A recovery can leave only a member whose demotion had begun.
+            return lost.Length > 0 || _members.Count == 1 ? CancelBlockedDemotion(candidates, leaving) : null;
         }
 
         if (Array.Find(lost, IsJoining) is { } failed)
