@@ -143,7 +143,8 @@ internal static partial class HostingLog
         EventId = 26,
         Level = LogLevel.Error,
         Message = "node {Node} was removed from cluster {Cluster}: the managers reject its certificate. Its tasks continue until the node stops. "
-            + "It must leave the cluster ('swarmd leave' with the same options) before it can join again"
+            + "With Peers, it joins again at its next start, or within 30 s if it is ephemeral. "
+            + "Otherwise, it must first leave the cluster ('swarmd leave' with the same options)"
     )]
     public static partial void Removed(ILogger logger, string node, string cluster);
 

@@ -360,7 +360,7 @@ public class SwarmNode : IAsyncDisposable
     /// <summary>
     /// Stops the node permanently. Also stops its tasks if <see cref="SwarmNodeOptions.StopTasksOnShutdown"/> is true. If the node is
     /// starting, the start is cancelled first. A leader transfers its leadership. A manager with <see cref="SwarmNodeOptions.Peers"/> waits up
-    /// to 20 s until another node has taken its vote, and an ephemeral node leaves its cluster. A second call waits for the first.
+    /// to about 20 s until another node has taken its vote, and an ephemeral node leaves its cluster. A second call waits for the first.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait. The node still stops.</param>
     /// <returns>Completes when all parts of the node have stopped.</returns>

@@ -349,6 +349,10 @@ public sealed class SwarmNodeOptions
                 $"SwarmNodeOptions.Peers needs a Secret of at least {MinSecretLength} characters, the same on all machines. "
                     + "To create one, run 'openssl rand -hex 32'."
             );
+            Require(
+                string.IsNullOrWhiteSpace(PreviousSecret) || PreviousSecret.Trim().Length >= MinSecretLength,
+                $"SwarmNodeOptions.PreviousSecret has fewer than {MinSecretLength} characters. Set it to the former Secret, or remove it."
+            );
         }
 
         Require(MinPeers is >= 1 and <= MaxManagers, $"SwarmNodeOptions.MinPeers must be from 1 to {MaxManagers}.");

@@ -21,6 +21,9 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds a cluster node to an application.</summary>
 public static class SwarmServiceCollectionExtensions
 {
+    // It is longer than the usual cache of DNS, which can hide a stopping host from its successor.
+    private static readonly TimeSpan MaxHandoverTimeout = TimeSpan.FromSeconds(45);
+
     /// <summary>
     /// Adds a node that starts and stops with the host. Add at least one executor to the returned builder. To replace a default service,
     /// register your own before this call: clock, mailboxes, stores, transport or certificates.
@@ -145,9 +148,9 @@ public static class SwarmServiceCollectionExtensions
         };
 
         // The rest of the time is for the stop of the node's parts.
-        if (GetShutdownTimeout(services) * 2 / 3 is { } limit && limit < dependencies.HandoverTimeout)
+        if (GetShutdownTimeout(services) * 2 / 3 is { } limit)
         {
-            dependencies.HandoverTimeout = limit;
+            dependencies.HandoverTimeout = limit < MaxHandoverTimeout ? limit : MaxHandoverTimeout;
         }
 
         // A worker must report wrong options now, and not at its promotion.

@@ -2,7 +2,7 @@
 x-host: &host
   image: dns-name:1.0.0
   restart: unless-stopped
-  stop_grace_period: 30s
+  stop_grace_period: 40s
   env_file: secret.env
   environment:
     Swarm__Peers: app-1,app-2,app-3

@@ -35,6 +35,7 @@ spec:
       labels:
         app: dns-name
     spec:
+      terminationGracePeriodSeconds: 75 # More than preStop and the timeout of the shutdown together.
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -54,6 +55,9 @@ spec:
               value: dns-name-peers
             - name: Swarm__IsEphemeral
               value: "true"
+            # The last manager waits two thirds of this time for its successor, from which a cache of DNS can hide it for 30 s.
+            - name: DOTNET_SHUTDOWNTIMEOUTSECONDS
+              value: "60"
           envFrom:
             - secretRef:
                 name: dns-name

@@ -62,7 +62,9 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
 
         if (DnsName is not null && FindDnsProblem() is { } problem)
         {
-            return new FirstStartStep.Wait(problem);
+            // A manager with another secret explains more than DNS.
+            PeerReply[] rejecting = [.. replies.Where(static r => r.IsMistake)];
+            return rejecting.Length > 0 ? WaitFor(rejecting) : new FirstStartStep.Wait(problem);
         }
 
         // A peer that has agreed cannot change its list. So the other peers of this list must use it, too.
@@ -153,7 +155,7 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
 
         return Array.FindAll(managers, static m => m.State!.JoinToken.Length > 0) is { Length: > 0 } ready
             ? new FirstStartStep.Join(ready)
-            : new FirstStartStep.Wait($"the manager {managers[0].Address} is starting or leaving");
+            : new FirstStartStep.Wait($"the manager {managers[0].Address} is starting or leaving") { MayHaveLostState = true };
     }
 
     private FirstStartStep.Wait WaitFor(PeerReply[] missing) =>
@@ -163,10 +165,12 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
                     ' ',
                     missing.OrderBy(static r => !r.IsMistake).Take(MaxDetails).Select(static r => $"{r.Address}: {r.Problem}.")
                 )
-                + (_agreed.Count == 0 || _agreed.SequenceEqual(_found) ? "" : $" {HowToChangePeers}.")
-                + (DnsName is null ? "" : $" {PeerFormation.IfAllManagersAreLost}."),
+                + (_agreed.Count == 0 || _agreed.SequenceEqual(_found) ? "" : $" {HowToChangePeers}."),
             missing.Any(static r => r.IsMistake)
-        );
+        )
+        {
+            MayHaveLostState = !missing.Any(static r => r.IsMistake),
+        };
 
     private PeerReply Check(PeerReply reply)
     {
@@ -219,7 +223,11 @@ internal sealed record PeerReply(string Address, PeerStateResponse? State, strin
 internal abstract record FirstStartStep
 {
     /// <summary>Report the reason, and start the next round after a delay.</summary>
-    public sealed record Wait(string Reason, bool IsMistake = false) : FirstStartStep;
+    public sealed record Wait(string Reason, bool IsMistake = false) : FirstStartStep
+    {
+        /// <summary>Gets whether the peers would respond in this way if a cluster had lost all managers.</summary>
+        public bool MayHaveLostState { get; init; }
+    }
 
     /// <summary>Store the list durably, then start the next round.</summary>
     public sealed record Agree(IReadOnlyList<string> Peers) : FirstStartStep;

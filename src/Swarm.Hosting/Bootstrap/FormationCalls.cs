@@ -20,7 +20,8 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
     private const byte Caller = 1;
     private const byte Server = 2;
     private const int MaxProblemLength = 300;
-    private const string OtherSecret = "it has another secret. Set the same SwarmNodeOptions.Secret on all machines";
+    private const string OtherSecret =
+        "it has another secret. Set the same SwarmNodeOptions.Secret on all machines. To change it, set PreviousSecret to the old one";
 
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WaitAfterManager = TimeSpan.FromMilliseconds(500);

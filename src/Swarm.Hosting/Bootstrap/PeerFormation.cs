@@ -20,7 +20,11 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
 {
     /// <summary>Says what to do if only workers remain. They do not listen, so they look like missing peers.</summary>
     public const string IfAllManagersAreLost =
-        "If no manager with the state is left, the keys and waiting requests are lost: start all other hosts again with empty directories";
+        "Check whether a manager still runs on any host. Only if none does, the keys and waiting requests are lost: "
+        + "then start all hosts again with empty directories";
+
+    /// <summary>The time without a manager before <see cref="IfAllManagersAreLost"/> is shown. A normal start or handover is shorter.</summary>
+    public static readonly TimeSpan AdviceDelay = TimeSpan.FromSeconds(20);
 
     private const int MinDifferentCharacters = 8;
     private const int MaxJoinPolls = 4;
@@ -272,7 +276,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
             _state = machine.State;
             if (step is FirstStartStep.Wait wait)
             {
-                Report(wait.Reason, wait.IsMistake);
+                Report(wait.MayHaveLostState && list.DnsName is not null ? AddAdvice(wait.Reason) : wait.Reason, wait.IsMistake);
                 await Task.Delay(RoundDelay, context.Time, cancellationToken);
                 found = await list.GetAllAsync(cancellationToken);
             }
@@ -327,11 +331,14 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         catch (SwarmException e) when (e.Code != SwarmErrorCode.FailedPrecondition)
         {
             // The only manager that is left can be one that has not received the log yet.
-            string advice = context.IsEphemeral ? $". {IfAllManagersAreLost}" : "";
-            Report($"{CannotJoin}: {e.Message.TrimEnd('.')}{advice}", isMistake: false);
+            string reason = $"{CannotJoin}: {e.Message.TrimEnd('.')}";
+            Report(context.IsEphemeral ? AddAdvice(reason) : reason, isMistake: false);
             return null;
         }
     }
+
+    private string AddAdvice(string reason) =>
+        context.Time.GetElapsedTime(_started) < AdviceDelay ? reason : $"{reason.TrimEnd('.')}. {IfAllManagersAreLost}";
 
     private void Report(string reason, bool isMistake)
     {

@@ -49,16 +49,17 @@ internal sealed class AgentRunner(
     /// <summary>Starts the agent. It continues the stored tasks, and connects to a manager later.</summary>
     /// <param name="renewer">Receives the changes of the node and of the root certificate.</param>
     /// <param name="random">The source of random delays.</param>
+    /// <param name="isAlone">True to use only the manager part of this node, after a recovery.</param>
     /// <param name="stopping">Cancelled when the node stops or leaves. This cancels the start, and ends the events.</param>
     /// <exception cref="SwarmException">The node knows no manager, or the stored tasks cannot be read.</exception>
-    public async Task<NodeLifeInput> StartAsync(CertificateRenewer renewer, SeededRandom random, CancellationToken stopping)
+    public async Task<NodeLifeInput> StartAsync(CertificateRenewer renewer, SeededRandom random, bool isAlone, CancellationToken stopping)
     {
         _renewer = renewer;
         _stopping = stopping;
 
         // A manager needs no other manager.
         bool isManager = context.Current.Role == NodeRole.Manager;
-        IReadOnlyList<string> others = await managers.FindAsync(isRequired: !isManager, stopping);
+        IReadOnlyList<string> others = isAlone && isManager ? [] : await managers.FindAsync(isRequired: !isManager, stopping);
         if (others.Count == 0 && !isManager)
         {
             throw new SwarmException(

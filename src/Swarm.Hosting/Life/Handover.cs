@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 
@@ -21,6 +24,9 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
     // It is longer than a change of leader.
     private static readonly TimeSpan MaxTimeWithoutLeader = TimeSpan.FromSeconds(3);
 
+    // A promotion that ends halfway loses the state, or the quorum.
+    private static readonly TimeSpan PromotionTime = TimeSpan.FromSeconds(5);
+
     private long? _started;
     private Task _beginning = Task.CompletedTask;
 
@@ -39,19 +45,24 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
         context.Mailbox.Observe(running.DrainAsync());
         if (MustWait())
         {
-            HostingLog.HandoverBegins(context.Logger, GoDuration.Format(context.Dependencies.HandoverTimeout));
+            HostingLog.HandoverBegins(
+                context.Logger,
+                GoDuration.Format(TimeSpan.FromSeconds(Math.Ceiling(context.Dependencies.HandoverTimeout.TotalSeconds)))
+            );
         }
 
         _beginning = manager.TransferLeadershipAsync();
     }
 
-    /// <summary>Waits until this node has no vote or can keep it, but at most until the timeout has passed since <see cref="Begin"/>.</summary>
+    /// <summary>Waits until this node has no vote or can keep it, or until the timeout has passed since <see cref="Begin"/>.</summary>
+    /// <remarks>A successor that has joined by then gets some more time.</remarks>
     public async Task WaitAsync()
     {
         await _beginning;
         while (_started is { } started && MustWait())
         {
-            if (context.Time.GetElapsedTime(started) >= context.Dependencies.HandoverTimeout)
+            TimeSpan overdue = context.Time.GetElapsedTime(started) - context.Dependencies.HandoverTimeout;
+            if (overdue >= PromotionTime || (overdue >= TimeSpan.Zero && !HasSuccessor()))
             {
                 HostingLog.HandoverIncomplete(context.Logger, DescribeResult());
                 return;
@@ -101,6 +112,13 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
             && !(context.Time.GetUtcNow() - running.NoLeaderSince > MaxTimeWithoutLeader)
             && HandoverRules.WillPassOnVote(running.Writer.Committed, context.Current.NodeId, wanted);
     }
+
+    private bool HasSuccessor() =>
+        manager.Manager is { } running
+        && !(context.Time.GetUtcNow() - running.NoLeaderSince > MaxTimeWithoutLeader)
+        && running
+            .Writer.Committed.All<Node>()
+            .Any(static node => node.Status?.State != NodeStatus.Types.State.Down && !node.HasAnnouncedStop());
 
     private string DescribeResult()
     {

@@ -266,7 +266,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
         if (_agent == PartState.Off && (!IsNew || _isUsed || !waitsForManager))
         {
             _agent = PartState.Starting;
-            _outputs.Add(new NodeLifeOutput.StartAgent());
+            _outputs.Add(new NodeLifeOutput.StartAgent(IsAlone: _enter.ForcesNewCluster));
         }
 
         if (_call == UserCall.Enter && _agent == PartState.On)

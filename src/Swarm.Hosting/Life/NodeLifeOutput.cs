@@ -17,7 +17,8 @@ internal abstract record NodeLifeOutput
     internal sealed record RenewCertificate : NodeLifeOutput;
 
     /// <summary>Start the agent. Ends with AgentStarted or AgentFailed.</summary>
-    internal sealed record StartAgent : NodeLifeOutput;
+    /// <param name="IsAlone">True if this start makes the node the only manager, so that the known managers belong to another cluster.</param>
+    internal sealed record StartAgent(bool IsAlone) : NodeLifeOutput;
 
     /// <summary>Stop the agent. Ends with AgentStopped.</summary>
     internal sealed record StopAgent(bool EndTasks) : NodeLifeOutput;

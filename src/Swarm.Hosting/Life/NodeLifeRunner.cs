@@ -256,9 +256,12 @@ internal sealed class NodeLifeRunner : IDisposable
             case NodeLifeOutput.RenewCertificate:
                 _renewer!.RenewNow();
                 break;
-            case NodeLifeOutput.StartAgent:
+            case NodeLifeOutput.StartAgent agent:
                 _context.Mailbox.Observe(
-                    RunAsync(() => _agent.StartAsync(_renewer!, _random, _stopping.Token), static e => new NodeLifeInput.AgentFailed(e))
+                    RunAsync(
+                        () => _agent.StartAsync(_renewer!, _random, agent.IsAlone, _stopping.Token),
+                        static e => new NodeLifeInput.AgentFailed(e)
+                    )
                 );
                 break;
             case NodeLifeOutput.StopAgent stop:

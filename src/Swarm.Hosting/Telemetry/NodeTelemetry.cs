@@ -122,7 +122,7 @@ internal sealed class NodeTelemetry : IDisposable
 
     public void SessionLost(string reason)
     {
-        _session = new SessionState("", reason);
+        _session = new SessionState("", reason, _session.LostAt ?? _context.Time.GetTimestamp());
         _sessionsLost.Add(1, NodeTags());
     }
 
@@ -204,7 +204,9 @@ internal sealed class NodeTelemetry : IDisposable
     {
         if (manager is null)
         {
-            return _context.IsEphemeral ? PeerFormation.IfAllManagersAreLost : "";
+            // Only a manager can reject a node as removed.
+            bool isAlone = _session.LostAt is { } lost && _context.Time.GetElapsedTime(lost) >= PeerFormation.AdviceDelay;
+            return _context.IsEphemeral && isAlone && State != SwarmNodeState.Removed ? PeerFormation.IfAllManagersAreLost : "";
         }
 
         if (manager.QuorumAdvice is not { Length: > 0 } advice)
@@ -236,5 +238,5 @@ internal sealed class NodeTelemetry : IDisposable
             ? [new Measurement<double>((current.NotAfter - _context.Time.GetUtcNow()).TotalSeconds, NodeTags())]
             : [];
 
-    private sealed record SessionState(string Manager, string Problem);
+    private sealed record SessionState(string Manager, string Problem, long? LostAt = null);
 }

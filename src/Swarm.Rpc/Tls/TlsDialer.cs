@@ -79,7 +79,8 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
             }
             else
             {
-                hint = "Check that a manager is running on this machine, and that this is its control socket (swarmctl: --socket).";
+                hint =
+                    "Check that a manager is running on this machine, and that this is its control socket (swarmctl: --socket). A worker has none.";
             }
 
             // For a path that does not exist, .NET reports "Cannot assign requested address".

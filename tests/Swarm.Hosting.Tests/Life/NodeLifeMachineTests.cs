@@ -38,7 +38,10 @@ public sealed class NodeLifeMachineTests
             new NodeLifeInput.Entered(IdentityOrigin.LoadedAsMember, NodeRole.Manager, HasManagerData: true),
             _now
         );
-        Assert.Equal([new NodeLifeOutput.StartRenewal(), new NodeLifeOutput.StartManager(), new NodeLifeOutput.StartAgent()], outputs);
+        Assert.Equal(
+            [new NodeLifeOutput.StartRenewal(), new NodeLifeOutput.StartManager(), new NodeLifeOutput.StartAgent(IsAlone: false)],
+            outputs
+        );
 
         Assert.Empty(_machine.Step(new NodeLifeInput.AgentStarted(), _now));
         Assert.Equal(_now + StartTimeout, _machine.NextDue);
@@ -349,7 +352,10 @@ public sealed class NodeLifeMachineTests
         _machine.Step(new NodeLifeInput.Entered(IdentityOrigin.Joined, NodeRole.Manager), _now);
         var late = new SwarmException(SwarmErrorCode.DeadlineExceeded, "the cluster has no leader");
 
-        Assert.Contains(new NodeLifeOutput.StartAgent(), _machine.Step(new NodeLifeInput.ManagerFailed(late, KnowsOthers: true), _now));
+        Assert.Contains(
+            new NodeLifeOutput.StartAgent(IsAlone: false),
+            _machine.Step(new NodeLifeInput.ManagerFailed(late, KnowsOthers: true), _now)
+        );
 
         Assert.Null(EndCall(UserCall.Enter, new NodeLifeInput.AgentStarted()).Error);
         _now = _machine.NextDue!.Value;

@@ -70,6 +70,44 @@ public sealed class RolloutTests : IDisposable
         Assert.Equal(0, Platform.Overdue);
     }
 
+    [Theory]
+    [InlineData(30, 18.5)]
+    [InlineData(30, 19.5)]
+    [InlineData(2, 0.5)]
+    public void LastPod_ItsSuccessorJoinsShortlyBeforeTheTimeout_CompletesTheHandover(int shutdownSeconds, double startSeconds)
+    {
+        Platform.ShutdownTimeout = TimeSpan.FromSeconds(shutdownSeconds);
+        Platform.DnsCacheTime = TimeSpan.Zero;
+        Platform.MinPeers = 1;
+        Start(replicas: 1);
+
+        Change(() =>
+        {
+            Platform.Delete(Platform.Pods[0]);
+            Platform.Reconcile();
+            Platform.Pods[^1].StartsAt = _world.Loop.Now + TimeSpan.FromSeconds(startSeconds);
+        });
+    }
+
+    [Fact]
+    public void LastPod_IsHiddenByACacheOfDns_TheTimesOfTheTemplateKeepTheState()
+    {
+        Platform.ShutdownTimeout = TimeSpan.FromSeconds(60);
+        Platform.Grace = TimeSpan.FromSeconds(72);
+        Platform.DnsCacheTime = TimeSpan.Zero;
+        Start(replicas: 3);
+        Change(() => Platform.Replicas = 1);
+        SimulatedPod first = Platform.Pods[0];
+
+        Platform.DnsCacheTime = TimeSpan.FromSeconds(30);
+        Platform.Resolve();
+        Platform.Delete(first);
+        _world.Until(() => Platform.IsRolledOut, "the second pod is ready");
+
+        Assert.Equal([first.Address], Platform.Resolve());
+        Change(() => Platform.Delete(Platform.Pods[0]));
+    }
+
     [Fact]
     public void Rollout_WhoseVersionCrashes_ChangesNothing()
     {
@@ -146,6 +184,11 @@ public sealed class RolloutTests : IDisposable
         Settle();
         Assert.True(_world.WasRecovered);
         Assert.Same(program, survivor.Host);
+        Assert.DoesNotContain(
+            $"{survivor.Name}: no session with a manager",
+            Platform.History.Split("an operator recovers")[1],
+            StringComparison.Ordinal
+        );
         Assert.Null(_world.Shop.FindProblem(_world.State));
     }
 
@@ -170,9 +213,7 @@ public sealed class RolloutTests : IDisposable
         _world.RunFor(TimeSpan.FromMinutes(3));
 
         Assert.Null(_world.Leader);
-        Assert.All(Platform.Pods, static pod =>
-            Assert.Contains("start all other hosts again", pod.Health.Description, StringComparison.Ordinal)
-        );
+        Assert.All(Platform.Pods, static pod => Assert.Contains("start all hosts again", pod.Health.Description, StringComparison.Ordinal));
         Settle();
     }
 
@@ -277,12 +318,15 @@ public sealed class RolloutTests : IDisposable
     [Fact]
     public void Rollout_WithANewSecret_NeedsThePreviousOne()
     {
+        Platform.DnsCacheTime = TimeSpan.FromSeconds(30);
         Start(replicas: 3);
         var next = new PodTemplate(Revision: 2, Version: 1) { Secret = "fedcba9876543210fedcba9876543210" };
 
         Platform.Template = next;
         _world.RunFor(TimeSpan.FromSeconds(10));
-        Assert.Contains("another secret", Platform.Pods[^1].Health.Description, StringComparison.Ordinal);
+        Assert.Contains("set PreviousSecret", Platform.Pods[^1].Health.Description, StringComparison.Ordinal);
+        _world.RunFor(TimeSpan.FromMinutes(1));
+        Assert.DoesNotContain("empty directories", Platform.History, StringComparison.Ordinal);
 
         Change(() => Platform.Template = next with { PreviousSecret = PeersTests.Secret });
         Change(() => Platform.Template = next);
@@ -297,7 +341,7 @@ public sealed class RolloutTests : IDisposable
         IReadOnlyList<Node> nodes = _world.Loop.Run(
             worker.Host!.Create("caller"),
             () => worker.Node.Client.Nodes.ListAsync(),
-            SimulatedPlatform.Grace
+            Platform.Grace
         );
 
         Assert.Equal(5, nodes.Count);
@@ -348,6 +392,19 @@ public sealed class RolloutTests : IDisposable
         };
 
         Assert.Contains(expected, Assert.Throws<Core.SwarmException>(options.Validate).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void PreviousSecret_IsTooShort_IsRejected()
+    {
+        var options = new SwarmNodeOptions
+        {
+            Peers = ["shop"],
+            Secret = PeersTests.Secret,
+            PreviousSecret = "short",
+        };
+
+        Assert.Contains("PreviousSecret has fewer", Assert.Throws<Core.SwarmException>(options.Validate).Message, StringComparison.Ordinal);
     }
 
     private void Start(int replicas)

@@ -179,7 +179,7 @@ internal sealed class RolloutWorld
         _lastFault = Platform.Network.Options.LossProbability > 0 ? Loop.Now : _lastFault;
         SimulatedPod[] voters = Voters;
         bool isHidden = !voters.Any(voter => Platform.Resolve().Contains(voter.Address));
-        if (isHidden || Loop.Now - _lastFault < SimulatedPlatform.Grace)
+        if (isHidden || Loop.Now - _lastFault < Platform.Grace)
         {
             _wasAtRisk |= 2 * voters.Count(static pod => pod is { Works: true, IsDeleted: false }) <= _voters.Count;
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -22,8 +23,6 @@ namespace Swarm.Hosting.Tests.Rollouts;
 /// </summary>
 internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
 {
-    public static readonly TimeSpan Grace = TimeSpan.FromSeconds(30);
-
     // A small pool lets a new pod get the address of a former one.
     private const int Addresses = 24;
 
@@ -84,6 +83,11 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
     public TimeSpan TickInterval { get; set; } = new ManagerConsensusOptions().TickInterval;
 
     public Action<ISwarmBuilder, SimulatedPod> Application { get; set; } = static (_, _) => { };
+
+    /// <summary>Gets or sets the time from the signal until the platform kills a program.</summary>
+    public TimeSpan Grace { get; set; } = TimeSpan.FromSeconds(30);
+
+    public TimeSpan ShutdownTimeout { get; set; } = new HostOptions().ShutdownTimeout;
 
     /// <summary>Gets the number of programs that needed more than <see cref="Grace"/> for their stop.</summary>
     public int Overdue { get; private set; }
@@ -359,6 +363,7 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
             options.MinPeers = MinPeers;
             options.IsEphemeral = !HasVolumes;
         });
+        node.Services.Configure<HostOptions>(host => host.ShutdownTimeout = ShutdownTimeout);
         node.Services.AddSingleton(
             new MachineNetwork
             {

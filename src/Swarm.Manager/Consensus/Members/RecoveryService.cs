@@ -19,6 +19,15 @@ internal sealed class RecoveryService(ManagerContext manager, ManagerGroup group
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the cluster has a leader, so it needs no recovery");
         }
 
+        if (!manager.Writer.Committed.All<Cluster>().Any())
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "this manager has not received the state of the cluster yet, so it cannot recover it. Use another manager. "
+                    + "If none is left, the state is lost: start all hosts again with empty directories"
+            );
+        }
+
         if (group.QuorumAdvice.Length == 0)
         {
             throw new SwarmException(

@@ -305,7 +305,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         if (lost is [var first, ..] && (lost.Length > 1 || available > 0 || isSurplus || isUrgent || WillNotReturn(first, now)))
         {
             string time = GoDuration.Format(GetMaxTimeAway(first, isUrgent));
-            return new(ManagerChangeKind.Demote, first, $"it was not reachable for {time}");
+            return new(ManagerChangeKind.Demote, first, $"it was not reachable for {time} or more");
         }
 
         // The successor votes first, so the cluster survives the loss of a manager at each moment.
