@@ -10,7 +10,7 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
 {
     [Fact]
     [Needs(TestMachine.Root, "micromamba", "/sys/fs/cgroup/memory")]
-    public async Task Kubernetes_KeepsAWaitingJobThroughARollout_AndTheImageHasSwarmctl()
+    public async Task Kubernetes_KeepsAWaitingJobThroughANewSecret_AndTheImageHasSwarmctl()
     {
         string app = await CreateImageAsync("My.Shop");
         await using KubernetesLab lab = await KubernetesLab.StartAsync();
@@ -19,7 +19,10 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
         await lab.RunAsync($"cd '{app}'\n{ReadCommands(app, "Run it in Kubernetes")}");
         Uri service = await lab.GetServiceAsync("my-shop");
         await lab.RunAsync($"curl --noproxy '*' --fail --silent --retry 30 --retry-all-errors --request POST {service}orders/7");
-        await lab.RunAsync("kubectl rollout restart deployment/my-shop && kubectl rollout status deployment/my-shop --timeout 5m");
+        string page = Path.Combine(Tool.Root, "docs", "kubernetes.md");
+        await lab.RunAsync(ReadSection(page, "Change the secret").Replace("my-app", "my-shop", StringComparison.Ordinal));
+        string nodes = await lab.RunAsync(ReadSection(page, "Look at the cluster").Replace("my-app", "my-shop", StringComparison.Ordinal));
+        Assert.Contains("READY", nodes, StringComparison.Ordinal);
 
         const string Swarmctl = "kubectl exec service/my-shop -- dotnet swarmctl/swarmctl.dll";
         Assert.Contains("reminder-7", await lab.RunAsync($"{Swarmctl} work ps sendreminder"), StringComparison.Ordinal);
@@ -88,8 +91,10 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
         await Eventually.TrueAsync(() => FindHosts(app).Length == 0);
     }
 
-    private static string ReadCommands(string app, string section) =>
-        File.ReadAllText(Path.Combine(app, "README.md")).Split($"## {section}\n")[1].Split("```sh\n")[1].Split("```")[0];
+    private static string ReadCommands(string app, string section) => ReadSection(Path.Combine(app, "README.md"), section);
+
+    private static string ReadSection(string page, string section) =>
+        File.ReadAllText(page).Split($"## {section}\n")[1].Split("```sh\n")[1].Split("```")[0];
 
     // Aspire selects the ports, and shows them only in its dashboard.
     private static string[] FindHosts(string app) =>
