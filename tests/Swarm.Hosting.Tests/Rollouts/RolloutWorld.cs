@@ -221,6 +221,12 @@ internal sealed class RolloutWorld
             return;
         }
 
+        // New hosts that have lost their creator agree again by themselves.
+        if (pods.Any(static pod => pod.Health.Description?.Contains("creates the cluster", StringComparison.Ordinal) == true))
+        {
+            return;
+        }
+
         foreach (SimulatedPod pod in pods)
         {
             string advice = pod.Health.Description ?? "";
