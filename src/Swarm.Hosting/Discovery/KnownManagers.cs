@@ -76,12 +76,14 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
     /// <summary>Stores the managers that a manager sent, also for the next start.</summary>
     public void OnManagersChanged(IReadOnlyList<WeightedPeer> managers)
     {
-        // A call to a missing manager can wait for its timeout, so these come last.
-        Peer[] peers = [.. managers.OrderBy(IsMissing).Select(static m => m.Peer).Where(static p => p?.Addr.Length > 0)];
+        Peer[] peers = [.. managers.Select(static m => m.Peer).Where(static p => p?.Addr.Length > 0)];
         if (peers.Length > 0)
         {
-            Save([.. peers.Select(static p => p.Addr)]);
             _missing = [.. managers.Where(IsMissing).Select(static m => m.Peer?.Addr ?? "")];
+
+            // A new manager joins in the saved order, and a missing manager would delay it. The other lists keep their order, because
+            // their users take the next entry after a failure.
+            Save([.. peers.Select(static p => p.Addr).OrderBy(_missing.Contains)]);
             _addresses = ImmutableSortedDictionary
                 .Create<string, string>(StringComparer.Ordinal)
                 .SetItems(peers.Select(static p => KeyValuePair.Create(p.NodeId, p.Addr)));
