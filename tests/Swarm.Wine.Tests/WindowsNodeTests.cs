@@ -78,7 +78,9 @@ public sealed class WindowsNodeTests : IAsyncDisposable
             Path.Combine(TestMachine.Repository, _folder, "compose.yml"),
             "services:\r\n  web:\r\n    image: nginx\r\n    volumes: [/srv/data:/data]\r\n"
         );
-        string swarmctl = TestMachine.BuiltProgram("swarmctl") + ".dll";
+
+        // The folder of swarmctl itself can have machine code for Linux.
+        string swarmctl = Path.Combine(Path.GetDirectoryName(TestMachine.BuiltProgram("Swarm.Wine.Node"))!, "swarmctl.dll");
 
         Assert.Contains(
             "source: /srv/data",
