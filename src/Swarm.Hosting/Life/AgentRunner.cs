@@ -75,7 +75,9 @@ internal sealed class AgentRunner(
         _hasManagers = first.Count > 0;
         foreach (string manager in first)
         {
-            picker.Observe(new ManagerPeer("", manager), ManagerPicker.ObservationWeight);
+            // The first manager has just accepted this node. In a rollout, the others can have gone, and would delay the first session.
+            bool isPreferred = !context.IsEphemeral || manager == first[0];
+            picker.Observe(new ManagerPeer("", manager), isPreferred ? ManagerPicker.ObservationWeight : 0);
         }
 
         var agent = new SwarmAgent(
