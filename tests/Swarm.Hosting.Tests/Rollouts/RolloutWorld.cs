@@ -118,7 +118,10 @@ internal sealed class RolloutWorld
         {
             Require(Loop.Now - start < Limit, problem);
             RunFor(Turn);
-            led = Leader is null ? led : Loop.Now;
+
+            // A pause can outlast the other faults. The host then needs some time to find out what has happened.
+            bool isPaused = Platform.Pods.Exists(static pod => pod is { Runs: true, Works: false });
+            led = Leader is null && !isPaused ? led : Loop.Now;
             if (Loop.Now - led > Patience)
             {
                 Recover();
