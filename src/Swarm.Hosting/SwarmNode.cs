@@ -359,8 +359,9 @@ public class SwarmNode : IAsyncDisposable
 
     /// <summary>
     /// Stops the node permanently. Also stops its tasks if <see cref="SwarmNodeOptions.StopTasksOnShutdown"/> is true. If the node is
-    /// starting, the start is cancelled first. A leader transfers its leadership. A manager with <see cref="SwarmNodeOptions.Peers"/> waits up
-    /// to about 20 s until another node has taken its vote, and an ephemeral node leaves its cluster. A second call waits for the first.
+    /// starting, the start is cancelled first. A leader transfers its leadership. A manager with <see cref="SwarmNodeOptions.Peers"/> waits
+    /// until another node has taken its vote: for two thirds of the host's <c>ShutdownTimeout</c> (default: 20 s; at most 45 s), and 5 s more if
+    /// a successor has joined. An ephemeral node then leaves its cluster. A second call waits for the first.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait. The node still stops.</param>
     /// <returns>Completes when all parts of the node have stopped.</returns>

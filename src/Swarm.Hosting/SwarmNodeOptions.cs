@@ -77,7 +77,7 @@ public sealed class SwarmNodeOptions
     /// Gets or sets the secret that <see cref="Secret"/> replaces. A new node also uses it to find its cluster, but a manager never accepts
     /// it. So a deployment of ephemeral hosts can change the secret.
     /// </summary>
-    /// <value>Default: null. It has no effect without <see cref="Peers"/>.</value>
+    /// <value>Default: null. At least 32 characters, or the start fails. It has no effect without <see cref="Peers"/>.</value>
     public string? PreviousSecret { get; set; }
 
     /// <summary>

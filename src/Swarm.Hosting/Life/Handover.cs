@@ -109,13 +109,15 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
         }
 
         return manager.Manager is { } running
-            && !(context.Time.GetUtcNow() - running.NoLeaderSince > MaxTimeWithoutLeader)
+            && !HasLostLeader(running)
             && HandoverRules.WillPassOnVote(running.Writer.Committed, context.Current.NodeId, wanted);
     }
 
+    private bool HasLostLeader(SwarmManager running) => context.Time.GetUtcNow() - running.NoLeaderSince > MaxTimeWithoutLeader;
+
     private bool HasSuccessor() =>
         manager.Manager is { } running
-        && !(context.Time.GetUtcNow() - running.NoLeaderSince > MaxTimeWithoutLeader)
+        && !HasLostLeader(running)
         && running
             .Writer.Committed.All<Node>()
             .Any(static node => node.Status?.State != NodeStatus.Types.State.Down && !node.HasAnnouncedStop());
