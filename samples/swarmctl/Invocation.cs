@@ -2,6 +2,7 @@
 using System.CommandLine;
 using System.Runtime.ExceptionServices;
 using Google.Protobuf;
+using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
 
@@ -116,4 +117,22 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
                 break;
         }
     }
+
+    /// <summary>Prints warnings, each with a full stop at its end.</summary>
+    /// <param name="warnings">The texts.</param>
+    /// <returns>Completes when they are printed.</returns>
+    public async Task WarnAsync(IEnumerable<string> warnings)
+    {
+        foreach (string warning in warnings)
+        {
+            await Cli.Error.WriteLineAsync($"Warning: {warning.TrimEnd('.')}.");
+        }
+    }
+
+    /// <summary>Prints what a new spec does to the data of a service. Call this before the change.</summary>
+    /// <param name="spec">The new spec.</param>
+    /// <param name="stored">The current spec. Null for a new service.</param>
+    /// <returns>Completes when the warnings are printed.</returns>
+    public async Task WarnAboutDataAsync(ServiceSpec spec, ServiceSpec? stored) =>
+        await WarnAsync(await Client.Services.FindDataRisksAsync(spec, stored, Cancellation));
 }

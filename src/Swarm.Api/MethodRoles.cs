@@ -109,6 +109,7 @@ public static class MethodRoles
         Add(table, Nodes | Readers, "/swarm.ext.v1.Claims/", "List", "ListWork");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Clients/", "Create", "List", "Revoke");
         Add(table, Readers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.DashboardLinks/", "Create");
+        Add(table, Writers, "/swarm.ext.v1.DataLocations/", "Forget");
         Add(table, Nodes, "/swarm.ext.v1.Departure/", "Announce", "AnnounceRestart");
         Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Exec/", "Start");
         Add(table, Joining, "/swarm.ext.v1.Formation/", "GetRoot", "GetState");
@@ -124,7 +125,7 @@ public static class MethodRoles
         Add(table, Readers, "/swarm.ext.v1.Rebalancing/", "GetPlan", "GetStatus");
         Add(table, Writers, "/swarm.ext.v1.Rebalancing/", "Start", "Stop");
         Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Recovery/", "ForceNewCluster");
-        Add(table, Writers, "/swarm.ext.v1.Revisions/", "RollBack");
+        Add(table, Writers, "/swarm.ext.v1.Revisions/", "RollBack", "Promote");
         Add(table, Nodes, "/swarm.ext.v1.Scaling/", "Report");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ServedNodes/", "Report", "Write");
         Add(table, Nodes, "/swarm.ext.v1.SharedData/", "Read");

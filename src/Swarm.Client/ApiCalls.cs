@@ -34,6 +34,8 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     internal Api.Ext.Revisions.RevisionsClient Revisions { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
+    internal Api.Ext.DataLocations.DataLocationsClient DataLocations { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+
     internal Api.Ext.Exec.ExecClient Exec { get; } = new(invoker);
 
     internal Api.Ext.Images.ImagesClient Images { get; } = new(invoker);

@@ -45,7 +45,8 @@ public partial class SwarmClient : IAsyncDisposable
         Invoker = invoker;
         _time = time;
         var calls = new ApiCalls(invoker, time);
-        Nodes = new NodeOperations(calls);
+        var nodes = new NodeOperations(calls);
+        Nodes = nodes;
         var tasks = new TaskOperations(calls);
         var services = new ServiceOperations(calls, tasks, time ?? TimeProvider.System);
         Tasks = tasks;
@@ -59,6 +60,7 @@ public partial class SwarmClient : IAsyncDisposable
         Backups = new BackupOperations(calls);
         Clients = new ClientOperations(calls);
         Rebalancing = new RebalanceOperations(calls, services);
+        Drains = new DrainOperations(nodes, services, tasks, calls.Time);
         Events = new EventOperations(calls, this);
         Images = new ImageOperations(calls);
         Work = new WorkOperations(calls);
@@ -120,6 +122,9 @@ public partial class SwarmClient : IAsyncDisposable
 
     /// <summary>Gets the operations that move running tasks to other nodes.</summary>
     public virtual RebalanceOperations Rebalancing { get; }
+
+    /// <summary>Gets the operations that move all tasks away from nodes.</summary>
+    public virtual DrainOperations Drains { get; }
 
     /// <summary>Gets the operations for the events of the cluster.</summary>
     public virtual EventOperations Events { get; }

@@ -38,8 +38,23 @@ public static class LabelValues
         }
     }
 
+    /// <summary>Rejects the labels with a prefix that are not known. Otherwise, a mistyped label would silently have no effect.</summary>
+    internal static void RequireKnown(Annotations? annotations, string prefix, params string[] known)
+    {
+        foreach (string label in annotations?.Labels.Keys ?? [])
+        {
+            if (label.StartsWith(prefix, StringComparison.Ordinal))
+            {
+                Require(known.Contains(label), $"the label {label} is unknown: use {string.Join(" or ", known)}");
+            }
+        }
+    }
+
     /// <summary>Parses a time with a unit, such as <c>90s</c>. Null if the text is null or not valid.</summary>
     internal static TimeSpan? ParseDuration(string? text) => text is not null && GoDuration.TryParse(text, out TimeSpan time) ? time : null;
+
+    /// <summary>Formats a time with a unit.</summary>
+    internal static string FormatDuration(TimeSpan time) => GoDuration.Format(time);
 
     /// <summary>Parses a size above 0, such as <c>10MiB</c>, into bytes. Null if the text is null or not valid.</summary>
     internal static long? ParseSize(string? text)

@@ -39,6 +39,18 @@ public static class StatusMarkers
     /// <summary>The start of the error of a task whose health check failed.</summary>
     public const string ContainerUnhealthy = "unhealthy container";
 
+    /// <summary>The message of an update whose canaries do not all run yet, or are still monitored.</summary>
+    public const string CanariesStart = "update in progress: the canaries start";
+
+    /// <summary>The message of an update whose canaries run.</summary>
+    public const string CanariesWait = "update in progress: the canaries run, and wait for their promotion";
+
+    /// <summary>The message of an update that continues after its canaries.</summary>
+    public const string CanariesPromoted = "update in progress: the canaries were promoted";
+
+    /// <summary>The message of an update of a service that had no replicas. All its tasks count as updated.</summary>
+    public const string UpdateFromZero = "update in progress: the first tasks test the new spec";
+
     /// <summary>Separates the state of a failed update from its cause.</summary>
     public const string UpdateCause = " due to ";
 

@@ -20,10 +20,12 @@ internal static class OrchestrationControllers
         options.Validate();
         return
         [
+            () => new DataLocationController(),
             () => new ServiceRemoval(),
             () => new NodeRemoval(),
             () => new SecretAndConfigUpdates(options.Admission),
             () => new JobScheduler(),
+            () => new NodeDrain(),
             () => new ReplicatedOrchestrator(options),
             () => new GlobalOrchestrator(options),
             () => new ReplicatedJobOrchestrator(options),

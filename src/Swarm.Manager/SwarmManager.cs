@@ -101,6 +101,7 @@ public sealed class SwarmManager : IAsyncDisposable
         new NodeRequestFeature(),
         new WatchFeature(),
         new VolumeFeature(),
+        new LocalDataFeature(),
         new BackupFeature(),
         new JobFeature(),
         new RebalanceFeature(),

@@ -112,12 +112,12 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         try
         {
-            _services.Description = EngineDescriptions.Of(
-                await _services.Access.CallAsync<SystemInfoResponse>(
-                    (client, token) => client.System.GetSystemInfoAsync(token),
-                    either.Token
-                )
+            SystemInfoResponse info = await _services.Access.CallAsync<SystemInfoResponse>(
+                (client, token) => client.System.GetSystemInfoAsync(token),
+                either.Token
             );
+            _services.Description = EngineDescriptions.Of(info, await ListLocalVolumesAsync(either.Token));
+            cancellationToken.ThrowIfCancellationRequested();
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -227,6 +227,24 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         _services.Networks.Dispose();
         _services.Puller.Dispose();
         _services.Access.Dispose();
+    }
+
+    // Null means unknown. The node must describe itself also if a broken volume plugin blocks this list.
+    private async Task<IList<VolumeResponse>?> ListLocalVolumesAsync(CancellationToken cancellationToken)
+    {
+        var request = new VolumesListParameters { Filters = EngineAccess.Filters(("driver", [LocalVolumes.Driver])) };
+        try
+        {
+            VolumesListResponse list = await _services.Access.CallAsync<VolumesListResponse>(
+                (client, token) => client.Volumes.ListAsync(request, token),
+                cancellationToken
+            );
+            return list.Warnings is { Count: > 0 } ? null : list.Volumes ?? [];
+        }
+        catch (Exception e) when (e is DockerApiException or OperationCanceledException)
+        {
+            return null;
+        }
     }
 
     // Without a controller, the container can be removed if the node no longer knows its task.

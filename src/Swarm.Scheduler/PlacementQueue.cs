@@ -4,6 +4,7 @@ using System.Runtime.ExceptionServices;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Scheduler.Internal;
 
 namespace Swarm.Scheduler;
@@ -29,6 +30,7 @@ public sealed class PlacementQueue
     // In the current run, only these nodes can be suitable for a group.
     private readonly Dictionary<TaskGroup, List<NodeInfo>> _onlyNodes = [];
     private int _refreshesLeft;
+    private bool _hasDataChanged;
 
     /// <summary>Creates an empty queue.</summary>
     /// <param name="options">The options, with the plugins. Null means the defaults.</param>
@@ -134,6 +136,7 @@ public sealed class PlacementQueue
     /// <param name="now">The object after the change. Null if it was removed.</param>
     public void ObjectChanged(IStoreObject? old, IStoreObject? now)
     {
+        _hasDataChanged |= _pending.Waiting.Count > 0 && CanFreeData(old, now);
         ILookup<Type, (string Plugin, QueueingHint Hint)> hints = _placer.Plugins.ObjectHints;
         if (hints.Count > 0 && (now ?? old)?.GetType() is { } type && hints.Contains(type))
         {
@@ -172,6 +175,12 @@ public sealed class PlacementQueue
         {
             // Another node can use the volume now.
             RetryGroupsRejectedBy(ClusterVolumeFilter.PluginName);
+        }
+
+        if (_hasDataChanged)
+        {
+            _hasDataChanged = false;
+            _pending.Waiting.All.Where(static g => TaskDemands.HasLocalVolumes(g.First!)).ToList().ForEach(_pending.SetDue);
         }
 
         _onlyNodes.Clear();
@@ -220,6 +229,18 @@ public sealed class PlacementQueue
         NextRefresh ??= now + (RefreshDelayPerNode * Nodes.Count);
         return false;
     }
+
+    // The changes that DataAffinity reads, apart from those of nodes.
+    private static bool CanFreeData(IStoreObject? old, IStoreObject? now) =>
+        old switch
+        {
+            Resource resource => resource.Kind == DataLocationRecords.Kind,
+            Service service => LocalVolumes.GetSources(service.Spec?.Task).Count > 0,
+            ClusterTask task => task.HoldsResources()
+                && (now as ClusterTask)?.HoldsResources() != true
+                && TaskDemands.HasLocalVolumes(task),
+            _ => false,
+        };
 
     private void RetryGroupsRejectedBy(string plugin)
     {

@@ -107,6 +107,70 @@ public sealed class TaskPlacer
             return null;
         }
 
+        if (!TaskDemands.HasLocalVolumes(first))
+        {
+            return PlaceGroup(first, getNext, now, commit, only);
+        }
+
+        bool isStopped = false;
+        for (ClusterTask? task = first; task is not null; task = isStopped ? null : getNext())
+        {
+            if (PlaceWithData(task, now, Commit) is { } failure)
+            {
+                return failure;
+            }
+        }
+
+        return null;
+
+        PlacementResult Commit(PlacementDecision decision)
+        {
+            PlacementResult result = commit(decision);
+            isStopped = result == PlacementResult.Stop;
+            return result;
+        }
+    }
+
+    /// <summary>Places a task that a user has allowed to move, without regard to its local volumes.</summary>
+    internal PlacementDecision PlaceWithoutData(ClusterTask task, DateTimeOffset now)
+    {
+        PlacementDecision? placed = null;
+        PlacementFailure? failure = PlaceGroup(task, static () => null, now, Accept, only: null);
+        return placed ?? PlacementDecision.None(task, failure!);
+
+        PlacementResult Accept(PlacementDecision decision)
+        {
+            placed = decision;
+            return PlacementResult.Applied;
+        }
+    }
+
+    private PlacementFailure? PlaceWithData(ClusterTask task, DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit)
+    {
+        var context = new PlacementContext(task, Objects);
+        var group = new GroupContext(Nodes, Plugins, context, now);
+        if (new DataAffinity(Nodes, Plugins, context).Select(group.IsAvoided, out PlacementFailure? failure) is not { } node)
+        {
+            return failure ?? PlaceGroup(task, static () => null, now, commit, only: null);
+        }
+
+        PlacementDecision decision = Decide(task, node, context);
+        if (commit(decision) == PlacementResult.Applied)
+        {
+            Book(decision, now);
+        }
+
+        return null;
+    }
+
+    private PlacementFailure? PlaceGroup(
+        ClusterTask first,
+        Func<ClusterTask?> getNext,
+        DateTimeOffset now,
+        Func<PlacementDecision, PlacementResult> commit,
+        List<NodeInfo>? only
+    )
+    {
         var context = new PlacementContext(first, Objects);
         var group = new GroupContext(Nodes, Plugins, context, now);
         IReadOnlyList<NodeAttribute> labels = PreferenceTree.LabelsOf(first);

@@ -281,7 +281,7 @@ public sealed class SimulatedCluster
             },
             new SwarmNodeDependencies
             {
-                Executors = [executor],
+                Executors = [executor, .. _options.CreateExecutors(node.Name, host.Time)],
                 Identity = node.Identity,
                 Tasks = node.Tasks,
                 Transport = new InMemoryNodeTransport(rpcHost, host.Create("services")),

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Runtime;
 
 namespace Swarm.Testing;
 
@@ -43,4 +44,7 @@ public sealed class SimulatedClusterOptions
     /// <summary>The memory of each node, in bytes.</summary>
     /// <value>Default: 1 TiB.</value>
     public long MemoryBytes { get; set; } = 1L << 40;
+
+    /// <summary>Creates more executors at each start of a node, from its name and its clock.</summary>
+    internal Func<string, TimeProvider, IExecutor[]> CreateExecutors { get; set; } = static (_, _) => [];
 }

@@ -98,6 +98,28 @@ public sealed class ScalingTests
     }
 
     [Fact]
+    public async Task Canary_Waits_TheServiceScalesUpAndDownWithTheOldSpec()
+    {
+        _queue = 150;
+        await using TestCluster cluster = await StartAsync();
+        await cluster.Client.Services.CreateAsync(Web().Canary(1));
+        await RunsAsync(cluster, "web", 3);
+        await cluster.Client.Services.EditAsync("web", static spec => spec.Task.ForceUpdate++);
+        await cluster.WaitUntilAsync("the canary waits", static s => Canaries.AreWaiting(Get(s, "web")));
+
+        _queue = 300;
+        await RunsAsync(cluster, "web", 6);
+        Assert.Equal(1UL, (await cluster.Client.Services.GetProgressAsync("web")).Updated);
+        _queue = 0;
+        await RunsAsync(cluster, "web", 2);
+        await cluster.AdvanceAsync(2 * Window);
+        Assert.True(await cluster.Client.Services.GetProgressAsync("web") is { Phase: ServicePhase.Canary, Running: 2, Updated: 1 });
+
+        await cluster.Client.Services.PromoteAsync("web");
+        await RunsAsync(cluster, "web", 1);
+    }
+
+    [Fact]
     public async Task PausedUpdate_ScalesUpWithTheTasksThatWork_AndNotDown()
     {
         _queue = 100;

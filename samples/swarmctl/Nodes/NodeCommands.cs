@@ -39,7 +39,7 @@ internal static class NodeCommands
             "Node management",
             Change(cli, "activate", "Activate nodes, so that they can receive tasks", static s => s.Availability = Availability.Active),
             Change(cli, "demote", "Demote nodes from managers to workers", static s => s.DesiredRole = NodeRole.Worker),
-            Change(cli, "drain", "Drain nodes: their tasks move to other nodes", static s => s.Availability = Availability.Drain),
+            DrainCommand.Build(cli),
             Inspect(cli),
             List(cli),
             LogsCommand.ForNodes(cli),
@@ -170,6 +170,12 @@ internal static class NodeCommands
                 Node node = await NodeReference.ResolveAsync(run, id);
                 await run.Client.Nodes.RemoveAsync(node.Id, run.Get(force), run.Cancellation);
                 run.Output.WriteLine(id);
+                await run.WarnAsync(
+                    from volume in await run.Client.Volumes.ListLocalAsync(run.Cancellation)
+                    where volume.NodeId == node.Id
+                    select $"the data of {string.Join(", ", volume.Slots)} is still on {volume.Node}, in the volume {volume.Name}. "
+                        + "A task that stays with it waits until this machine joins again, or until you run 'swarmctl service forget-data'"
+                );
             }));
     }
 
@@ -188,6 +194,11 @@ internal static class NodeCommands
         return cli.CreateCommand("update", "Update a node", [id, label.Replace, .. label.Edits, availability, role], async run =>
         {
             Node node = await NodeReference.ResolveAsync(run, run.Get(id));
+            if (run.Result.GetWord<Availability>(availability) == Availability.Drain)
+            {
+                await run.WarnAsync((await run.Client.Drains.PlanAsync([node.Id], cancellationToken: run.Cancellation)).Warnings);
+            }
+
             await run.Client.Nodes.UpdateAsync(
                 node.Id,
                 spec =>

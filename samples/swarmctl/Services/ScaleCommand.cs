@@ -28,7 +28,9 @@ internal static class ScaleCommand
             foreach ((string name, ulong replicas) in desired)
             {
                 services.Add(await run.Client.Services.ResolveAsync(name, run.Cancellation));
-                SetReplicas(services[^1].Spec.Clone(), name, replicas);
+                ServiceSpec scaled = services[^1].Spec.Clone();
+                SetReplicas(scaled, name, replicas);
+                await run.WarnAboutDataAsync(scaled, services[^1].Spec);
             }
 
             foreach ((Service service, (string name, ulong replicas)) in services.Zip(desired))

@@ -5,6 +5,7 @@ using Swarm.Api.Objects;
 using Swarm.Client.Internal;
 using Swarm.Compose;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 
 namespace Swarm.Samples.Swarmctl;
@@ -26,10 +27,12 @@ internal static class ServiceCommands
             "Service management",
             Create(cli),
             HistoryCommands.Difference(cli),
+            ForgetData(cli),
             HistoryCommands.History(cli),
             Inspect(cli),
             CreateList(cli, "ls", "List services", stack: null),
             LogsCommand.ForServices(cli),
+            Promote(cli),
             PsCommand.ForServices(cli),
             RebalanceCommand.Build(cli),
             Remove(cli),
@@ -48,6 +51,7 @@ internal static class ServiceCommands
         {
             ServiceSpec spec = new ServiceSpecMapper(flags, run.Result).Create();
             (await flags.Registry.PrepareAsync(run, spec.Task.Container?.Image, isNew: true))(spec);
+            await run.WarnAboutDataAsync(spec, stored: null);
             Service service = await run.Client.Services.CreateAsync(spec, run.Cancellation);
             await WarnAboutLabelsAsync(run, spec);
             run.Output.WriteLine(service.Id);
@@ -93,7 +97,9 @@ internal static class ServiceCommands
                     image ?? service.Spec.Task?.Container?.Image,
                     isNew: image is not null
                 );
-                ServiceSpec updated = service.Spec;
+                ServiceSpec updated = service.Spec.Clone();
+                mapper.Apply(updated);
+                await run.WarnAboutDataAsync(updated, service.Spec);
                 bool hasChanged = await run.Client.Services.UpdateIfChangedAsync(
                     service,
                     spec =>
@@ -116,6 +122,36 @@ internal static class ServiceCommands
             }
 
             run.Output.WriteLine(service.Id);
+            await wait.WaitAsync(run, service.Id);
+        });
+    }
+
+    private static Command Promote(Cli cli)
+    {
+        Argument<string> id = ObjectArguments.Id("service");
+        var wait = new WaitFlags();
+        return cli.CreateCommand("promote", "Continue an update that waits after its canaries", [id, .. wait.Symbols], async run =>
+        {
+            Service service = await run.Client.Services.PromoteAsync(run.Get(id), run.Cancellation);
+            run.Output.WriteLine(service.Id);
+            await wait.WaitAsync(run, service.Id);
+        });
+    }
+
+    private static Command ForgetData(Cli cli)
+    {
+        Argument<string> id = ObjectArguments.Id("service");
+        Option<ulong?> slot = Flag.Number("--slot", "Only the task with this number (default: all tasks that wait)");
+        var wait = new WaitFlags();
+        const string Description = "Let tasks that wait for the node with their data start elsewhere, with an empty volume";
+        return cli.CreateCommand("forget-data", Description, [id, slot, .. wait.Symbols], async run =>
+        {
+            Service service = await run.Client.Services.ResolveAsync(run.Get(id), run.Cancellation);
+            foreach (Api.Ext.DataLocation data in await run.Client.Services.ForgetDataAsync(service.Id, run.Get(slot), run.Cancellation))
+            {
+                run.Output.WriteLine($"{data.Service}.{data.Slot} no longer waits for the volume {data.Volume} on {data.Hostname}.");
+            }
+
             await wait.WaitAsync(run, service.Id);
         });
     }
@@ -234,7 +270,23 @@ internal static class ServiceCommands
                 isShown: services.Any(static s => s.Spec?.ModeCase != ServiceSpec.ModeOneofCase.Replicated)
             )
             .AddColumn("Ports", services.Select(PortsOf), isShown: services.Any(static s => PortsOf(s).Length > 0));
-        return services.Any(static s => RangeOf(s).Length > 0) ? table.AddColumn("Scaling", services.Select(RangeOf)) : table;
+        table = services.Any(static s => RangeOf(s).Length > 0) ? table.AddColumn("Scaling", services.Select(RangeOf)) : table;
+        return services.Any(Canaries.AreActiveOrFailed) ? table.AddColumn("Update", services.Select(CanariesOf)) : table;
+    }
+
+    private static string CanariesOf(Service service)
+    {
+        if (Canaries.AreWaiting(service))
+        {
+            return "canary waits for promotion";
+        }
+
+        if (Canaries.AreActive(service))
+        {
+            return "canary starts";
+        }
+
+        return Canaries.AreActiveOrFailed(service) ? "failed" : "";
     }
 
     private static string RangeOf(Service service) => ScalingFlags.FindRange(service.Spec) ?? "";

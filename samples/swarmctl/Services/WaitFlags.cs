@@ -115,6 +115,9 @@ internal sealed class WaitFlags
             ServicePhase.Converged => progress.Reason.Length == 0 ? "converged" : $"converged ({progress.Reason})",
             ServicePhase.Paused => $"paused: {progress.Reason}",
             ServicePhase.RolledBack => $"rolled back: {progress.Reason}",
+            ServicePhase.Canary when progress.PromoteAfter is null =>
+                $"canary: continue with 'swarmctl service promote {progress.Name}', or return with 'swarmctl service rollback {progress.Name}'",
+            ServicePhase.Canary => $"canary: {progress.Reason}",
             ServicePhase.Stopped => $"stopped: {progress.Reason}",
             _ => progress.Reason.Length == 0 ? "converging" : $"converging ({progress.Reason})",
         };

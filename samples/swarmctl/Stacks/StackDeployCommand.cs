@@ -39,9 +39,17 @@ internal static class StackDeployCommand
             Stack stack = ComposeFile.Load(run.Get(name), files.GetFiles(run), files.GetOptions(run));
             await WarnAsync(run, stack.Warnings.Select(static w => w.ToString()));
             var writer = new ChangeWriter(run.Output);
+            DeployedStack deployed = await run.Client.GetStackAsync(stack.Name, run.Cancellation);
+            foreach (ServiceSpec spec in stack.Services)
+            {
+                await run.WarnAboutDataAsync(
+                    spec,
+                    deployed.Services.FirstOrDefault(s => s.Spec.Annotations.Name == spec.Annotations.Name)?.Spec
+                );
+            }
+
             if (run.Get(onlyPlan))
             {
-                DeployedStack deployed = await run.Client.GetStackAsync(stack.Name, run.Cancellation);
                 writer.Write(stack, StackPlan.Create(stack, deployed, run.Get(prune)));
                 return;
             }

@@ -32,6 +32,7 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
             ("missingNodes", Structs.List(story.MissingNodes, ToStruct)),
             ("portProblems", Value.ForList([.. story.PortProblems.Select(Structs.Text)])),
             ("nodeProblems", Value.ForList([.. story.NodeProblems.Select(Structs.Text)])),
+            ("data", Value.ForList([.. story.Data.Select(Structs.Text)])),
             ("scheduleProblem", Structs.Text(story.Schedule.Problem)),
             ("plannedRuns", Value.ForList([.. story.Schedule.History.Select(ScheduleRecords.Describe).Select(Structs.Text)])),
             ("scalingProblem", Structs.Text(story.Scaling.Problem)),
@@ -62,6 +63,11 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
         foreach (string problem in story.PortProblems.Concat(story.NodeProblems))
         {
             WriteLine($"Problem: {problem}.");
+        }
+
+        foreach (string data in story.Data)
+        {
+            WriteLine($"Data: {data}.");
         }
 
         WriteScaling(story.Scaling);

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using System.Globalization;
+using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
@@ -13,7 +15,7 @@ internal static class VolumeCommands
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The group of commands.</returns>
     public static Command Build(Cli cli) =>
-        Cli.CreateGroup("volume", "Cluster volume management", Create(cli), Inspect(cli), List(cli), Prune(cli), Remove(cli), Update(cli));
+        Cli.CreateGroup("volume", "Volume management", Create(cli), Inspect(cli), List(cli), Prune(cli), Remove(cli), Update(cli));
 
     private static Command Create(Cli cli)
     {
@@ -33,7 +35,7 @@ internal static class VolumeCommands
             format.PrintEachAsync(
                 run,
                 ids,
-                id => run.Client.Volumes.ResolveAsync(id, run.Cancellation),
+                id => ResolveAsync(run, id),
                 async volume => VolumeFields.Of(volume, await run.ReadNamesAsync()).WriteTo(run.Output)
             )
         );
@@ -43,12 +45,16 @@ internal static class VolumeCommands
     {
         var flags = new ListFlags();
         FilterFlag filter = FilterFlag.ForObjects("driver=nfs, group=fast, ", "driver", "group");
-
-        // Scripts for docker use this flag. All volumes in this list are cluster volumes.
-        Option<bool> cluster = new("--cluster") { Hidden = true };
-        return cli.CreateCommand("ls", "List volumes", [filter.Option, cluster, .. flags.Symbols], async run =>
+        Option<bool> cluster = new("--cluster") { Description = "Only list cluster volumes, as --quiet does" };
+        const string Description = "List cluster volumes, and the local volumes of all nodes";
+        return cli.CreateCommand("ls", Description, [filter.Option, cluster, .. flags.Symbols], async run =>
         {
-            IReadOnlyList<Volume> all = await run.Client.Volumes.ListAsync(cancellationToken: run.Cancellation);
+            // Local volumes have no id.
+            bool listsLocal = !run.Get(cluster) && !run.Get(flags.Quiet);
+            ILookup<string, LocalVolume> local = (listsLocal ? await run.Client.Volumes.ListLocalAsync(run.Cancellation) : []).ToLookup(
+                static v => v.Name
+            );
+            Volume[] all = [.. await run.Client.Volumes.ListAsync(cancellationToken: run.Cancellation), .. local.Select(ToVolume)];
             Volume[] volumes = Names.Sort(
                 all.Where(v => filter.Matches(run, v, (key, value) => value == (key == "group" ? v.Spec?.Group : v.Spec?.Driver?.Name))),
                 ObjectNaming.GetName
@@ -60,16 +66,53 @@ internal static class VolumeCommands
                 () =>
                     TextTable.Of(
                         volumes,
-                        ("ID", static v => v.Id),
+                        ("ID", static v => IsLocal(v) ? "-" : v.Id),
                         ("Name", ObjectNaming.GetName),
                         ("Group", static v => v.Spec?.Group ?? ""),
                         ("Driver", static v => v.Spec?.Driver?.Name ?? ""),
-                        ("Availability", static v => Wire.Name(v.Spec?.Availability ?? default)),
-                        ("Status", VolumeFields.StatusOf),
-                        ("Nodes", static v => v.PublishStatus.Count.ToString(CultureInfo.InvariantCulture))
+                        ("Availability", static v => IsLocal(v) ? "-" : Wire.Name(v.Spec?.Availability ?? default)),
+                        ("Status", static v => IsLocal(v) ? "-" : VolumeFields.StatusOf(v)),
+                        ("Nodes", v =>
+                            IsLocal(v)
+                                ? ListNodes(local[v.Spec.Annotations.Name])
+                                : v.PublishStatus.Count.ToString(CultureInfo.InvariantCulture)
+                        )
                     )
             );
         });
+    }
+
+    private static Volume ToVolume(IGrouping<string, LocalVolume> copies) =>
+        new()
+        {
+            Spec = new VolumeSpec
+            {
+                Annotations = new Annotations { Name = copies.Key },
+                Driver = new Driver { Name = "local" },
+            },
+            PublishStatus =
+            {
+                copies.Select(static c => new VolumePublishStatus { NodeId = c.NodeId, State = VolumePublishStatus.Types.State.Published }),
+            },
+        };
+
+    private static bool IsLocal(Volume volume) => volume.Id.Length == 0;
+
+    private static string ListNodes(IEnumerable<LocalVolume> copies) =>
+        string.Join(", ", copies.Select(static c => c.Slots.Count == 0 ? c.Node : $"{c.Node} ({string.Join(' ', c.Slots)})"));
+
+    private static async Task<Volume> ResolveAsync(Invocation run, string reference)
+    {
+        try
+        {
+            return await run.Client.Volumes.ResolveAsync(reference, run.Cancellation);
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
+        {
+            LocalVolume[] copies = [.. (await run.Client.Volumes.ListLocalAsync(run.Cancellation)).Where(v => v.Name == reference)];
+            Cli.Require(copies.Length == 0, $"{reference} is a local volume on {ListNodes(copies)}: use 'docker volume' on that machine");
+            throw;
+        }
     }
 
     private static Command Prune(Cli cli)
@@ -123,7 +166,7 @@ internal static class VolumeCommands
         };
         return cli.CreateCommand("remove", "Remove volumes and their data", [ids, force], run => run.ForEachAsync(ids, async id =>
             {
-                Volume volume = await run.Client.Volumes.ResolveAsync(id, run.Cancellation);
+                Volume volume = await ResolveAsync(run, id);
                 await run.Client.Volumes.RemoveAsync(volume.Id, run.Get(force), run.Cancellation);
                 run.Output.WriteLine(id);
             }));
@@ -136,7 +179,7 @@ internal static class VolumeCommands
         return cli.CreateCommand("update", "Change the availability of a volume", [id, availability], async run =>
         {
             Cli.Require(run.Get(availability) is not null, "nothing to change: add --availability active, pause or drain");
-            Volume volume = await run.Client.Volumes.ResolveAsync(run.Get(id), run.Cancellation);
+            Volume volume = await ResolveAsync(run, run.Get(id));
             await run.Client.Volumes.UpdateAsync(
                 volume.Id,
                 spec => spec.Availability = run.Result.GetWord<Api.VolumeSpec.Types.VolumeAvailability>(availability)!.Value,

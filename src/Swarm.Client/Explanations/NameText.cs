@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using Swarm.Api.Objects;
+using Swarm.Core;
 
 namespace Swarm.Client;
 
@@ -17,6 +19,13 @@ internal static class NameText
         }
 
         return node.Description?.Hostname is { Length: > 0 } host ? host : node.Id;
+    }
+
+    /// <summary>Gets the name of the slot of a task: SERVICE.SLOT. For a global service, it is only the name of the service.</summary>
+    public static string Of(ClusterTask task)
+    {
+        string service = task.ServiceAnnotations?.Name ?? task.ServiceId;
+        return task.Slot != 0 || task.HasFirstSlot() ? string.Create(CultureInfo.InvariantCulture, $"{service}.{task.Slot}") : service;
     }
 
     /// <summary>Joins names for a sentence. Shows only the first ones.</summary>

@@ -20,4 +20,7 @@ public enum ServicePhase
     /// A task ended, and the restart policy does not allow a replacement. The service does not converge until someone updates it.
     /// </summary>
     Stopped,
+
+    /// <summary>The canaries of an update run. The other tasks keep the previous spec until the promotion.</summary>
+    Canary,
 }

@@ -37,6 +37,9 @@ public sealed record ServiceProgress(
     /// <summary>Gets whether the service is a job. Then the progress is that of its current run.</summary>
     public bool IsJob { get; init; }
 
+    /// <summary>Gets the time without failures after which the leader promotes canaries. Null if only a user promotes them.</summary>
+    public TimeSpan? PromoteAfter { get; init; }
+
     /// <summary>Computes the progress of a service from its tasks. Pure.</summary>
     /// <param name="service">The service.</param>
     /// <param name="tasks">All tasks of the service.</param>
@@ -80,7 +83,10 @@ public sealed record ServiceProgress(
             reason = OfWaitingUpdate(service);
         }
 
-        return new ServiceProgress(service.Id, service.Spec.Annotations?.Name ?? "", desired, running, updated, phase, reason);
+        return new ServiceProgress(service.Id, service.Spec.Annotations?.Name ?? "", desired, running, updated, phase, reason)
+        {
+            PromoteAfter = Canaries.GetPromoteAfter(service.Spec),
+        };
     }
 
     private static (ServicePhase Phase, string Reason) GetPhase(
@@ -103,6 +109,8 @@ public sealed record ServiceProgress(
                 return (ServicePhase.Converging, "rolling back, because the update failed" + ServiceFailures.OfUpdate(service, tasks));
             case State.RollbackCompleted when isAutomatic && all:
                 return (ServicePhase.RolledBack, "the update failed" + ServiceFailures.OfUpdate(service, tasks));
+            case State.Updating when Canaries.AreWaiting(service):
+                return (ServicePhase.Canary, OfCanaries(service));
             case State.Updating or State.RollbackStarted:
                 return (ServicePhase.Converging, ServiceFailures.OfSlots(service, tasks));
             default:
@@ -120,6 +128,11 @@ public sealed record ServiceProgress(
                 return (ServicePhase.Converging, isMissing ? ServiceFailures.NoTasks : ServiceFailures.OfSlots(service, tasks));
         }
     }
+
+    private static string OfCanaries(Service service) =>
+        Canaries.GetPromoteAfter(service.Spec) is { } time
+            ? $"the update continues when the canaries have run for {GoDuration.Format(time)} without a failure"
+            : "the update waits until you promote the canaries";
 
     private static bool HasCompleted(Service service, List<ClusterTask> slot) =>
         !slot.Exists(static t => t.DesiredState <= TaskState.Running)

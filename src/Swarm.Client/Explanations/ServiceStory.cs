@@ -31,6 +31,11 @@ public sealed record ServiceStory(
     /// <summary>Gets what nodes with tasks of the service report about themselves. Texts without the last full stop. Default: empty.</summary>
     public IReadOnlyList<string> NodeProblems { get; init; } = [];
 
+    /// <summary>
+    /// Gets where the local volumes of the service are. Texts without the last full stop. Only <see cref="ServiceOperations.ExplainAsync"/> reads them.
+    /// </summary>
+    public IReadOnlyList<string> Data { get; init; } = [];
+
     /// <summary>Gets the last runs of a job in words, newest first: at most 20 texts without the last full stop. Default: empty.</summary>
     public IReadOnlyList<string> Runs { get; init; } = [];
 
@@ -196,6 +201,8 @@ public sealed record ServiceStory(
         return output
             + progress.Phase switch
             {
+                ServicePhase.Canary =>
+                    $"Continue with \"swarmctl service promote {name}\", or return with \"swarmctl service rollback {name}\"",
                 ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\", and correct it with "
                     + $"\"swarmctl service update {name}\"",
                 ServicePhase.Paused when service.PreviousSpec is not null =>
@@ -217,6 +224,7 @@ public sealed record ServiceStory(
         {
             ServicePhase.Paused => $", and the update is paused: {progress.Reason}",
             ServicePhase.RolledBack => $". The cluster restored the previous spec: {progress.Reason}",
+            ServicePhase.Canary => $", {progress.Updated} of them with the new spec: {progress.Reason}",
             _ when service.UpdateStatus?.State == UpdateStatus.Types.UpdateState.Updating =>
                 $", and {progress.Updated} of them have the new spec: an update is in progress",
             _ => "",

@@ -28,7 +28,8 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     {
         ClusterTask task = slot.FindLast(static t => t.DesiredState <= TaskState.Complete) ?? slot[^1];
         IReadOnlyList<SlotAttempt> attempts = AttemptExplainer.Explain(slot, task, nodes);
-        IReadOnlyList<NodeObstacle> obstacles = task.ObservedState() == TaskState.Pending ? nodes.Explain(task) : [];
+        bool waitsForData = PendingReason.Has(task, PlacementReason.DataNotAvailable);
+        IReadOnlyList<NodeObstacle> obstacles = task.ObservedState() == TaskState.Pending && !waitsForData ? nodes.Explain(task) : [];
         (string Problem, string Advice)? blocked = IsReadyToStart(task) ? starts.Find(StartOrder.GetServices(task.Annotations)) : null;
         (SlotCondition condition, string summary) = Describe(slot, task, obstacles, blocked?.Problem);
         int restarts = RestartBackoff.GetRestarts(task);
@@ -38,11 +39,20 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             summary += string.Create(CultureInfo.InvariantCulture, $". It was restarted {restarts} times in a row");
         }
 
+        if (condition != SlotCondition.Starting && FindDrainingNode(slot, task) is { } draining)
+        {
+            summary += $". The previous task still runs on {NameText.Of(draining)}, at most until the deadline of its drain";
+        }
+
         ClusterTask? failed = condition is SlotCondition.Running or SlotCondition.Completed
             ? null
             : slot.FindLast(static t => t.ObservedState() is TaskState.Failed or TaskState.Rejected);
         string advice = "";
-        if (obstacles.Count > 0)
+        if (waitsForData)
+        {
+            advice = DataNotes.Advise(task.ServiceAnnotations?.Name ?? "SERVICE");
+        }
+        else if (obstacles.Count > 0)
         {
             advice = Advice.For(obstacles, nodes.FindMissedConstraints(task, obstacles));
         }
@@ -83,6 +93,11 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     /// <summary>Gets advice for a global service that has no task on any node.</summary>
     /// <returns>The advice. Empty if there is none.</returns>
     public string GetAdvice(IReadOnlyList<NodeObstacle> missing) => Advice.For(missing, nodes.FindMissedConstraints(CreateNext(), missing));
+
+    private Node? FindDrainingNode(List<ClusterTask> slot, ClusterTask newest) =>
+        slot.Where(t => t.Id != newest.Id && t.IsActive())
+            .Select(t => nodes.Find(t.NodeId))
+            .FirstOrDefault(static n => n?.IsDraining() == true);
 
     private ClusterTask CreateNext() =>
         new()
@@ -169,6 +184,11 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
     private string DescribePending(ClusterTask task, IReadOnlyList<NodeObstacle> obstacles)
     {
+        if (PendingReason.Has(task, PlacementReason.DataNotAvailable))
+        {
+            return $"waits, because {TaskReasons.Of(task)}";
+        }
+
         int candidates = task.NodeId.Length > 0 ? 1 : nodes.Nodes.Count;
         if (candidates == 0)
         {

@@ -233,6 +233,72 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             }
         });
 
+    /// <summary>Continues an update that has only replaced its canaries. See <see cref="ServiceBuilder.Canary"/>.</summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>A handle for the service. Use it to wait for the end of the update.</returns>
+    /// <exception cref="SwarmException">FailedPrecondition: the service has no canaries. Other codes: the call failed.</exception>
+    public virtual async Task<ServiceHandle> PromoteAsync(string id, CancellationToken cancellationToken = default)
+    {
+        Service service = await ResolveAsync(id, cancellationToken);
+        var request = new PromoteRequest { ServiceId = service.Id, SpecVersion = service.SpecVersion?.Index ?? 0 };
+        PromoteResponse response = await CallAsync(
+            Calls.Revisions.PromoteAsync(request, cancellationToken: cancellationToken),
+            "the leader has no canaries"
+        );
+        return new ServiceHandle(this, response.Service);
+    }
+
+    /// <summary>
+    /// Lets the tasks that wait for the node with their local volumes start on any node. They prefer a node that has a volume with the same
+    /// name, and otherwise get an empty volume. No data is deleted.
+    /// </summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="slot">The only slot to change. Default: all slots that wait.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Where the data was.</returns>
+    /// <exception cref="SwarmException">FailedPrecondition: no such task waits. Other codes: the call failed.</exception>
+    public virtual async Task<IReadOnlyList<DataLocation>> ForgetDataAsync(
+        string id,
+        ulong? slot = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        var request = new ForgetDataRequest { ServiceId = await FindIdAsync(id, cancellationToken) };
+        if (slot is not null)
+        {
+            request.Slots.Add(slot.Value);
+        }
+
+        ForgetDataResponse response = await CallAsync(
+            Calls.DataLocations.ForgetAsync(request, cancellationToken: cancellationToken),
+            "the leader keeps no task with its data"
+        );
+        return response.Locations;
+    }
+
+    /// <summary>Finds out whether a spec would separate tasks from their local volumes, or let them wait. Changes nothing.</summary>
+    /// <param name="spec">The new spec.</param>
+    /// <param name="stored">The current spec. Null for a new service.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <returns>One text for each risk, without the last full stop.</returns>
+    /// <exception cref="SwarmException">A call failed.</exception>
+    public virtual async Task<IReadOnlyList<string>> FindDataRisksAsync(
+        ServiceSpec spec,
+        ServiceSpec? stored,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(spec);
+        if (LocalVolumes.GetSources(spec.Task).Count == 0 && LocalVolumes.GetSources(stored?.Task).Count == 0)
+        {
+            return [];
+        }
+
+        IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
+        return [.. DataNotes.FindRisks(spec, stored, await ListLocationsAsync(spec, cancellationToken), nodes)];
+    }
+
     /// <summary>Gets the specs that a service has now and had before.</summary>
     /// <remarks>Managers keep the last 10 specs. They do not contain the credentials for registries.</remarks>
     /// <param name="id">The id or the name of the service.</param>
@@ -312,6 +378,11 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         IReadOnlyList<Service>? services =
             StartOrder.GetServices(service.Spec.Annotations).Count > 0 ? await ListAsync(cancellationToken: cancellationToken) : null;
         ServiceStory story = ServiceStory.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
+        if (LocalVolumes.GetSources(service.Spec.Task).Count > 0)
+        {
+            story = story with { Data = DataNotes.Describe(service.Spec, await ListLocationsAsync(service.Spec, cancellationToken)) };
+        }
+
         if (JobSchedule.Has(service.Spec))
         {
             return story.WithSchedule(service, (await ReadHistoryAsync(service, cancellationToken)).Schedule);
@@ -350,7 +421,10 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="options">The timeout and the interval between checks. Default: all default values.</param>
     /// <param name="progress"><c>Report</c> is called for each change. <c>WaitAsync</c> continues when <c>Report</c> returns.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The progress at the end of the wait, with the phase <see cref="ServicePhase.Converged"/>.</returns>
+    /// <returns>
+    /// The progress at the end of the wait. Its phase is <see cref="ServicePhase.Converged"/>, or <see cref="ServicePhase.Canary"/> if a user
+    /// must promote the update. The time until an automatic promotion does not count for the timeout.
+    /// </returns>
     /// <exception cref="SwarmException">
     /// FailedPrecondition: the update is paused. DeadlineExceeded: the timeout has passed. The message contains the last reason. Other
     /// codes: the service was removed, or a call failed.
@@ -383,6 +457,9 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         ObjectWatchOptions? options = null,
         CancellationToken cancellationToken = default
     ) => WatchByNameAsync(service, namePrefix, options, cancellationToken);
+
+    private Task<IReadOnlyList<DataLocation>> ListLocationsAsync(ServiceSpec spec, CancellationToken cancellationToken) =>
+        new VolumeOperations(Calls).ListLocationsAsync(spec.Annotations.Name, cancellationToken);
 
     private async Task<ServiceHistory> ReadHistoryAsync(Service service, CancellationToken cancellationToken)
     {

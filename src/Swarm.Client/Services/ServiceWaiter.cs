@@ -38,6 +38,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         DateTimeOffset changedAt = start;
         TimeSpan nextExplanation = _firstExplanation;
         string explanation = "";
+        TimeSpan canaryTime = TimeSpan.Zero;
         while (true)
         {
             ServiceProgress seen = await services.GetProgressAsync(id, cancellationToken);
@@ -68,13 +69,27 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
                 reported = seen;
             }
 
+            if (seen.Phase == ServicePhase.Canary)
+            {
+                if (seen.PromoteAfter is null)
+                {
+                    return seen;
+                }
+
+                // The user has chosen this time, so it does not count for the timeout.
+                canaryTime = seen.PromoteAfter.Value;
+            }
+
             convergedAt = seen.Phase == ServicePhase.Converged ? convergedAt ?? now : null;
             if (now - convergedAt >= options.StableFor)
             {
                 return seen;
             }
 
-            if (now - start >= options.Timeout || seen.Phase is not (ServicePhase.Converging or ServicePhase.Converged))
+            if (
+                now - start - canaryTime >= options.Timeout
+                || seen.Phase is not (ServicePhase.Converging or ServicePhase.Converged or ServicePhase.Canary)
+            )
             {
                 throw CreateError(seen, await ExplainAsync(id, cancellationToken), now - start);
             }

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.Collections;
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
+using Swarm.Core;
+using Swarm.Core.Internal;
 using static Swarm.Client.Internal.ApiCalls;
 using Filters = Swarm.Api.ListVolumesRequest.Types.Filters;
 
 namespace Swarm.Client;
 
-/// <summary>Reads and changes cluster volumes. Thread-safe.</summary>
+/// <summary>Reads and changes cluster volumes, and lists local volumes. Thread-safe.</summary>
 public class VolumeOperations : ObjectOperations<Volume, Filters>
 {
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
@@ -25,6 +28,47 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
     /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
     public virtual async Task<Volume> CreateAsync(VolumeSpec spec, CancellationToken cancellationToken = default) =>
         (await CallAsync(Control.CreateVolumeAsync(new CreateVolumeRequest { Spec = spec }, cancellationToken: cancellationToken))).Volume;
+
+    /// <summary>Lists the named volumes on the disks of the nodes, also those that no task uses.</summary>
+    /// <remarks>Nodes report them every 20 s. Docker's own agent reports none, so only the volumes of its tasks are listed.</remarks>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <returns>The volumes, ordered by name and node.</returns>
+    /// <exception cref="SwarmException">A call failed.</exception>
+    public virtual async Task<IReadOnlyList<LocalVolume>> ListLocalAsync(CancellationToken cancellationToken = default)
+    {
+        ListNodesResponse response = await CallAsync(Control.ListNodesAsync(new(), cancellationToken: cancellationToken));
+        IReadOnlyDictionary<string, string> replaced = NodeHostnames.FindReplaced(response.Nodes);
+        Dictionary<string, Node> nodes = response.Nodes.ToDictionary(static n => n.Id, StringComparer.Ordinal);
+        ILookup<(string Volume, string NodeId), DataLocation> used = (await ListLocationsAsync(null, cancellationToken))
+            .Where(l => !nodes.TryGetValue(l.NodeId, out Node? node) || !DataLocationRecords.IsDeleted(l, node))
+            .ToLookup(static l => (l.Volume, l.NodeId));
+        IEnumerable<(string Volume, string NodeId)> reported =
+            from node in response.Nodes
+            where !replaced.ContainsKey(node.Id)
+            from volume in NodeVolumes.GetNames(node)
+            select (volume, node.Id);
+        return
+        [
+            .. reported
+                .Union(used.Select(static g => g.Key))
+                .Select(key => new LocalVolume(
+                    ForeignText.Clean(key.Volume),
+                    key.NodeId,
+                    ForeignText.Clean(nodes.TryGetValue(key.NodeId, out Node? node) ? NameText.Of(node) : used[key].First().Hostname),
+                    [.. used[key].Select(static l => $"{l.Service}.{l.Slot}")]
+                ))
+                .OrderBy(static v => v.Name, StringComparer.Ordinal)
+                .ThenBy(static v => v.Node, StringComparer.Ordinal),
+        ];
+    }
+
+    /// <summary>Lists where the data of one service is, by its name. Null selects all services.</summary>
+    internal async Task<IReadOnlyList<DataLocation>> ListLocationsAsync(string? service, CancellationToken cancellationToken)
+    {
+        var request = new ListResourcesRequest { Filters = new() { IdPrefixes = { DataLocationRecords.GetPrefix(service) } } };
+        ListResourcesResponse stored = await CallAsync(Control.ListResourcesAsync(request, cancellationToken: cancellationToken));
+        return [.. stored.Resources.Select(DataLocationRecords.Read).OfType<DataLocation>()];
+    }
 
     /// <summary>
     /// Changes the labels or the availability of a volume. Other settings cannot change. If another client changes the volume at the same

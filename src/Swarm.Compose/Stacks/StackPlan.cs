@@ -33,6 +33,11 @@ public static class StackPlan
             && !stack.Services.Any(s => string.Equals(s.Annotations.Name, ObjectNaming.GetName(d), StringComparison.OrdinalIgnoreCase))
         );
         StackConflicts.RequireNone(stack, deployed, removed);
+        foreach (ServiceSpec service in stack.Services)
+        {
+            Service? stored = deployed.FindService(service.Annotations.Name);
+            Canaries.Check(Complete(service, stored?.Spec, deployed), stored);
+        }
 
         // New data becomes a new version, which the services then use.
         HashSet<string> changed =

@@ -75,7 +75,8 @@ public static class LastDescription
     }
 
     private static bool IsOfEngineOrNetworks(string label) =>
-        !label.StartsWith("swarm.ext.v1.", StringComparison.Ordinal) || label is DataPath.AddressLabel or DockerWorkers.GossipLabel;
+        !label.StartsWith("swarm.ext.v1.", StringComparison.Ordinal)
+        || label is DataPath.AddressLabel or DockerWorkers.GossipLabel or NodeVolumes.Label or NodeVolumes.EngineIdLabel;
 
     private static string KindOf(GenericResource resource) => resource.NamedResourceSpec?.Kind ?? resource.DiscreteResourceSpec?.Kind ?? "";
 }

@@ -37,6 +37,10 @@ public static class NodeShutdown
     public static bool IsDrainedOrLeaving(this Node node) =>
         node.Spec?.Availability == NodeSpec.Types.Availability.Drain || node.IsLeaving();
 
+    /// <summary>Gets whether a task continues for now, although its node is drained: it runs, and the drain still waits.</summary>
+    public static bool KeepsWhileDraining(this Node node, ClusterTask task) =>
+        node.IsDraining() && task.Status?.State == TaskState.Running && !node.HasLost(task) && !node.IsLeaving();
+
     /// <summary>Gets whether all tasks must leave a node. Null means a removed node.</summary>
     public static bool MustBeEmpty(this Node? node) =>
         node is null || node.Status?.State == NodeStatus.Types.State.Down || node.IsDrainedOrLeaving();

@@ -82,6 +82,9 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
             case RollBackToRevisionRequest rollback:
                 await new Revisions.RevisionsClient(invoker).RollBackAsync(rollback, cancellationToken: cancellationToken);
                 break;
+            case PromoteRequest promotion:
+                await new Revisions.RevisionsClient(invoker).PromoteAsync(promotion, cancellationToken: cancellationToken);
+                break;
             default:
                 throw new InvalidOperationException($"no method accepts {request.Descriptor.Name}");
         }
@@ -90,12 +93,13 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
     private async Task<PlannedAction> PlanAsync(ActionRequest request, CancellationToken cancellationToken)
     {
         ClusterSnapshot state = await ClusterSnapshot.ReadAsync(client, time.GetUtcNow(), cancellationToken);
-        return request.Kind switch
+        PlannedAction plan = request.Kind switch
         {
             "scale" => FindService(state, request).Scale(request.Replicas ?? throw Missing("replicas")),
             "image" => await PlanImageAsync(FindService(state, request), request.Image?.Trim(), cancellationToken),
             "restart" => FindService(state, request).Restart(),
             "rollBack" => FindService(state, request).RollBack(await FindRevisionAsync(request, cancellationToken)),
+            "promoteCanaries" => FindService(state, request).Promote(),
             "drain" => FindNode(state, request).Drain(),
             "pause" => FindNode(state, request).Pause(),
             "activate" => FindNode(state, request).Activate(),
@@ -103,6 +107,15 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
             "demote" => FindNode(state, request).Demote(),
             _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, $"unknown action '{request.Kind}'"),
         };
+        if (plan.Request is not UpdateServiceRequest update)
+        {
+            return plan;
+        }
+
+        Service service = state.Services.First(s => s.Id == update.ServiceId);
+        ServiceSpec next = update.Rollback == UpdateServiceRequest.Types.Rollback.Previous ? service.PreviousSpec : update.Spec;
+        IReadOnlyList<string> risks = await client.Services.FindDataRisksAsync(next, service.Spec, cancellationToken);
+        return plan with { Preview = plan.Preview with { Warnings = [.. plan.Preview.Warnings, .. risks.Select(static r => r + ".")] } };
     }
 
     // The nodes may be able to use a registry that this program cannot reach. They can also have the image already.

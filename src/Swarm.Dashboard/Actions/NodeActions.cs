@@ -2,6 +2,7 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
@@ -20,17 +21,14 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
     public PlannedAction Drain()
     {
         Require(_spec.Availability != Availability.Drain, "is already drained");
-        List<string> effects = [],
-            warnings = [];
-        new DrainEffects(node, state).Add(effects, warnings);
-        effects.Add($"{_name} gets no new tasks until you activate it.");
+        DrainPlan plan = DrainPlan.Of([node.Id], deadline: null, state.Nodes, state.Services, state.Tasks, state.Now);
         return Plan(
             $"Drain {_name}?",
             "Drain",
-            effects,
-            warnings,
+            [.. plan.Effects, $"{_name} gets no new tasks until you activate it."],
+            plan.Warnings,
             _spec.WithAvailability(Availability.Drain),
-            $"The tasks of {_name} stop."
+            $"The tasks leave {_name}."
         );
     }
 

@@ -5,6 +5,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
@@ -112,6 +113,44 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         };
     }
 
+    /// <summary>Continues an update after its canaries.</summary>
+    /// <exception cref="SwarmException">The service has no canaries.</exception>
+    public PlannedAction Promote()
+    {
+        if (!Canaries.AreActive(service))
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{_name} has no canaries to promote");
+        }
+
+        List<string> effects = [];
+        List<string> warnings = [];
+        int old = state.Tasks.Count(t => t.ServiceId == service.Id && t.IsActive() && !Equals(t.SpecVersion, service.SpecVersion));
+        if (old == 0)
+        {
+            effects.Add("All tasks already have the new settings, so the update ends.");
+        }
+        else
+        {
+            // The canaries run all the time, so there is no interruption to warn about.
+            UpdateEffects.Add(_name, service.Spec.Update, old, effects, warnings: []);
+        }
+
+        if (!Canaries.AreWaiting(service))
+        {
+            warnings.Add("The canaries have not yet shown that they run.");
+        }
+
+        IReadOnlyList<SettingChange> changes = SettingChanges.Between(
+            ServiceRevisions.Redact(service.PreviousSpec ?? service.Spec)!,
+            ServiceRevisions.Redact(service.Spec)!
+        );
+        return new PlannedAction(
+            new ActionPreview($"Promote the canaries of {_name}?", "Promote", effects, warnings, changes, VersionOf(service)),
+            new PromoteRequest { ServiceId = service.Id, SpecVersion = service.SpecVersion.Index },
+            $"The update of {_name} continues."
+        );
+    }
+
     /// <summary>Returns to earlier settings.</summary>
     /// <param name="revision">The revision. Null for the settings before the last update.</param>
     /// <exception cref="SwarmException">There are no such settings, or the service has them already.</exception>
@@ -205,6 +244,12 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
     {
         // The managers use the same rules. Without this check, a user would see the error only after the confirmation.
         SpecValidator.Validate(spec);
+        Canaries.Check(spec, service);
+        if (Canaries.GetCount(spec) is > 0 and var canaries && !spec.HasSameTasks(service.Spec))
+        {
+            effects = [.. effects, $"After {Words.Count(canaries, "task")}, the update waits for its promotion."];
+        }
+
         return new PlannedAction(
             new ActionPreview(
                 title,
@@ -249,6 +294,12 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
 
     private void AddStarts(ServiceSpec after, ulong count, List<string> effects, List<string> warnings)
     {
+        if (LocalVolumes.GetSources(after.Task).Count > 0 && count <= PlacementForecast.MaxTasks)
+        {
+            effects.Add($"Starts {Tasks(count)}. A task that has run before returns to the node with its data.");
+            return;
+        }
+
         if (count > PlacementForecast.MaxTasks)
         {
             effects.Add($"Starts {Tasks(count)}.");
@@ -258,7 +309,10 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
             return;
         }
 
-        (IReadOnlyList<string> nodes, string reason) = new PlacementForecast(state).Place(service.WithSpec(after), (int)count);
+        (IReadOnlyList<string> nodes, string reason) = new PlacementForecast(state.Nodes, state.Tasks, state.Now).Place(
+            service.WithSpec(after),
+            (int)count
+        );
         if (nodes.Count > 0)
         {
             effects.Add($"Starts {Words.Count(nodes.Count, "task")}: {Words.CountBy(nodes, "on")}.");
@@ -286,8 +340,18 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         }
 
         int tasks = state.Tasks.Count(t => t.ServiceId == service.Id && t.IsActive());
+        if (tasks == 0 && replicas is null && ScalingSettings.Find(after) is not null)
+        {
+            effects.Add("Starts 1 task, which tests the new settings.");
+            return;
+        }
+
         UpdateEffects.Add(_name, config, (int)Math.Min((ulong)tasks, replicas ?? ulong.MaxValue), effects, warnings);
-        if (tasks > 0 && replicas != 0 && new PlacementForecast(state).FindObstacle(service.WithSpec(after)) is { Length: > 0 } obstacle)
+        if (
+            tasks > 0
+            && replicas != 0
+            && new PlacementForecast(state.Nodes, state.Tasks, state.Now).FindObstacle(service.WithSpec(after)) is { Length: > 0 } obstacle
+        )
         {
             warnings.Add($"No node can run the new tasks: {obstacle}. So the old tasks stay, and the update stops.");
         }

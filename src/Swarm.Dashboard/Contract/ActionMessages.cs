@@ -29,7 +29,8 @@ internal sealed record ErrorBody(string Error);
 /// A change of the cluster. The page first requests its preview, and then sends the same request with the version of the preview.
 /// </summary>
 /// <param name="Kind">
-/// For a service: <c>scale</c>, <c>image</c>, <c>rollBack</c> or <c>restart</c>. For a node: <c>drain</c>, <c>pause</c>, <c>activate</c>,
+/// For a service: <c>scale</c>, <c>image</c>, <c>rollBack</c>, <c>restart</c> or <c>promoteCanaries</c>.
+/// For a node: <c>drain</c>, <c>pause</c>, <c>activate</c>,
 /// <c>promote</c> or <c>demote</c>. For a job: <c>pauseJob</c>, <c>resumeJob</c>, <c>runJob</c> or <c>retryFailed</c>. For a claim:
 /// <c>retry</c>, <c>cancel</c>, <c>delete</c> or <c>revoke</c>.
 /// </param>

@@ -22,6 +22,9 @@ internal sealed record ServiceDetails(
     /// <summary>Gets what does not work although the tasks run: published ports, and what their nodes report. Texts without the last full stop.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
+    /// <summary>Gets where the local volumes of the service are. Texts without the last full stop.</summary>
+    public IReadOnlyList<string> Data { get; init; } = [];
+
     /// <summary>Gets the last runs of a job in words, newest first. Texts without the last full stop.</summary>
     public IReadOnlyList<string> Runs { get; init; } = [];
 

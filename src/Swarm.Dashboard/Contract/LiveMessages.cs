@@ -34,6 +34,9 @@ internal sealed record NodeRow(string Id, string Name, string Role, string State
     /// <summary>Gets whether the other managers cannot reach this manager.</summary>
     public bool IsUnreachable { get; init; }
 
+    /// <summary>Gets the time at which a drain stops the remaining tasks. Null if no task waits for its replacement.</summary>
+    public DateTimeOffset? DrainDeadline { get; init; }
+
     /// <summary>Gets the address of the node. Null if it is unknown.</summary>
     public string? Address { get; init; }
 
@@ -63,7 +66,7 @@ internal sealed record NodeRow(string Id, string Name, string Role, string State
 /// <param name="Work">The image of the containers, the program of the processes, or the kind of other tasks.</param>
 /// <param name="Phase">
 /// The phase: <c>converging</c>, <c>converged</c>, <c>paused</c> (an update failed), <c>rolledBack</c> (an update failed, and the previous
-/// settings are restored) or <c>stopped</c> (tasks ended and are not restarted).
+/// settings are restored), <c>canary</c> (an update waits for its promotion) or <c>stopped</c> (tasks ended and are not restarted).
 /// </param>
 internal sealed record ServiceRow(string Id, string Name, string Mode, string Work, string Phase)
 {

@@ -33,12 +33,21 @@ internal sealed record ObjectRow(string Id, string Name, IReadOnlyList<string> S
     /// <summary>Gets the ids of the nodes that use a cluster volume.</summary>
     public IReadOnlyList<string> Nodes { get; init; } = [];
 
+    /// <summary>Gets the nodes that have a local volume on their disks, also without a task.</summary>
+    public IReadOnlyList<VolumeCopy> Copies { get; init; } = [];
+
     /// <summary>Gets short remarks, for example "encrypted" or "earlier version".</summary>
     public IReadOnlyList<string> Remarks { get; init; } = [];
 
     /// <summary>Gets the reason why the object does not work. Null if there is none.</summary>
     public string? Problem { get; init; }
 }
+
+/// <summary>A local volume on one node.</summary>
+/// <param name="NodeId">The id of the node. The node can have left the cluster.</param>
+/// <param name="Node">The name of the node.</param>
+/// <param name="Slots">The slots whose data is here, such as <c>db.1</c>.</param>
+internal sealed record VolumeCopy(string NodeId, string Node, IReadOnlyList<string> Slots);
 
 /// <summary>A change that somebody has made. The response to <c>GET api/changes</c> is an array of them, newest first.</summary>
 /// <param name="Id">The id of the record.</param>

@@ -26,7 +26,8 @@ internal sealed class ClusterReader(SwarmClient client)
             await client.Networks.ListAsync(null, cancel),
             await client.Secrets.ListAsync(null, cancel),
             await client.Configs.ListAsync(null, cancel),
-            await client.Volumes.ListAsync(null, cancel)
+            await client.Volumes.ListAsync(null, cancel),
+            await client.Volumes.ListLocalAsync(cancel)
         );
 
     /// <summary>Reads the last changes, newest first.</summary>

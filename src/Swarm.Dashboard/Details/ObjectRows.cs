@@ -3,6 +3,7 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
@@ -24,13 +25,14 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
         IEnumerable<Network> networks,
         IEnumerable<Secret> secrets,
         IEnumerable<Config> configs,
-        IEnumerable<Volume> volumes
+        IEnumerable<Volume> volumes,
+        IEnumerable<LocalVolume> localVolumes
     ) =>
         new(
             Order(networks.Select(Create)),
             Order(CreateVersions(secrets, ObjectKind.Secret)),
             Order(CreateVersions(configs, ObjectKind.Config)),
-            Order(volumes.Select(Create).Concat(CreateLocalVolumes()))
+            Order(volumes.Select(Create).Concat(CreateLocalVolumes(localVolumes)))
         );
 
     private static ObjectRow[] Order(IEnumerable<ObjectRow> rows) => [.. rows.OrderBy(static r => r.Name, StringComparer.Ordinal)];
@@ -122,8 +124,24 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
             ),
         };
 
+    private IEnumerable<ObjectRow> CreateLocalVolumes(IEnumerable<LocalVolume> onNodes)
+    {
+        Dictionary<string, ObjectRow> rows = CreateMountedVolumes().ToDictionary(static r => r.Id, StringComparer.Ordinal);
+        foreach (IGrouping<string, LocalVolume> copies in onNodes.GroupBy(static v => v.Name))
+        {
+            // If the name in the spec has a template, only the slots lead to the service.
+            string id = $"local/{copies.Key}";
+            HashSet<string> owners = [.. copies.SelectMany(static c => c.Slots).Select(static slot => slot[..slot.LastIndexOf('.')])];
+            IEnumerable<string> users = services.Where(s => owners.Contains(ServiceRows.NameOf(s))).Select(static s => s.Id);
+            ObjectRow row = rows.GetValueOrDefault(id) ?? new ObjectRow(id, copies.Key, [.. users]) { Driver = "local", IsLocal = true };
+            rows[id] = row with { Copies = [.. copies.Select(static c => new VolumeCopy(c.NodeId, c.Node, c.Slots))] };
+        }
+
+        return rows.Values;
+    }
+
     // The cluster has no objects for these volumes. A node creates one when a task first needs it.
-    private IEnumerable<ObjectRow> CreateLocalVolumes() =>
+    private IEnumerable<ObjectRow> CreateMountedVolumes() =>
         from service in services
         from mount in service.Spec?.Task?.Container?.Mounts ?? []
         where mount is { Type: Mount.Types.Type.Volume, Source.Length: > 0 }

@@ -36,6 +36,7 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
             Advice = Texts.OrNull(story.Advice),
             Problems = [.. story.PortProblems, .. story.NodeProblems],
             Runs = story.Runs,
+            Data = story.Data,
             Scaling = await cluster.ReadScalingAsync([history.Service], ScalingRecords.MaxDecisions, cancellationToken) is [var scaling]
                 ? scaling
                 : null,

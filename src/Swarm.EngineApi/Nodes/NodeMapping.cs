@@ -3,6 +3,7 @@ using Riok.Mapperly.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
@@ -22,7 +23,7 @@ internal static partial class NodeMapping
             Spec = new DockerNodeSpec
             {
                 Name = node.Spec?.Annotations?.Name ?? "",
-                Labels = ObjectMapping.CopyMap(node.Spec?.Annotations?.Labels),
+                Labels = ObjectMapping.CopyMap(DrainDeadline.With(node.Spec ?? new(), null, null).Annotations?.Labels),
                 Role = EnumText.Write(node.Spec?.DesiredRole ?? NodeRole.Worker),
                 Availability = EnumText.Write(node.Spec?.Availability ?? NodeSpec.Types.Availability.Active),
             },

@@ -85,6 +85,11 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
         ServiceReferences.CheckSecretsAndConfigs(state, change, violations);
         ServiceReferences.CheckStartOrder(state, change, violations);
         CheckDeprecatedNetworks(change, violations);
+        if (change.Cause is SpecCause.Create or SpecCause.Update)
+        {
+            violations.Collect(() => Canaries.Check(change.Spec, change.StoredSpec is null ? null : change.Service));
+        }
+
         foreach (ManagerFeature feature in features)
         {
             violations.Collect(() => feature.CheckSpec(state, change));

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -14,10 +15,13 @@ internal static class SpecVersions
         change.Cause switch
         {
             SpecCause.Create => Create(tx, change.Spec),
+            SpecCause.Update when ContinuesUpdate(change) => change.Service.WithSpec(change.Spec),
             SpecCause.Update => Update(tx, change.Service, change.Spec).WithJobStatus(GetJobStatus(tx, change)),
             SpecCause.Rollback => RollBack(tx, change).WithJobStatus(GetJobStatus(tx, change)),
             SpecCause.AutomaticRollback => RollBack(tx, change).WithPreviousSpec(null).WithPreviousSpecVersion(null),
-            SpecCause.NewVersion when IsNew(tx, change.Service) => change.Service.WithSpec(change.Spec),
+            SpecCause.NewVersion when IsNew(tx, change.Service) && !LeavesZero(change.Service, change.Spec) => change.Service.WithSpec(
+                change.Spec
+            ),
             SpecCause.NewVersion => Update(tx, change.Service, change.Spec),
             SpecCause.Scaling => change.Service.WithSpec(change.Spec),
             SpecCause.Restore => Restore(change.Service, tx.EntryIndex),
@@ -56,8 +60,47 @@ internal static class SpecVersions
         Service updated = Replace(stored, spec, new ObjectVersion { Index = tx.EntryIndex });
         updated.UpdateStatus = null;
         RevisionHistory.Add(tx, stored, updated);
+
+        // A rollback must return to the spec of the other tasks, and not to that of the canaries.
+        bool wasUnproven = Canaries.AreActiveOrFailed(stored) && stored.PreviousSpec is not null;
+        if (wasUnproven)
+        {
+            updated.PreviousSpec = stored.PreviousSpec;
+            updated.PreviousSpecVersion = stored.PreviousSpecVersion;
+        }
+
+        if (wasUnproven && spec.HasSameTasks(stored.PreviousSpec!))
+        {
+            // Who deploys the earlier file again needs no canaries: most tasks already have this spec.
+            updated.UpdateStatus = StartUpdate(tx, StatusMarkers.CanariesPromoted);
+        }
+        else if (LeavesZero(stored, spec))
+        {
+            // No task is outdated, so the orchestrator would start no update, and notice no failure.
+            updated.UpdateStatus = StartUpdate(
+                tx,
+                Canaries.GetCount(spec) > 0 ? StatusMarkers.CanariesStart : StatusMarkers.UpdateFromZero
+            );
+        }
+
         return updated;
     }
+
+    private static UpdateStatus StartUpdate(IStoreTransaction tx, string message) =>
+        new()
+        {
+            State = UpdateStatus.Types.UpdateState.Updating,
+            StartedAt = tx.Now,
+            Message = message,
+        };
+
+    private static bool LeavesZero(Service stored, ServiceSpec spec) =>
+        stored.Spec.Replicated?.Replicas == 0 && spec.Replicated.Replicas > 0 && !spec.HasSameTasks(stored.Spec);
+
+    // A change of the replicas or the labels must not lose what these updates have stored in their status.
+    private static bool ContinuesUpdate(SpecRequest change) =>
+        (change.Service.TestsAllNewTasks() || change.Service.UpdateStatus?.Message == StatusMarkers.CanariesPromoted)
+        && change.Spec.HasSameTasks(change.Service.Spec);
 
     private static Service RollBack(IStoreTransaction tx, SpecRequest change)
     {

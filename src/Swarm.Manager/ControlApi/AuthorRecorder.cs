@@ -108,11 +108,12 @@ internal sealed class AuthorRecorder(ServerCallContext context)
             (Cluster a, Cluster b) => [Equals(a.RootCa?.JoinTokens, b.RootCa?.JoinTokens) ? null : "join tokens"],
             _ => [],
         };
-        bool hasSameLabels = (before.GetAnnotations() ?? new Annotations()).Labels.Equals(
-            (after.GetAnnotations() ?? new Annotations()).Labels
-        );
+        bool hasSameLabels = GetUserAnnotations(before).Labels.Equals(GetUserAnnotations(after).Labels);
         return parts.Append(hasSameLabels ? null : "labels").OfType<string>();
     }
+
+    private static Annotations GetUserAnnotations(IStoreObject o) =>
+        (o is Node { Spec: { } spec } ? DrainDeadline.With(spec, null, null).Annotations : o.GetAnnotations()) ?? new Annotations();
 
     private static string? Compare<T>(string name, T before, T after)
         where T : struct, System.Enum => before.Equals(after) ? null : $"{name}: {after.ToString().ToLowerInvariant()}";

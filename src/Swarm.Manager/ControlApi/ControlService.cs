@@ -82,7 +82,7 @@ internal sealed class ControlService : Control.ControlBase
             {
                 Node stored = ReadForUpdate<Node>(tx, request.NodeId, request.NodeVersion);
                 NodeCommands.CheckRole(tx, stored, request.Spec.DesiredRole, _managers.Members);
-                return Update(tx, context, stored.WithSpec(request.Spec));
+                return Update(tx, context, NodeCommands.ApplySpec(tx, stored, request.Spec));
             },
             (Node o) => new UpdateNodeResponse { Node = _managers.WithManagerStatus(o) },
             request.NodeId

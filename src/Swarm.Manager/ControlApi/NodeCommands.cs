@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Store;
 
@@ -40,6 +41,26 @@ internal static class NodeCommands
         ManagerMember[] rest = [.. voters.Where(m => m.NodeId != node.Id)];
         int reachable = rest.Count(static m => m.Reachability == RaftMemberStatus.Types.Reachability.Reachable);
         ControlRules.NodeDemoteQuorum.Require(rest.Length == voters.Length || reachable >= (rest.Length / 2) + 1, rest.Length, reachable);
+    }
+
+    /// <summary>Gets a node with the spec of a request. A new drain gets its deadline, and a drain in progress keeps it.</summary>
+    public static Node ApplySpec(IStoreTransaction tx, Node stored, NodeSpec requested)
+    {
+        DrainDeadline.Validate(requested);
+        Node plain = stored.WithSpec(DrainDeadline.With(requested, null, null));
+        if (requested.Availability != NodeSpec.Types.Availability.Drain)
+        {
+            return plain;
+        }
+
+        TimeSpan? deadline = DrainDeadline.FindStart(requested) is null ? DrainDeadline.Find(requested) : null;
+        if (deadline is null && stored.Spec?.Availability == NodeSpec.Types.Availability.Drain)
+        {
+            return stored.WithSpec(DrainDeadline.With(requested, DrainDeadline.Find(stored.Spec), DrainDeadline.FindStart(stored.Spec)));
+        }
+
+        Node draining = stored.WithSpec(DrainDeadline.With(requested, deadline ?? DrainDeadline.Default, tx.Now.ToDateTimeOffset()));
+        return deadline != TimeSpan.Zero && draining.HasMovingTasks(tx) ? draining : plain;
     }
 
     /// <summary>Removes a node and blocks its certificates.</summary>

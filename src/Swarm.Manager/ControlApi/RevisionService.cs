@@ -1,17 +1,62 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
+using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
 
 /// <summary>
-/// The gRPC service that returns services to earlier specs. The control API lists these specs, as resources. Thread-safe.
+/// The gRPC service that returns services to earlier specs, and promotes canaries. The control API lists the specs, as resources. Thread-safe.
 /// </summary>
 internal sealed class RevisionService(StoreWriter writer, ServiceAdmission admission) : Api.Ext.Revisions.RevisionsBase
 {
+    public static readonly SpecRule Promotable = new(
+        "canary-promotable",
+        SwarmErrorCode.FailedPrecondition,
+        "service {0} has no canaries to promote: {1}"
+    );
+
+    /// <summary>Lets an update continue after its canaries.</summary>
+    /// <exception cref="SwarmException">The service has no canaries.</exception>
+    public static void Promote(IStoreTransaction tx, Service service)
+    {
+        if (service.UpdateStatus?.Message == StatusMarkers.CanariesPromoted)
+        {
+            return;
+        }
+
+        string name = service.Spec.Annotations.Name;
+        string reason = service.UpdateStatus?.State switch
+        {
+            UpdateStatus.Types.UpdateState.Paused => $"its update has failed. See \"swarmctl service why {name}\"",
+            _ when Canaries.GetCount(service.Spec) > 0 => "no update waits",
+            _ => $"start an update with \"swarmctl service update {name} --update-canary 1\" and your change",
+        };
+        Promotable.Require(Canaries.AreActive(service), name, reason);
+        tx.Update(service.WithUpdateStatus(service.UpdateStatus!.WithMessage(StatusMarkers.CanariesPromoted)));
+    }
+
+    public override Task<PromoteResponse> Promote(PromoteRequest request, ServerCallContext context)
+    {
+        RequestedObjects.RequireId<Service>(request.ServiceId);
+        return writer.SubmitAsync<PromoteResponse>(
+            "Promote",
+            tx =>
+            {
+                Service stored = RequestedObjects.Read<Service>(tx, request.ServiceId);
+                ControlRules.ObjectSequence.Require((stored.SpecVersion?.Index ?? 0) == request.SpecVersion);
+                Promote(tx, stored);
+                return state => new PromoteResponse { Service = state.Get<Service>(stored.Id) ?? stored };
+            },
+            context.CancellationToken
+        );
+    }
+
     public override Task<RollBackToRevisionResponse> RollBack(RollBackToRevisionRequest request, ServerCallContext context)
     {
         RequestedObjects.RequireId<Service>(request.ServiceId);

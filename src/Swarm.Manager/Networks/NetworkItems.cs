@@ -123,7 +123,7 @@ internal static class NetworkItems
 
     private static State GetState(ClusterTask task, Node node, bool isStopping)
     {
-        bool isDrained = node.Spec?.Availability == NodeSpec.Types.Availability.Drain && task.ServiceId.Length > 0;
+        bool isDrained = node.Spec?.Availability == NodeSpec.Types.Availability.Drain && !node.IsDraining() && task.ServiceId.Length > 0;
         bool mayRun = task.ObservedState() == TaskState.Running && task.DesiredState < TaskState.Remove;
         if (node.Status?.State == NodeStatus.Types.State.Down)
         {

@@ -42,7 +42,7 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         }
 
         bool fits = NodeFit.Matches(service.Spec?.Task, node);
-        if (node.MustBeEmpty())
+        if (node.MustBeEmpty() && !Array.Exists(slot.Runnable, node.KeepsWhileDraining))
         {
             return End(slot.Runnable, TaskState.Shutdown);
         }
@@ -68,7 +68,8 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         TaskState desired = slot.Newest is null
             ? TaskState.Running
             : RestartSupervisor.GetInitialState(slot, service.Spec?.Task?.Restart, updated: !failed, head);
-        return step with { Write = tx => tx.CreateTask(service.Id, key, desired) };
+        ClusterTask? model = OldSpecs.ForNewSlot(service, head) is { } old && NodeFit.Matches(old.Spec, node) ? old : null;
+        return step with { Write = tx => tx.CreateTask(service.Id, key, desired, model: model) };
     }
 
     private static SlotDecision End(IReadOnlyList<ClusterTask> tasks, TaskState desired) =>

@@ -5,13 +5,87 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Decides that the tasks of a node must stop: the node is drained, down or removed, or its host is shutting down.</summary>
+/// <summary>Decides when the tasks of a node must stop: the node is drained, down or removed, or its host is shutting down. Not thread-safe.</summary>
 /// <remarks>
-/// There is no separate controller for a drain. The orchestrator of each service checks its slots after a change of their node.
-/// <see cref="Swarm.Manager.SlotPlanner"/> then stops the task and creates its replacement. <see cref="GlobalOrchestrator"/> only stops the task.
+/// A drain has two phases. In the first, <see cref="DrainedSlot"/> moves the tasks that can move, and no other running task stops. This
+/// controller ends the phase when they have moved, or at the deadline. Then the orchestrators stop all tasks that are left.
 /// </remarks>
-internal static class NodeDrain
+internal sealed class NodeDrain : IController
 {
+    private readonly SortedSet<string> _draining = new(StringComparer.Ordinal);
+    private readonly WorkQueue<string> _nodes = new();
+
+    public string Name => "drain";
+
     public static bool MustLeave(ClusterTask task, IStoreReader head) =>
-        task.NodeId.Length > 0 && (head.Get<Node>(task.NodeId) is not { } node || node.HasLost(task) || node.IsDrainedOrLeaving());
+        task.NodeId.Length > 0 && MustLeave(task, head.Get<Node>(task.NodeId));
+
+    /// <summary>Gets whether a task must leave its node now. Null means a removed node.</summary>
+    public static bool MustLeave(ClusterTask task, Node? node) =>
+        node is null || node.HasLost(task) || (node.IsDrainedOrLeaving() && !node.KeepsWhileDraining(task));
+
+    public void Initialize(IControllerInitContext context) => context.ForEach<Node>(node => Track(node.Id, node));
+
+    public void OnChanged(in StoreChange change, IStoreReader head)
+    {
+        switch (change.Subject)
+        {
+            case Node node:
+                Track(node.Id, change.New as Node);
+                break;
+            case ClusterTask task when _draining.Contains(task.NodeId):
+                _nodes.Add(task.NodeId);
+                break;
+            case Service when _draining.Count > 0:
+                foreach (string id in _draining)
+                {
+                    _nodes.Add(id);
+                }
+
+                break;
+        }
+    }
+
+    public bool Reconcile(IControllerContext context)
+    {
+        foreach (string id in context.DueTimers)
+        {
+            _nodes.Add(id);
+        }
+
+        return !_nodes.TryProcessAll(context, TryEnd);
+    }
+
+    private static bool TryEnd(IControllerContext context, string id)
+    {
+        if (context.Head.Get<Node>(id) is not { } node || !node.IsDraining())
+        {
+            context.CancelTimer(id);
+            return true;
+        }
+
+        DateTimeOffset start = context.Time.GetStart(DrainDeadline.FindStart(node.Spec) ?? DateTimeOffset.UnixEpoch);
+        DateTimeOffset deadline = start.After(DrainDeadline.Find(node.Spec) ?? TimeSpan.Zero);
+        if (deadline > context.Now && node.HasMovingTasks(context.Head))
+        {
+            context.SetTimer(id, deadline);
+            return true;
+        }
+
+        context.CancelTimer(id);
+        return context.TryUpdateOrSkip(node, tx => tx.Update(node.WithSpec(DrainDeadline.With(node.Spec, null, null))));
+    }
+
+    private void Track(string id, Node? node)
+    {
+        if (node?.IsDraining() == true)
+        {
+            _draining.Add(id);
+            _nodes.Add(id);
+        }
+        else if (_draining.Remove(id))
+        {
+            _nodes.Add(id);
+        }
+    }
 }

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Manager.Internal;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -44,20 +43,6 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
         }
     }
 
-    // An update pauses because its new tasks fail. More of them would not help a service that scales up, so it gets tasks with the old spec.
-    // They need the same networks and ports, because the service has addresses only for its current spec.
-    private static ClusterTask? FindWorkingTask(Service service, IStoreReader head) =>
-        !UpdateRules.IsPaused(service) || !service.Spec.HasChosenReplicas()
-            ? null
-            : head.TasksByService(service.Id)
-                .FirstOrDefault(task =>
-                    task.DesiredState == TaskState.Running
-                    && task.ObservedState() == TaskState.Running
-                    && TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId))
-                    && task.Spec.Networks.Equals(service.Spec.Task.Networks)
-                    && Equals(task.Endpoint?.Spec ?? new(), service.Spec.Endpoint ?? new())
-                );
-
     private static IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, ulong desired, IStoreReader head)
     {
         string service = entry.Service.Id;
@@ -65,7 +50,10 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
         ulong slot = 0;
         if (taken < desired)
         {
-            ClusterTask? model = FindWorkingTask(entry.Service, head);
+            ClusterTask? old = OldSpecs.ForNewSlot(entry.Service, head);
+            int missingCanaries = Canaries.AreActive(entry.Service)
+                ? Canaries.GetCount(entry.Service.Spec) - entry.Update.Canaries.Count
+                : 0;
             slot = entry.FirstFreeSlot();
             for (; taken < desired; taken++, slot++)
             {
@@ -75,6 +63,8 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
                 }
 
                 SlotKey key = SlotKey.Numbered(slot);
+                ClusterTask? model = missingCanaries > 0 ? null : old;
+                missingCanaries--;
                 yield return tx => tx.CreateTask(service, key, TaskState.Running, model: model);
             }
 

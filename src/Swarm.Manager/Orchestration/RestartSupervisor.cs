@@ -11,6 +11,9 @@ namespace Swarm.Manager;
 /// <remarks>The decisions depend only on the tasks of the slot. So a new leader makes the same decisions.</remarks>
 internal static class RestartSupervisor
 {
+    // The end of the old task causes the next check earlier.
+    private static readonly TimeSpan VolumeCheckInterval = TimeSpan.FromHours(1);
+
     /// <summary>Whether the work of a task ended without a request to stop.</summary>
     public static bool EndedByItself(ClusterTask task) =>
         task.ObservedState() switch
@@ -68,6 +71,12 @@ internal static class RestartSupervisor
             return due;
         }
 
+        // Two databases on one volume would damage it. So there is no timeout.
+        if (LocalVolumes.GetSources(waiting.Spec).Count > 0 && StopsOnSameNode(waiting, slot, head))
+        {
+            return time.Now.After(VolumeCheckInterval);
+        }
+
         // Tasks that must stop have a desired state from COMPLETE on.
         return MayAnyRun(slot, TaskState.Complete, head)
             ? PullBeforeStop.GetStopRequest(slot, made, time).After(options.OldTaskStopTimeout)
@@ -111,6 +120,9 @@ internal static class RestartSupervisor
             && (node.IsDrainedOrLeaving() || node.HasEndedWith(before) || NodeReturn.HasContinued(before));
         return leaves || updated || delay < TimeSpan.Zero ? TimeSpan.Zero : delay;
     }
+
+    private static bool StopsOnSameNode(ClusterTask waiting, SlotTasks slot, IStoreReader head) =>
+        Array.Exists(slot.All, t => t.DesiredState > TaskState.Complete && t.NodeId == waiting.NodeId && MayStillRun(t, head));
 
     // The next two methods run after each change of a task. They use loops, because a lambda that captures variables needs memory.
     private static ClusterTask? NewestExcept(ClusterTask task, SlotTasks slot)

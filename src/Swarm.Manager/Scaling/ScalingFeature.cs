@@ -18,9 +18,16 @@ internal sealed class ScalingFeature : ManagerFeature
 
     public override SpecRequest AdjustSpec(IStoreReader state, SpecRequest change)
     {
-        if (change.Cause is SpecCause.Scaling or SpecCause.NewVersion)
+        if (change.Cause == SpecCause.Scaling)
         {
             return change;
+        }
+
+        if (change.Cause == SpecCause.NewVersion)
+        {
+            // A new service also gets its first versions in this way. It has nothing to roll back to.
+            bool hasRun = ScalingWrite.ReadStatus(state, change.Service.Id).Decisions.Count > 0;
+            return hasRun ? WakeForTest(change) : change;
         }
 
         ServiceSpec requested = change.Cause switch
@@ -29,7 +36,8 @@ internal sealed class ScalingFeature : ManagerFeature
             SpecCause.Update => DeployedReplicas.Update(change.Spec, change.Service.Spec, GetEarlierSpecs),
             _ => change.Spec,
         };
-        return change with { Spec = ScaledReplicas.Resolve(requested, change.StoredSpec) };
+        SpecRequest resolved = change with { Spec = ScaledReplicas.Resolve(requested, change.StoredSpec) };
+        return change.Cause == SpecCause.Update ? WakeForTest(resolved) : resolved;
 
         IEnumerable<ServiceSpec?> GetEarlierSpecs() => RevisionHistory.Read(state, change.Service).Select(static r => r.Spec);
     }
@@ -57,5 +65,17 @@ internal sealed class ScalingFeature : ManagerFeature
         var service = new ScalingService(manager.Writer, manager.Admission, manager.NodeRequests.SetScaledServices, mailbox, logger);
         manager.Parts.Add(service);
         manager.LeaderServices.Add(Api.Ext.Scaling.BindService(service));
+    }
+
+    // Without a task, the next visitor would be the first to notice that the new spec fails.
+    private static SpecRequest WakeForTest(SpecRequest change)
+    {
+        bool isAtZero = ScaledReplicas.FindRange(change.Spec) is { Max: > 0 } && change.Spec.Replicated.Replicas == 0;
+        return isAtZero && !change.Spec.HasSameTasks(change.Service.Spec)
+            ? change with
+            {
+                Spec = ScaledReplicas.WithChosen(change.Spec, 1),
+            }
+            : change;
     }
 }

@@ -193,7 +193,9 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
                 or UpdateState.RollbackPaused
         )
         {
-            entry.Autoscaler.Keep(current, now);
+            // Canaries can wait for days. They and one old task are enough then.
+            int needed = Canaries.AreWaiting(entry.Service) ? Canaries.GetCount(entry.Service.Spec) + 1 : current;
+            entry.Autoscaler.Keep(Math.Min(current, needed), now);
         }
 
         // A slow start must be able to end, also if its client has left. But tasks that fail can start again forever.

@@ -35,14 +35,12 @@ internal static class DataVersions
         data is Config ? FindLatest<Config>(state, data) : FindLatest<Secret>(state, data);
 
     /// <summary>Gets the secrets and configs of a task that exist.</summary>
-    public static IEnumerable<IStoreObject> GetUsed(IStoreReader state, TaskSpec? task)
-    {
-        IEnumerable<(ResourceType Type, string Id)> references = (task?.Container?.Secrets ?? [])
-            .Select(static s => (ResourceType.Secret, s.SecretId))
-            .Concat((task?.Container?.Configs ?? []).Select(static c => (ResourceType.Config, c.ConfigId)))
-            .Concat((task?.ResourceReferences ?? []).Select(static r => (r.ResourceType, r.ResourceId)));
-        return references.Select(r => Find(state, r.Type, r.Id)).OfType<IStoreObject>();
-    }
+    public static IEnumerable<IStoreObject> GetUsed(IStoreReader state, TaskSpec? task) =>
+        GetReferences(task).Select(r => Find(state, r.Type, r.Id)).OfType<IStoreObject>();
+
+    /// <summary>Gets whether all secrets and configs of a task exist.</summary>
+    public static bool AllExist(IStoreReader state, TaskSpec? task) =>
+        GetReferences(task).All(r => !Types.Contains(r.Type) || Find(state, r.Type, r.Id) is not null);
 
     /// <summary>Finds a secret or config by its id.</summary>
     public static IStoreObject? Find(IStoreReader state, ResourceType type, string id) =>
@@ -105,6 +103,12 @@ internal static class DataVersions
         );
         return versions.Count > 0 ? versions[^1] : (T)data;
     }
+
+    private static IEnumerable<(ResourceType Type, string Id)> GetReferences(TaskSpec? task) =>
+        (task?.Container?.Secrets ?? [])
+            .Select(static s => (ResourceType.Secret, s.SecretId))
+            .Concat((task?.Container?.Configs ?? []).Select(static c => (ResourceType.Config, c.ConfigId)))
+            .Concat((task?.ResourceReferences ?? []).Select(static r => (r.ResourceType, r.ResourceId)));
 
     private static Annotations? GetAnnotations(IStoreObject data) =>
         data is Config config ? config.Spec?.Annotations : (data as Secret)?.Spec?.Annotations;

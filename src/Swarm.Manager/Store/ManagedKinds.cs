@@ -45,7 +45,7 @@ internal static class ManagedKinds
     }
 
     /// <summary>Creates a resource, or replaces its payload. The parameters are as for <see cref="EnsureExists"/>.</summary>
-    public static void Write(IStoreTransaction tx, string kind, string description, string name, IMessage payload)
+    public static void Write(IStoreTransaction tx, string kind, string description, string name, IMessage payload, string? id = null)
     {
         if (tx.GetByName<Resource>(name) is { } stored)
         {
@@ -57,7 +57,7 @@ internal static class ManagedKinds
         tx.Create(
             new Resource
             {
-                Id = tx.Ids.NewId(),
+                Id = id ?? tx.Ids.NewId(),
                 Annotations = new Annotations { Name = name },
                 Kind = kind,
                 Payload = Any.Pack(payload),

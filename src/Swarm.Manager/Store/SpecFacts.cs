@@ -15,6 +15,10 @@ internal static class SpecFacts
     public static bool HasChosenReplicas(this ServiceSpec spec) =>
         LabelValues.Find(spec.Annotations, ScaledReplicas.ChosenLabel) is not null;
 
+    /// <summary>Gets whether the update of a service also monitors the tasks that replace no older task.</summary>
+    public static bool TestsAllNewTasks(this Service service) =>
+        Canaries.AreActive(service) || service.UpdateStatus?.Message == StatusMarkers.UpdateFromZero;
+
     /// <summary>Gets whether a task has the ports that a spec needs: the published ones, and the one for gateways.</summary>
     public static bool HasPortsOf(this ClusterTask task, ServiceSpec? spec) =>
         (task.Endpoint?.Spec ?? NoEndpoint).Equals(spec?.Endpoint ?? NoEndpoint) && GatewayPort.Of(task) == GatewayPort.Of(spec);

@@ -5,6 +5,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Store;
 
 namespace Swarm.Manager;
 
@@ -17,6 +18,14 @@ internal static class TaskFacts
     /// <summary>Gets whether the constraint enforcer rejected the task. The task itself did not fail.</summary>
     public static bool IsRejectedByManager(this ClusterTask task) =>
         task.ObservedState() == TaskState.Rejected && task.Status.Message == StatusMarkers.TaskRejected;
+
+    /// <summary>Gets whether a task runs on a draining node, and stops only for a replacement on another node.</summary>
+    public static bool IsMoving(this ClusterTask task, Service? service, Node? node) =>
+        node?.KeepsWhileDraining(task) == true && DrainRules.GetOrder(service?.Spec, task, node) != DrainOrder.StopLast;
+
+    /// <summary>Gets whether a draining node still runs a task that moves.</summary>
+    public static bool HasMovingTasks(this Node node, IStoreReader state) =>
+        state.TasksByNode(node.Id).Any(task => task.IsMoving(state.Get<Service>(task.ServiceId), node));
 
     /// <summary>Adds a duration to a time. If the sum is too large, returns the maximum time.</summary>
     public static DateTimeOffset After(this DateTimeOffset time, TimeSpan span) =>

@@ -21,7 +21,7 @@ internal static class EngineDescriptions
     public static NodeDescription Unknown =>
         new() { Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe(RuntimePlugins.Docker) } } };
 
-    public static NodeDescription Of(SystemInfoResponse info)
+    public static NodeDescription Of(SystemInfoResponse info, IEnumerable<VolumeResponse>? volumes = null)
     {
         var engine = new EngineDescription
         {
@@ -32,6 +32,18 @@ internal static class EngineDescriptions
         {
             string[] parts = label.Split('=', 2);
             engine.Labels[parts[0]] = parts.Length > 1 ? parts[1] : "";
+        }
+
+        if (info.ID is { Length: > 0 } id)
+        {
+            engine.Labels[NodeVolumes.EngineIdLabel] = id;
+        }
+
+        if (volumes is not null)
+        {
+            engine.Labels[NodeVolumes.Label] = NodeVolumes.Format(
+                volumes.Where(static v => !IsAnonymous(v.Name)).Select(static v => (v.Name, LocalVolumes.IsOnDisk(v.Options)))
+            );
         }
 
         Add("Volume", info.Plugins?.Volume);
@@ -64,6 +76,8 @@ internal static class EngineDescriptions
                 (names ?? []).Order(StringComparer.Ordinal).Select(name => new PluginDescription { Type = type, Name = name })
             );
     }
+
+    private static bool IsAnonymous(string volume) => volume.Length == 64 && volume.All(char.IsAsciiHexDigitLower);
 
     // The engine's option node-generic-resources defines named resources, or a number of equal resources.
     private static GenericResource? Of(global::Docker.DotNet.Models.GenericResource resource) =>

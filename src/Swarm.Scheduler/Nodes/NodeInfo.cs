@@ -14,6 +14,7 @@ public sealed class NodeInfo
     private readonly Dictionary<(PortConfig.Types.Protocol, uint), int> _hostPorts = [];
     private readonly GenericResourceLedger _generic = new();
     private Dictionary<string, int>? _endingByService;
+    private Dictionary<string, int>? _tasksWithVolumes;
     private Int128 _reservedNanoCpus;
     private Int128 _reservedMemoryBytes;
 
@@ -66,6 +67,9 @@ public sealed class NodeInfo
 
     /// <summary>The sets of constraints that the node meets. Each set is one bit. See <see cref="ConstrainedOrders"/>.</summary>
     internal uint ConstraintSets { get; set; }
+
+    /// <summary>The ids of the tasks with local volumes that have not ended, in no order.</summary>
+    internal IEnumerable<string> TasksWithVolumes => _tasksWithVolumes?.Keys ?? Enumerable.Empty<string>();
 
     internal int HeldTasks { get; private set; }
 
@@ -134,6 +138,12 @@ public sealed class NodeInfo
     /// <summary>Adds the resources of a task (sign 1) or removes them (sign -1).</summary>
     internal void Book(ClusterTask task, int sign)
     {
+        if (TaskDemands.HasLocalVolumes(task))
+        {
+            _tasksWithVolumes ??= new(StringComparer.Ordinal);
+            Tally.Add(_tasksWithVolumes, task.Id, sign);
+        }
+
         HeldTasks += sign;
         _reservedNanoCpus += sign * (Int128)TaskDemands.NanoCpus(task);
         _reservedMemoryBytes += sign * (Int128)TaskDemands.MemoryBytes(task);

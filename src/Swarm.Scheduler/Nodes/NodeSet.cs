@@ -229,6 +229,8 @@ public sealed class NodeSet
     /// <summary>Gets a number for a group of tasks that is placed now. See <see cref="NodeInfo.LastGroup"/>.</summary>
     internal long NextGroupNumber() => ++_groups;
 
+    internal IEnumerable<ClusterTask> GetTasksWithVolumes(NodeInfo node) => node.TasksWithVolumes.Select(id => _tasks[id].Task);
+
     private void AddFailure(ClusterTask task, DateTimeOffset now)
     {
         // One restart of a program ends all tasks inside it. If the node were avoided now, all work could gather on one other node.

@@ -2,6 +2,7 @@
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
@@ -66,6 +67,9 @@ internal static class TaskDemands
             }
         }
     }
+
+    /// <summary>Gets whether the task writes to volumes on the disk of its node. Then its slot decides about its node.</summary>
+    public static bool HasLocalVolumes(ClusterTask task) => LocalVolumes.GetSources(task.Spec).Count > 0;
 
     /// <summary>Gets the service version of a task. Null if the task has no service.</summary>
     public static ServiceVersion? VersionOf(ClusterTask task) =>

@@ -121,7 +121,9 @@ internal readonly record struct GroupKey(ServiceVersion Version, string TaskId)
 {
     /// <summary>Gets the group to which a task belongs.</summary>
     public static GroupKey Of(ClusterTask task) =>
-        task.NodeId.Length == 0 && TaskDemands.VersionOf(task) is { } version ? new GroupKey(version, "") : new GroupKey(default, task.Id);
+        task.NodeId.Length == 0 && !TaskDemands.HasLocalVolumes(task) && TaskDemands.VersionOf(task) is { } version
+            ? new GroupKey(version, "")
+            : new GroupKey(default, task.Id);
 }
 
 /// <summary>A task that waits for a node, or for the confirmation that it can run on its preassigned node.</summary>

@@ -70,6 +70,13 @@ public static class PendingReason
         return end < 0 ? reasons : reasons[..end];
     }
 
+    /// <summary>Gets whether a task is pending for a reason, on at least one node.</summary>
+    /// <param name="task">The task.</param>
+    /// <param name="reason">The reason. Not <see cref="PlacementReason.Other"/>.</param>
+    /// <returns>False if the task is not pending, or has only other reasons.</returns>
+    public static bool Has(ClusterTask task, PlacementReason reason) =>
+        Of(task).Split(',').Any(part => part.StartsWith($"{ToLabelValue(reason)}=", StringComparison.Ordinal));
+
     /// <summary>Gets the value of the label for a reason, without the number of nodes. Example: <c>insufficient-resources</c>.</summary>
     /// <param name="reason">The reason.</param>
     /// <returns>The value. Null for a plugin of the application: then the label contains the name of the plugin.</returns>
@@ -88,6 +95,7 @@ public static class PendingReason
             PlacementReason.MaxReplicasReached => "max-replicas-reached",
             PlacementReason.NetworkNotReachable => "network-not-reachable",
             PlacementReason.VolumeNotAvailable => "volume-not-available",
+            PlacementReason.DataNotAvailable => "data-not-available",
             _ => null,
         };
 }

@@ -12,7 +12,13 @@ public sealed class PlacementFailure
     {
         Counts = counts;
         Remedies = counts.Count == 0 ? NodeChangeKinds.All : remedies;
-        Text = counts.Count == 0 ? "no suitable node" : "no suitable node (" + string.Join("; ", counts.Select(static c => c.Text)) + ")";
+        string reasons = string.Join("; ", counts.Select(static c => c.Text));
+        Text = counts switch
+        {
+            [] => "no suitable node",
+            [{ Reason: PlacementReason.DataNotAvailable }, ..] => reasons,
+            _ => $"no suitable node ({reasons})",
+        };
         Code =
             counts.Count == 0
                 ? PendingReason.NoNodes

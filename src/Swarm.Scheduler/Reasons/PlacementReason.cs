@@ -36,4 +36,7 @@ public enum PlacementReason
 
     /// <summary>The node has not reported its resources, platform and drivers yet, because its container engine does not respond.</summary>
     NodeNotDescribed,
+
+    /// <summary>The task stays with its local volume, and the node with this volume cannot run it.</summary>
+    DataNotAvailable,
 }

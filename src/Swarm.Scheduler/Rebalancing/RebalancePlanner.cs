@@ -114,7 +114,7 @@ public sealed class RebalancePlanner(TaskPlacer placer)
         // The old task uses its cluster volumes until the new task runs.
         ClusterTask old = task.WithId("old");
         placer.Nodes.Volumes.Book(old, 1);
-        PlacementDecision decision = placer.Place([WithoutNode(task)], now)[0];
+        PlacementDecision decision = placer.PlaceWithoutData(WithoutNode(task), now);
         placer.Nodes.Volumes.Book(old, -1);
         if (
             decision.Failure is null

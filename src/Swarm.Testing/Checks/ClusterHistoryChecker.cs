@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Testing;
@@ -25,6 +26,9 @@ public sealed class ClusterHistoryChecker : IDisposable
     private readonly Dictionary<(string Id, ulong Version), Service> _services = [];
     private readonly Queue<(string Id, ulong Version)> _order = [];
     private readonly HashSet<string> _startFirst = new(StringComparer.Ordinal);
+
+    // The tasks that a drain may replace with a task that starts first. They keep the exception if the drain is cancelled.
+    private readonly HashSet<string> _drained = new(StringComparer.Ordinal);
 
     /// <summary>Creates a checker for the entries that are committed from now on.</summary>
     /// <param name="writer">The writer of the manager.</param>
@@ -55,6 +59,7 @@ public sealed class ClusterHistoryChecker : IDisposable
                 StoreOrder(service);
             }
 
+            StoreDrained(item);
             foreach (StoreChange change in item.Changes)
             {
                 Changes++;
@@ -102,6 +107,7 @@ public sealed class ClusterHistoryChecker : IDisposable
         FeedReader feed = writer.Feed.Subscribe(_capacity);
         while (feed.TryRead(out FeedItem? item))
         {
+            StoreDrained(item);
             foreach (Service service in item.View.All<Service>())
             {
                 StoreOrder(service);
@@ -159,6 +165,26 @@ public sealed class ClusterHistoryChecker : IDisposable
             _startFirst.Add(service.Id);
         }
     }
+
+    private void StoreDrained(FeedItem item)
+    {
+        if (!item.IsReset && !item.Changes.Any(static c => c.New is Node or Service))
+        {
+            return;
+        }
+
+        _drained.RemoveWhere(id => item.View.Get<ClusterTask>(id) is null);
+        _drained.UnionWith(
+            from node in item.View.All<Node>()
+            where node.IsDraining()
+            from task in item.View.TasksByNode(node.Id)
+            where DrainRules.GetOrder(item.View.Get<Service>(task.ServiceId)?.Spec, task, node) == DrainOrder.StartFirst
+            select task.Id
+        );
+    }
+
+    /// <summary>Gets whether the replacement of a task may start before this task stops, because its node was drained.</summary>
+    internal bool WasDrained(string taskId) => _drained.Contains(taskId);
 
     private void StoreService(Service service)
     {
@@ -231,7 +257,7 @@ public sealed class ClusterHistoryChecker : IDisposable
             return;
         }
 
-        int inSlot = item.View.TasksBySlot(task.ServiceId, task.Slot).Count(t => ShouldRunWith(task, t));
+        int inSlot = item.View.TasksBySlot(task.ServiceId, task.Slot).Count(t => ShouldRunWith(task, t) && !WasDrained(t.Id));
         Require(inSlot <= max, $"index {item.Index}: slot {task.Slot} of service {task.ServiceId} has {inSlot} tasks that should run");
     }
 

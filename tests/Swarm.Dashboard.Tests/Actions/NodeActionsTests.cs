@@ -33,27 +33,25 @@ public sealed class NodeActionsTests
 
         Assert.Equal(
             [
-                "Moves 2 tasks to other nodes: 2 to node-3.",
-                "Stops the tasks of global services without a replacement: agent.",
+                "agent stops last on node-1. It is global, so it has no replacement.",
+                "database.1 will move to node-3. The old task stops first.",
+                "web.1 will move to node-3. The new task starts first.",
                 "node-1 gets no new tasks until you activate it.",
             ],
             plan.Preview.Effects
         );
-        Assert.Equal(
-            ["These services have no running task for a short time, because all their tasks are here: database."],
-            plan.Preview.Warnings
-        );
+        Assert.Equal(["database has no running task for a short time."], plan.Preview.Warnings);
         var request = Assert.IsType<UpdateNodeRequest>(plan.Request);
         Assert.Equal((Availability.Drain, Samples.StoredVersion), (request.Spec.Availability, request.NodeVersion.Index));
     }
 
     [Fact]
-    public void Drain_LastNode_WarnsThatTheServiceStops()
+    public void Drain_LastNode_WarnsThatNothingCanMove()
     {
         ActionPreview preview = Plan(1, [Samples.Node(1)], Samples.Task(_web, 1), Samples.Task(_web, 2)).Drain().Preview;
 
         Assert.Equal(["node-1 gets no new tasks until you activate it."], preview.Effects);
-        Assert.StartsWith("web stops until you activate node-1 again: no suitable node (", preview.Warnings[0], StringComparison.Ordinal);
+        Assert.StartsWith("No other node is active, so web.1, web.2 cannot move.", preview.Warnings[0], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -70,17 +68,13 @@ public sealed class NodeActionsTests
     }
 
     [Fact]
-    public void Drain_OnlyNodeForAService_SaysThatTheServiceStops()
+    public void Drain_OnlyNodeForAService_SaysThatItCannotMove()
     {
         _database.Spec.Task.Placement = new Placement { Constraints = { "node.hostname==node-1" } };
 
         ActionPreview preview = Plan(1, [Samples.Node(1), Samples.Node(2)], Samples.Task(_database, 1, node: 1)).Drain().Preview;
 
-        Assert.StartsWith(
-            "database stops until you activate node-1 again: no suitable node (",
-            Assert.Single(preview.Warnings),
-            StringComparison.Ordinal
-        );
+        Assert.StartsWith("database.1 cannot move: no suitable node (", Assert.Single(preview.Warnings), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -29,6 +29,26 @@ public sealed class VersionRuleTests
         SpecRules.RebalanceLabel.Rejects(static () => Specs.Check(static s => s.Annotations.Labels["swarm.ext.v1.rebalance"] = "off"));
 
     [Fact]
+    public void DataLabel_Accepted() => Specs.Check(static s => s.Annotations.Labels["swarm.data.stay"] = "false");
+
+    [Theory]
+    [InlineData("swarm.data.stay", "no")]
+    [InlineData("swarm.data.stays", "false")]
+    public void DataLabel_Rejected(string label, string value) =>
+        SpecRules.DataLabel.Rejects(() => Specs.Check(s => s.Annotations.Labels[label] = value));
+
+    [Fact]
+    public void CanaryLabel_Accepted() => Specs.Check(static s => s.Annotations.Labels["swarm.update.canary"] = "1");
+
+    [Theory]
+    [InlineData("swarm.update.canary", "10%")]
+    [InlineData("swarm.update.canaries", "1")]
+    [InlineData("swarm.update.promote-after", "10m")]
+    [InlineData("swarm.update.promote-after", "soon")]
+    public void CanaryLabel_Rejected(string label, string value) =>
+        SpecRules.CanaryLabel.Rejects(() => Specs.Check(s => s.Annotations.Labels[label] = value));
+
+    [Fact]
     public void ScalingLabel_Accepted() => Specs.Check(static s => s.Annotations.Labels["swarm.scale.replicas"] = "2..20");
 
     [Fact]

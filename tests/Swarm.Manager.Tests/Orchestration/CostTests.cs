@@ -74,7 +74,7 @@ public sealed class CostTests
         Costs few = Update(Few);
         Costs many = Update(Many);
 
-        AssertLinear(95, static c => c.Reads, few, many);
+        AssertLinear(100, static c => c.Reads, few, many);
         AssertLinear(8, static c => c.Actions, few, many);
     }
 

@@ -133,10 +133,12 @@ public sealed class PartsTests
         AssertRejected("MaxServiceRevisions", new() { MaxServiceRevisions = 1 });
         Assert.Equal(
             [
+                "data-locations",
                 "service-removal",
                 "node-removal",
                 "versions",
                 "job-schedule",
+                "drain",
                 "replicated",
                 "global",
                 "replicated-job",

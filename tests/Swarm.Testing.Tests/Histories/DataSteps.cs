@@ -113,7 +113,11 @@ internal static class DataSteps
 
         string name = NameOf(secret);
         if (
-            history.Pick(history.Services(ServiceSteps.IsPermanent).Where(s => GetUsed(history, s).All(u => NameOf(u) != name)))
+            history.Pick(
+                history
+                    .Services(ServiceSteps.IsPermanent)
+                    .Where(s => s.Spec.Task.Container is null && GetUsed(history, s).All(u => NameOf(u) != name))
+            )
             is not { } service
         )
         {

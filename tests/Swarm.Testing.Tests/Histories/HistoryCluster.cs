@@ -35,13 +35,27 @@ internal sealed class HistoryCluster : IDisposable
                 MemoryBytes = 8L << 30,
                 Storage = Storage,
                 GenericResources = ["gpu=a,gpu=b", "license=3"],
+                CreateExecutors = (node, time) => [StartEngine(node, time)],
             }
         );
         Random = Cluster.Loop.ForkRandom();
         _calls = new RepeatedCalls(Cluster, Count);
         Cluster.Start();
         _checker = new ClusterHistoryChecker(Cluster.Manager.Node!.Manager!.Writer);
+        Rules = new PlannedWorkRules(this, Cluster.Manager.Node.Manager.Writer);
+        Rules.Check();
     }
+
+    public PlannedWorkRules Rules { get; }
+
+    /// <summary>Gets the disk of the container engine of each node, by its name.</summary>
+    public SortedDictionary<string, EngineDisk> Disks { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Gets or sets the disk of the next node that has none. Null means an empty disk.</summary>
+    public EngineDisk? NextDisk { get; set; }
+
+    /// <summary>Gets the names of the volumes on destroyed disks.</summary>
+    public HashSet<string> LostVolumes { get; } = new(StringComparer.Ordinal);
 
     public ulong Seed { get; }
 
@@ -68,7 +82,11 @@ internal sealed class HistoryCluster : IDisposable
     /// <summary>Gets the steps until now, for the message of a failed test.</summary>
     public List<string> Steps { get; } = [];
 
-    public void Dispose() => _checker.Dispose();
+    public void Dispose()
+    {
+        _checker.Dispose();
+        Rules.Dispose();
+    }
 
     public void Count(string what) => Counts[what] = Counts.GetValueOrDefault(what) + 1;
 
@@ -138,6 +156,7 @@ internal sealed class HistoryCluster : IDisposable
     public void Check()
     {
         _checker.Check();
+        Rules.Check();
         Require(Cluster.Workload.StartedTwice == 0, "a task was started twice");
         Require(Storage.Violations.Count == 0, string.Join(", ", Storage.Violations));
         StoreWriter writer = Cluster.Manager.Node!.Manager!.Writer;
@@ -169,6 +188,19 @@ internal sealed class HistoryCluster : IDisposable
             .Where(s => condition is null || condition(s))
             .OrderBy(static s => s.Spec.Annotations.Name, StringComparer.Ordinal);
 
+    private SimulatedEngine StartEngine(string node, TimeProvider time)
+    {
+        if (!Disks.TryGetValue(node, out EngineDisk? disk))
+        {
+            disk = NextDisk ?? new EngineDisk(NewName("disk"));
+            Disks[node] = disk;
+            NextDisk = null;
+        }
+
+        disk.Running.Clear();
+        return new SimulatedEngine(disk, time, (task, on) => Rules.OnStart(task, on));
+    }
+
     // Compares the tasks that really run, not what the managers know.
     private void RequireOneTaskInEachSlot()
     {
@@ -183,7 +215,10 @@ internal sealed class HistoryCluster : IDisposable
                 || service.Spec.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
                 || service.Spec.Rollback?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
                 || slot.Any(t => State.Get<ClusterTask>(t.TaskId) is { } task && RebalanceLabels.GetReplaced(task).Length > 0);
-            Require(slot.Count() <= (startsFirst ? 2 : 1), $"{slot.Count()} tasks really run in slot {slot.Key}");
+            Require(
+                slot.Count(t => !_checker.WasDrained(t.TaskId)) <= (startsFirst ? 2 : 1),
+                $"{slot.Count()} tasks really run in slot {slot.Key}"
+            );
         }
     }
 

@@ -12,12 +12,29 @@ internal static class NodeSteps
 
     public static IReadOnlyList<Operation> All { get; } =
     [
-        new("drain a node", 2, static history => SetAvailability(history, Availability.Drain)),
+        new("drain a node", 4, Drain),
         new("pause a node", 1, static history => SetAvailability(history, Availability.Pause)),
-        new("activate a node", 4, static history => SetAvailability(history, Availability.Active)),
+        new("activate a node", 5, static history => SetAvailability(history, Availability.Active)),
         new("label a node", 2, Label),
         new("add a node", 1, Add),
     ];
+
+    /// <summary>Gets whether another node can join. The join tokens change with the root certificate.</summary>
+    public static bool CanAdd(HistoryCluster history) =>
+        history.Cluster.Nodes.Count < MaxNodes && history.State.All<Cluster>().Single().RootCa.RootRotation is null;
+
+    private static bool Drain(HistoryCluster history)
+    {
+        if (history.Pick(Nodes(history).Where(static n => n.Spec.Availability != Availability.Drain)) is not { } node)
+        {
+            return false;
+        }
+
+        TimeSpan? deadline = history.Random.Next(2) == 0 ? null : TimeSpan.FromSeconds(history.Random.Next(20) * 3);
+        history.Rules.Deadlines[node.Id] = history.Cluster.Loop.Now + (deadline ?? TimeSpan.FromHours(1));
+        history.TryCall(() => history.Client.Drains.StartAsync(node.Id, deadline));
+        return true;
+    }
 
     private static bool SetAvailability(HistoryCluster history, Availability availability)
     {
@@ -42,8 +59,7 @@ internal static class NodeSteps
 
     private static bool Add(HistoryCluster history)
     {
-        // The join tokens change with the root certificate.
-        if (history.Cluster.Nodes.Count >= MaxNodes || history.State.All<Cluster>().Single().RootCa.RootRotation is not null)
+        if (!CanAdd(history))
         {
             return false;
         }

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Testing.Tests.Histories;
 
@@ -22,6 +23,7 @@ internal static class RandomHistory
     private static readonly Operation[] Quiet =
     [
         .. ServiceSteps.All,
+        .. ContainerSteps.All,
         .. JobSteps.All,
         .. DataSteps.All,
         .. VolumeSteps.All,
@@ -31,7 +33,7 @@ internal static class RandomHistory
     ];
 
     /// <summary>Gets all kinds of steps.</summary>
-    public static IReadOnlyList<Operation> Operations { get; } = [.. Quiet, .. FaultSteps.OfNodes];
+    public static IReadOnlyList<Operation> Operations { get; } = [.. Quiet, .. FaultSteps.OfNodes, .. ContainerSteps.Faults];
 
     /// <summary>Runs one history. Fails the test if a rule is broken.</summary>
     /// <param name="seed">The seed. It decides everything.</param>
@@ -88,6 +90,12 @@ internal static class RandomHistory
 
         foreach (Service service in history.Services(ServiceSteps.IsPermanent).ToList())
         {
+            if (Canaries.GetCount(service.Spec) > 0)
+            {
+                history.TryCall(() => history.Client.Services.EditAsync(service.Id, static spec => ServiceBuilder.From(spec).Canary(0)));
+                history.RunFor(TimeSpan.FromSeconds(5));
+            }
+
             // While an update makes progress, the managers write the service often.
             while (
                 !history.TryCall(
@@ -102,6 +110,7 @@ internal static class RandomHistory
 
         VolumeSteps.ActivateAll(history);
         ClusterSteps.End(history);
+        ContainerSteps.End(history);
         JobSteps.End(history);
         Func<string?> findOldVersion = DataSteps.CreateLastVersions(history);
         try

@@ -11,7 +11,7 @@ namespace Swarm.Testing.Tests.Histories;
 /// </summary>
 public sealed class RandomHistoryTests
 {
-    private const int AllSeeds = 25;
+    private const int AllSeeds = 50;
     private const int DefaultSteps = 60;
 
     // The script sets this variable.
@@ -53,6 +53,9 @@ public sealed class RandomHistoryTests
         {
             Assert.All(RandomHistory.Operations, operation => Assert.Contains(operation.Name, counts.Keys));
             Assert.Contains("checks of leftovers", counts.Keys);
+            Assert.Contains("starts with data", counts.Keys);
+            Assert.Contains("moves that start first", counts.Keys);
+            Assert.Contains("tasks created beside canaries", counts.Keys);
         }
     }
 }

@@ -3,6 +3,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 using FailureAction = Swarm.Api.UpdateConfig.Types.FailureAction;
@@ -13,7 +14,7 @@ namespace Swarm.Testing.Tests.Histories;
 /// <summary>The requests of users for replicated and global services.</summary>
 internal static class ServiceSteps
 {
-    private const int MaxServices = 6;
+    private const int MaxServices = 8;
     private static readonly TimeSpan MaxRestartDelay = TimeSpan.FromSeconds(20);
 
     public static IReadOnlyList<Operation> All { get; } =
@@ -57,6 +58,7 @@ internal static class ServiceSteps
             Order = VolumeSteps.IsUsedBy(spec) ? Order.StopFirst : spec.Update?.Order ?? Order.StopFirst,
         };
         spec.Task.Restart = new RestartPolicy { Condition = Condition.Any, Delay = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)) };
+        spec.Task.Container?.Image = "last";
         spec.Task.Resources = null;
         spec.Endpoint = null;
         spec.Annotations.Labels.Remove(StartOrder.Label);
@@ -109,7 +111,7 @@ internal static class ServiceSteps
         return Update(
             history,
             static s => s.Spec.Replicated is not null && !VolumeSteps.IsUsedBy(s.Spec),
-            spec => spec.Replicated.Replicas = replicas
+            spec => spec.Replicated.Replicas = Math.Min(replicas, ContainerSteps.GetMaxReplicas(spec))
         );
     }
 
@@ -121,15 +123,16 @@ internal static class ServiceSteps
 
     private static bool ForceUpdate(HistoryCluster history) => Update(history, IsPermanent, static spec => spec.Task.ForceUpdate++);
 
-    private static bool Update(HistoryCluster history, Func<Service, bool> condition, Action<ServiceSpec> change)
+    public static bool Update(HistoryCluster history, Func<Service, bool> condition, Action<ServiceSpec> change)
     {
         if (history.Pick(history.Services(condition)) is not { } service)
         {
             return false;
         }
 
-        // The managers can write the service more often than the client repeats its update.
-        history.TryCall(() => history.Client.Services.EditAsync(service.Id, change), SwarmErrorCode.OutOfSequence);
+        // The managers can write the service more often than the client repeats its update. Canaries prevent a second update.
+        SwarmErrorCode[] ofCanaries = Canaries.GetCount(service.Spec) > 0 ? [SwarmErrorCode.FailedPrecondition] : [];
+        history.TryCall(() => history.Client.Services.EditAsync(service.Id, change), [SwarmErrorCode.OutOfSequence, .. ofCanaries]);
         return true;
     }
 

@@ -68,6 +68,9 @@ internal sealed class ServiceFlags
 
     public StartFlags Start { get; } = new();
 
+    /// <summary>Gets the flags for canaries.</summary>
+    public CanaryFlags Canary { get; } = new();
+
     public PlacementFlags Placement { get; } = new();
 
     public ResourceFlags Resources { get; } = new();
@@ -240,6 +243,7 @@ internal sealed class ServiceFlags
             .. Start.All,
             .. Job.All,
             .. Update.All,
+            .. Canary.All,
             .. Rollback.All,
             Hostname,
             Init,

@@ -68,6 +68,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         }
 
         flags.Start.Apply(result, spec);
+        flags.Canary.Apply(result, spec);
         flags.Versions.Apply(
             result,
             spec.Annotations,

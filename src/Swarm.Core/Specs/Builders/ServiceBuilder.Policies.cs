@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using Swarm.Api;
+using Swarm.Core.Internal;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Core;
@@ -189,6 +191,29 @@ public sealed partial class ServiceBuilder
         (_spec.Annotations ??= new Annotations()).Labels.Remove(RebalanceLabels.Service);
         return allowed is { } value ? Label(RebalanceLabels.Service, value ? RebalanceLabels.Always : RebalanceLabels.Never) : this;
     }
+
+    /// <summary>Lets each update replace only some tasks, the canaries, and then wait for their promotion.</summary>
+    /// <param name="count">The number of canaries, at most the number of replicas. 0, which is the default, means none.</param>
+    /// <param name="promoteAfter">
+    /// The update continues when the canaries have run for this time without a failure. At most 30 days. Default: null, so a user promotes them.
+    /// </param>
+    /// <returns>This builder.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
+    public ServiceBuilder Canary(int count, TimeSpan? promoteAfter = null)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(count);
+        Label(Canaries.Label, count.ToString(CultureInfo.InvariantCulture));
+        _spec.Annotations.Labels.Remove(Canaries.PromoteAfterLabel);
+        return promoteAfter is { } time ? Label(Canaries.PromoteAfterLabel, GoDuration.Format(time)) : this;
+    }
+
+    /// <summary>Sets whether a task with a writable, named, local volume runs only on the node that has this volume.</summary>
+    /// <param name="stays">
+    /// True: it waits for this node. False: it starts elsewhere with an empty volume if necessary, as in Docker. Without this call, it waits
+    /// if the service has one replica, or if the name of the volume has a template.
+    /// </param>
+    /// <returns>This builder.</returns>
+    public ServiceBuilder StayWithData(bool stays) => Label(LocalVolumes.StayLabel, stays ? "true" : "false");
 
     private static ulong? ToNumber(int? value, string name)
     {

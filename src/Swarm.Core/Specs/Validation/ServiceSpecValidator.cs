@@ -44,6 +44,8 @@ internal static class ServiceSpecValidator
         Label(SpecRules.StartOrderLabel, () => StartOrder.Validate(spec.Annotations));
         Label(SpecRules.LatestVersionLabel, () => LatestVersions.Validate(spec.Annotations));
         Label(SpecRules.RebalanceLabel, () => RebalanceLabels.Validate(spec.Annotations));
+        Label(SpecRules.DataLabel, () => LocalVolumes.Validate(spec.Annotations));
+        Label(SpecRules.CanaryLabel, () => Canaries.Validate(spec));
         Label(SpecRules.ScalingLabel, () => ScalingSettings.Validate(spec));
         Label(SpecRules.JobLabel, () => JobRuns.Validate(spec));
         Label(SpecRules.JobLabel, () => JobSchedule.Validate(spec, isClient));

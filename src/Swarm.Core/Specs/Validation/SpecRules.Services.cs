@@ -32,6 +32,12 @@ public static partial class SpecRules
     /// <summary>The label that decides whether running tasks may move has a valid value. Arguments: the error.</summary>
     public static readonly SpecRule RebalanceLabel = new("rebalance-label", InvalidArgument, "{0}");
 
+    /// <summary>The label that keeps tasks with their data has a valid value. Arguments: the error.</summary>
+    public static readonly SpecRule DataLabel = new("data-label", InvalidArgument, "{0}");
+
+    /// <summary>The labels for canaries have valid values. Arguments: the error.</summary>
+    public static readonly SpecRule CanaryLabel = new("canary-label", InvalidArgument, "{0}");
+
     /// <summary>The labels for automatic scaling have valid values, and the service can scale with them. Arguments: the error.</summary>
     public static readonly SpecRule ScalingLabel = new("scaling-label", InvalidArgument, "{0}");
 

@@ -41,7 +41,8 @@ internal sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null
             return End(slot.All.FirstOrDefault(), TaskState.Remove);
         }
 
-        if (node.MustBeEmpty() || !NodeFit.Allows(job.Spec?.Task, node))
+        bool mustLeave = node.MustBeEmpty() && !Array.Exists(slot.Runnable, node.KeepsWhileDraining);
+        if (mustLeave || !NodeFit.Allows(job.Spec?.Task, node))
         {
             return End(Array.Find(slot.Runnable, static t => t.ObservedState() != TaskState.Complete), TaskState.Shutdown);
         }

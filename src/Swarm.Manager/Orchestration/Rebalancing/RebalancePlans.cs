@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Scheduler;
 using Swarm.Scheduler.Internal;
@@ -133,6 +134,11 @@ internal static class RebalancePlans
         if (UpdateRules.IsActive(service) || UpdateRules.IsPaused(service))
         {
             return "its update has not ended";
+        }
+
+        if (LocalVolumes.GetSources(service.Spec?.Task).Any(source => LocalVolumes.MustStay(service.Spec!, source)))
+        {
+            return "its tasks stay with their data";
         }
 
         return label != RebalanceLabels.Always && UsesFiles(service.Spec?.Task)

@@ -1,10 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
 /// <summary>Selects the slots to remove when a service has too many.</summary>
 internal static class ScaleDownOrder
 {
+    /// <summary>Selects slots of a service. If its tasks stay with their data, the highest slots are first, as in a StatefulSet of Kubernetes.</summary>
+    /// <remarks>Otherwise a slot that waits for its data would be removed, and a newer slot with an empty volume would take its place.</remarks>
+    public static List<SlotKey> Choose(ServiceSpec spec, SortedDictionary<SlotKey, SlotInfo> slots, int excess) =>
+        LocalVolumes.GetSources(spec.Task).Any(source => LocalVolumes.MustStay(spec, source))
+            ? [.. slots.Keys.Reverse().Take(excess)]
+            : Choose(slots, excess);
+
     /// <summary>Selects slots on the nodes with the most tasks of the service first, so that the remaining tasks are well spread.</summary>
     /// <remarks>
     /// As in Kubernetes, slots without a node are before all others, and then slots whose task does not run. On equal nodes, slots with a higher

@@ -121,7 +121,7 @@ internal sealed class ServiceEntry(Service service)
 
         if (_slotsToRemove.Count != excess)
         {
-            _slotsToRemove = new(ScaleDownOrder.Choose(SlotsInUse, excess));
+            _slotsToRemove = new(ScaleDownOrder.Choose(Service.Spec, SlotsInUse, excess));
         }
 
         return _slotsToRemove;

@@ -43,6 +43,11 @@ internal static class SlotPlanner
             return PlanInactive(slot);
         }
 
+        if (DrainedSlot.FindOldTask(service, slot, head) is { } old)
+        {
+            return DrainedSlot.Plan(service, key, slot, old, head, time);
+        }
+
         ClusterTask main = SelectMain(service, slot, head);
         ClusterTask? successor = RebalancedSlot.FindSuccessor(service, slot, ref main, head);
         var info = new SlotInfo(SlotState.Active, main.NodeId, main.ObservedState() == TaskState.Running);
@@ -121,7 +126,7 @@ internal static class SlotPlanner
         void Replace(IStoreTransaction tx)
         {
             tx.SetDesiredState(main.Id, TaskState.Shutdown);
-            tx.CreateTask(service.Id, key, desired, restarts);
+            tx.CreateTask(service.Id, key, desired, restarts, model: OldSpecs.ForRestart(main, service, tx));
         }
     }
 
@@ -150,7 +155,8 @@ internal static class SlotPlanner
         int Rank(ClusterTask task)
         {
             Node? node = task.NodeId.Length > 0 ? head.Get<Node>(task.NodeId) : null;
-            return (TaskFreshness.IsDirty(task, service, node) ? 0 : 2) + (task.ObservedState() == TaskState.Running ? 1 : 0);
+            bool runs = task.ObservedState() == TaskState.Running && !NodeDrain.MustLeave(task, node);
+            return (TaskFreshness.IsDirty(task, service, node) ? 0 : 2) + (runs ? 1 : 0);
         }
     }
 

@@ -20,9 +20,16 @@ internal static class PullBeforeStop
     private static readonly HashSet<string?> _independentReasons =
     [
         PendingReason.NoNodes,
-        .. new[] { NodeNotReady, NodeNotDescribed, MissingPlugin, ConstraintNotMet, UnsupportedPlatform, NetworkNotReachable }.Select(
-            PendingReason.ToLabelValue
-        ),
+        .. new[]
+        {
+            NodeNotReady,
+            NodeNotDescribed,
+            MissingPlugin,
+            ConstraintNotMet,
+            UnsupportedPlatform,
+            NetworkNotReachable,
+            DataNotAvailable,
+        }.Select(PendingReason.ToLabelValue),
     ];
 
     /// <summary>

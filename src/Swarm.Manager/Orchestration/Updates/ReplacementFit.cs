@@ -104,7 +104,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
             }
 
             // A task of a global service cannot run on another node.
-            return key.NodeId.Length > 0 ? failure : CheckAllNodes(service, slot, head, now);
+            return key.NodeId.Length > 0 ? failure : CheckAllNodes(service, key, slot, head, now);
         }
         finally
         {
@@ -145,7 +145,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
     private static Node Expected(Node node) =>
         node.MustBeEmpty() ? node : node.WithStatus((node.Status ?? new NodeStatus()).WithState(NodeStatus.Types.State.Ready));
 
-    private PlacementFailure? CheckAllNodes(Service service, SlotTasks slot, IStoreReader head, DateTimeOffset now)
+    private PlacementFailure? CheckAllNodes(Service service, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
     {
         if (_rejection is { } known && ReferenceEquals(known.Service, service))
         {
@@ -154,9 +154,10 @@ internal sealed class ReplacementFit(PlacementOptions options)
 
         LoadAll(head, now);
         Release(slot);
-        PlacementFailure? failure = _placer.Place([GetNewTask(service, head, now)], now)[0].Failure;
+        PlacementFailure? failure = _placer.Place([GetNewTask(service, head, now).WithSlot(key.Slot)], now)[0].Failure;
         _placer.Nodes.RemoveTask(NewTask);
-        _rejection = failure is null ? null : (service, failure);
+        bool dependsOnSlot = LocalVolumes.GetSources(service.Spec?.Task).Count > 0;
+        _rejection = failure is null || dependsOnSlot ? null : (service, failure);
         return failure;
     }
 

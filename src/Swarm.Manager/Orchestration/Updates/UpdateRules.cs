@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
@@ -12,13 +13,15 @@ namespace Swarm.Manager;
 /// <param name="OnFailure">The action if too many slots fail.</param>
 /// <param name="MaxFailureRatio">The tolerated ratio of failed slots to all slots of the update.</param>
 /// <param name="StartFirst">Whether new tasks start before the old tasks stop.</param>
+/// <param name="CanaryCount">The number of slots to update before the promotion. 0 after the promotion, and without canaries.</param>
 internal readonly record struct UpdateRules(
     ulong Parallelism,
     TimeSpan Delay,
     TimeSpan Monitor,
     UpdateConfig.Types.FailureAction OnFailure,
     float MaxFailureRatio,
-    bool StartFirst
+    bool StartFirst,
+    int CanaryCount
 )
 {
     /// <summary>Gets the current rules of a service. By default, one slot is updated at a time.</summary>
@@ -32,7 +35,8 @@ internal readonly record struct UpdateRules(
             AtLeastZero((config?.Monitor).OrDefault(SwarmDefaults.UpdateMonitor)),
             config?.FailureAction ?? UpdateConfig.Types.FailureAction.Pause,
             config?.MaxFailureRatio ?? 0,
-            config?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
+            config?.Order == UpdateConfig.Types.UpdateOrder.StartFirst,
+            Canaries.AreActive(service) ? Canaries.GetCount(service.Spec) : 0
         );
     }
 

@@ -47,8 +47,16 @@ internal sealed class UpdateSupervisor(
     )
     {
         UpdateProgress progress = entry.Update;
-        progress.SetDirty(key, main is not null && TaskFreshness.IsDirty(main, entry.Service, NodeOf(main, head)));
+        bool isDirty = main is not null && TaskFreshness.IsDirty(main, entry.Service, NodeOf(main, head));
+        progress.SetDirty(key, isDirty);
         progress.InFlight.Remove(key);
+        progress.Canaries.Remove(key);
+        if (main is not null && !isDirty && Canaries.AreActive(entry.Service))
+        {
+            bool works = main.ObservedState() == TaskState.Running || CompletedAsExpected(main);
+            progress.Canaries[key] = works ? time.GetStart(main.StatusAt()) : null;
+        }
+
         return UpdateRules.IsActive(entry.Service) ? CheckNewTasks(entry, key, slot, time) : null;
     }
 
@@ -60,7 +68,7 @@ internal sealed class UpdateSupervisor(
         if (!UpdateRules.IsActive(service))
         {
             return progress.Dirty.Count > 0 && !UpdateRules.IsPaused(service)
-                ? Write(service, State.Updating, "update in progress")
+                ? Write(service, State.Updating, Canaries.GetCount(service.Spec) > 0 ? StatusMarkers.CanariesStart : "update in progress")
                 : default;
         }
 
@@ -68,6 +76,11 @@ internal sealed class UpdateSupervisor(
         if (GetFailure(progress, rules) is { } failure)
         {
             return Fail(service, rules, failure);
+        }
+
+        if (Canaries.AreActive(service) && (progress.Canaries.Count >= rules.CanaryCount || progress.Dirty.Count == 0))
+        {
+            return WatchCanaries(service, progress, rules, now);
         }
 
         if (progress.Dirty.Count > 0)
@@ -82,6 +95,26 @@ internal sealed class UpdateSupervisor(
     private static Step Write(Service service, State state, string message) => new(tx => SetStatus(tx, service.Id, state, message));
 
     private Step Fail(Service service, UpdateRules rules, string failure) => new(tx => HandleFailure(tx, service.Id, rules, failure));
+
+    // All canaries exist. A canary that restarts or moves starts the times again.
+    private static Step WatchCanaries(Service service, UpdateProgress progress, UpdateRules rules, DateTimeOffset now)
+    {
+        DateTimeOffset? since = progress.Canaries.ContainsValue(null) ? null : progress.Canaries.Values.Max();
+        DateTimeOffset? monitored = since?.After(rules.Monitor);
+        DateTimeOffset? promotion = Canaries.GetPromoteAfter(service.Spec) is { } time ? since?.After(time) : null;
+        bool areReady = monitored <= now;
+        if (rules.CanaryCount == 0 || (areReady && promotion <= now))
+        {
+            return Write(service, State.Updating, StatusMarkers.CanariesPromoted);
+        }
+
+        if (areReady != Canaries.AreWaiting(service))
+        {
+            return Write(service, State.Updating, areReady ? StatusMarkers.CanariesWait : StatusMarkers.CanariesStart);
+        }
+
+        return new Step(Write: null, areReady ? promotion : monitored);
+    }
 
     private static Step Complete(Service service, UpdateProgress progress, UpdateRules rules, DateTimeOffset now)
     {
@@ -165,8 +198,9 @@ internal sealed class UpdateSupervisor(
     )
     {
         bool runs = slot.Runnable.Any(static t => t.ObservedState() == TaskState.Running);
-        bool keepOld = rules.StartFirst && runs;
-        ClusterTask? replaced = rules.StartFirst ? null : PullBeforeStop.FindOldTask(service, slot);
+        ClusterTask? moving = DrainedSlot.FindOldTask(service, slot, head);
+        bool keepOld = rules.StartFirst && runs && moving is null;
+        ClusterTask? replaced = moving ?? (rules.StartFirst ? null : PullBeforeStop.FindOldTask(service, slot));
         TaskState desired = keepOld
             ? TaskState.Running
             : RestartSupervisor.GetInitialState(slot, service.Spec?.Task?.Restart, updated: true, head);
@@ -202,7 +236,8 @@ internal sealed class UpdateSupervisor(
         List<ClusterTask> fresh = FindNewTasks(slot, entry.Service.SpecVersion, began, time);
 
         // A slot that was only just added needs no update. After a change of leader, old tasks in a slot show that it was updated.
-        if (fresh.Count == 0 || (!progress.IsUpdated(key) && fresh.Count == slot.All.Length))
+        bool isAdded = !progress.IsUpdated(key) && fresh.Count == slot.All.Length;
+        if (fresh.Count == 0 || (isAdded && !entry.Service.TestsAllNewTasks()))
         {
             return null;
         }
@@ -225,19 +260,19 @@ internal sealed class UpdateSupervisor(
 
         if (started is null)
         {
-            if (!fresh.Exists(static t => t.DesiredState <= TaskState.Running))
+            if (fresh.Find(static t => t.DesiredState <= TaskState.Running) is not { } starting)
             {
                 return null; // The task had to leave its node before it ran, and there is no replacement to wait for.
             }
 
-            DateTimeOffset limit = time.GetStart(fresh[0].CreatedAt()).After(options.UpdateStartTimeout);
+            DateTimeOffset limit = time.GetStart(starting.CreatedAt()).After(options.UpdateStartTimeout);
             if (limit > time.Now)
             {
                 progress.InFlight.Add(key);
                 return limit;
             }
 
-            progress.Failed.TryAdd(key, $"task {fresh[0].Id}, which did not run within {options.UpdateStartTimeout}");
+            progress.Failed.TryAdd(key, $"task {starting.Id}, which did not run within {options.UpdateStartTimeout}");
             return null;
         }
 
@@ -285,6 +320,12 @@ internal sealed class UpdateSupervisor(
             return false;
         }
 
+        // A canary is monitored until its promotion.
+        if (rules.CanaryCount > 0)
+        {
+            return true;
+        }
+
         // Not observed before: the task ended before this manager became the leader. So only its creation time is known.
         return progress.StartTimes.TryGetValue(task.Id, out DateTimeOffset? since)
             ? since is null || task.StatusAt() - since <= rules.Monitor
@@ -302,7 +343,8 @@ internal sealed class UpdateSupervisor(
             return null;
         }
 
-        return progress.Failed.Count > rules.MaxFailureRatio * progress.SlotCount ? progress.Failed.First().Value : null;
+        int slots = rules.CanaryCount > 0 ? Math.Min(rules.CanaryCount, progress.SlotCount) : progress.SlotCount;
+        return progress.Failed.Count > rules.MaxFailureRatio * slots ? progress.Failed.First().Value : null;
     }
 
     private void HandleFailure(IStoreTransaction tx, string serviceId, UpdateRules rules, string failure)
@@ -334,7 +376,7 @@ internal sealed class UpdateSupervisor(
     private static void SetStatus(IStoreTransaction tx, string serviceId, State state, string message)
     {
         Service service = tx.Get<Service>(serviceId)!;
-        bool begins = state == State.Updating;
+        bool begins = state == State.Updating && !UpdateRules.IsActive(service);
         bool ends = state is State.Completed or State.RollbackCompleted;
         tx.Update(
             service.WithUpdateStatus(
@@ -355,67 +397,4 @@ internal sealed class UpdateSupervisor(
     /// <param name="Write">The transaction to run. Null if there is nothing to write now.</param>
     /// <param name="Due">The time to decide again, even if nothing changed. Null means never.</param>
     public readonly record struct Step(Action<IStoreTransaction>? Write, DateTimeOffset? Due = null);
-}
-
-/// <summary>The progress of a service update. Its size is limited by the number of slots.</summary>
-internal sealed class UpdateProgress
-{
-    private readonly SortedSet<SlotKey> _dirty = [];
-    private readonly HashSet<SlotKey> _updated = [];
-    private int _dirtyAndUpdated;
-
-    /// <summary>The slots whose task does not match the spec, in order.</summary>
-    public IReadOnlyCollection<SlotKey> Dirty => _dirty;
-
-    /// <summary>The number of slots that the update has processed or must process.</summary>
-    public int SlotCount => _dirty.Count + _updated.Count - _dirtyAndUpdated;
-
-    /// <summary>The slots that count for the parallelism limit.</summary>
-    public HashSet<SlotKey> InFlight { get; } = [];
-
-    /// <summary>The slots whose new task failed, with the reason.</summary>
-    public SortedDictionary<SlotKey, string> Failed { get; } = [];
-
-    /// <summary>The slots that keep their old task, because no node is suitable for the new task. The value is the time to check again.</summary>
-    public Dictionary<SlotKey, DateTimeOffset> WithoutNode { get; } = [];
-
-    /// <summary>
-    /// The time until which all slots in <see cref="Dirty"/> wait for a node. Null if a slot can be updated now, or if this is not known.
-    /// </summary>
-    public DateTimeOffset? AllWaitUntil { get; set; }
-
-    /// <summary>
-    /// The tasks of this update that were observed. The value is null until the task runs, then the time when it started to run.
-    /// </summary>
-    public Dictionary<string, DateTimeOffset?> StartTimes { get; } = new(StringComparer.Ordinal);
-
-    /// <summary>The time when the last slot started to run.</summary>
-    public DateTimeOffset? LastStart { get; set; }
-
-    /// <summary>Records whether the task of a slot matches the spec.</summary>
-    public void SetDirty(SlotKey key, bool dirty)
-    {
-        if (!(dirty ? _dirty.Add(key) : _dirty.Remove(key)))
-        {
-            return;
-        }
-
-        AllWaitUntil = null;
-        if (_updated.Contains(key))
-        {
-            _dirtyAndUpdated += dirty ? 1 : -1;
-        }
-    }
-
-    /// <summary>Gets whether the update has processed a slot.</summary>
-    public bool IsUpdated(SlotKey key) => _updated.Contains(key);
-
-    /// <summary>Records that the update has processed a slot.</summary>
-    public void SetUpdated(SlotKey key)
-    {
-        if (_updated.Add(key) && _dirty.Contains(key))
-        {
-            _dirtyAndUpdated++;
-        }
-    }
 }

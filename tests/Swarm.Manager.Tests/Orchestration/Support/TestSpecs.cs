@@ -68,6 +68,18 @@ internal static class TestSpecs
         spec.Task.Placement.Constraints.AddRange(constraints);
     }
 
+    public static Mount MountVolume(this ServiceSpec spec, string source)
+    {
+        var mount = new Mount
+        {
+            Type = Mount.Types.Type.Volume,
+            Source = source,
+            Target = "/data",
+        };
+        spec.Task.Container.Mounts.Add(mount);
+        return mount;
+    }
+
     public static Duration Seconds(double seconds) => Duration.FromTimeSpan(TimeSpan.FromSeconds(seconds));
 
     private static ServiceSpec Plain(string name) =>

@@ -19,6 +19,8 @@ internal sealed class World : IAsyncDisposable
 {
     public const string Cluster = "cluster";
 
+    private static readonly ServiceAdmission Admission = new(SwarmManager.AllFeatures, new ManagerStatusList());
+
     private readonly HashSet<string> _deaf = new(StringComparer.Ordinal);
     private readonly LocalProposer _local;
     private readonly FaultyProposer? _faulty;
@@ -210,6 +212,27 @@ internal sealed class World : IAsyncDisposable
 
     public void SetAvailability(string id, Availability availability) =>
         ChangeNode(id, n => n.WithSpec(n.Spec.WithAvailability(availability)));
+
+    /// <summary>Drains a node as the control API does: with a deadline.</summary>
+    public void Drain(string id, double? seconds = null) =>
+        Do(tx =>
+        {
+            Node node = tx.Get<Node>(id)!;
+            NodeSpec spec = DrainDeadline.With(node.Spec, seconds is null ? null : TimeSpan.FromSeconds(seconds.Value), null);
+            tx.Update(NodeCommands.ApplySpec(tx, node, spec.WithAvailability(Availability.Drain)));
+        });
+
+    /// <summary>Changes a service as the control API does: with all rules.</summary>
+    public void Edit(string id, Action<ServiceSpec> change) =>
+        Do(tx =>
+        {
+            Service service = tx.Get<Service>(id)!;
+            ServiceSpec spec = service.Spec.Clone();
+            change(spec);
+            Admission.Write(tx, new SpecRequest(SpecCause.Update, service, spec));
+        });
+
+    public void RollBack(string id) => Do(tx => Admission.Write(tx, Rollbacks.ToPrevious(tx.Get<Service>(id)!)));
 
     public void SetLabel(string id, string key, string value) =>
         ChangeNode(id, n =>

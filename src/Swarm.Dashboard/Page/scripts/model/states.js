@@ -50,6 +50,7 @@ export function serviceState(service) {
   switch (service.phase) {
     case 'paused': return { kind: 'bad', text: 'update failed' };
     case 'rolledBack': return { kind: 'bad', text: 'rolled back' };
+    case 'canary': return { kind: 'busy', text: 'canary' };
     case 'stopped': return { kind: 'bad', text: 'stopped' };
     case 'converged':
       if (isJob(service)) return { kind: 'idle', text: 'completed' };
@@ -71,6 +72,7 @@ export function findCrashLoop(tasks) {
 export function nodeState(node) {
   if (node.state !== 'ready') return { kind: node.state === 'unknown' ? 'busy' : 'bad', text: node.state };
   if (node.isUnreachable) return { kind: 'bad', text: 'not reachable' };
+  if (node.drainDeadline) return { kind: 'busy', text: 'draining' };
   if (node.availability === 'drain') return { kind: 'idle', text: 'drained' };
   if (node.availability === 'pause') return { kind: 'idle', text: 'paused' };
   return { kind: 'good', text: 'ready' };

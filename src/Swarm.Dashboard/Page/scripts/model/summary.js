@@ -48,7 +48,7 @@ export function findNotices(cluster, work = {}) {
     const state = serviceState(service);
     const tasks = cluster.tasksOf(service.id);
     const worst = findCrashLoop(tasks);
-    if (state.kind === 'bad' || worst || (service.phase === 'converging' && service.reason)) {
+    if (state.kind === 'bad' || worst || service.phase === 'canary' || (service.phase === 'converging' && service.reason)) {
       // Tasks that fail need somebody. Other tasks may only wait.
       const isBad = state.kind === 'bad' || tasks.some((task) => taskState(task).kind === 'bad');
       const restarts = worst && `restarted ${number(worst.restarts)} times`;

@@ -29,6 +29,7 @@ export function nodeView([id, tab = '']) {
         h('div', { class: 'columns', key: 'facts' },
           panel('Machine', facts([
             ['Role', roleOf(node)],
+            ['Drain', node.drainDeadline && `The tasks run until their replacements are ready, at most until ${new Date(node.drainDeadline).toLocaleString()}.`],
             ['Address', node.address],
             ['Processors', node.cpus > 0 && processors(node.cpus)],
             ['Memory', node.memoryBytes > 0 && bytes(node.memoryBytes)],

@@ -29,10 +29,15 @@ const users = {
 const subnets = { title: 'Addresses', cell: (row) => row.subnets && h('span', { class: 'mono' }, row.subnets) };
 const place = { title: 'Kind', sort: (row) => Number(row.isLocal ?? 0), cell: (row) => row.isLocal ? 'local' : 'cluster' };
 
+const copy = ({ nodeId, node, slots }) => h('p', null,
+  app.cluster.nodes.has(nodeId) ? h('a', { href: to('nodes', nodeId) }, node) : `${node}, which has left the cluster`,
+  slots.length > 0 && muted(` has the data of ${slots.join(', ')}`));
+
 // Only for a local volume, each task of a service has the volume. A group of cluster volumes gives each task one of them.
 const nodes = {
-  title: 'In use on',
+  title: 'Nodes',
   cell(row) {
+    if (row.copies.length > 0) return h('div', null, row.copies.map(copy));
     const ids = row.services.flatMap((id) => app.cluster.tasksOf(id)).filter((task) => task.state === 'running').map((task) => task.node);
     const found = [...new Set(row.isLocal ? ids : row.nodes)].map((id) => app.cluster.nodes.get(id)).filter(Boolean);
     return found.length === 0 ? muted('no node') : h('span', null, names(found, 'node', ({ id }) => to('nodes', id)));
@@ -73,7 +78,7 @@ export const networksView = () => page(['networks']);
 export const secretsView = () => page(['secrets', 'configs'], 'The dashboard never shows their values.');
 
 /** Draws the list of volumes. */
-export const volumesView = () => page(['volumes'], 'A local volume is listed while a service uses it. With the driver local, each node has its own data.');
+export const volumesView = () => page(['volumes'], 'With the driver local, each node has its own data.');
 
 /** Shows the objects that belong to a stack, or that its services use. */
 export const stackObjects = (owner) => loaded(polled('objects'), (data) => {

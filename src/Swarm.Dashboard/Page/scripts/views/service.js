@@ -41,6 +41,7 @@ function actions(service) {
   const open = (kind, title, value) => () => openAction({ kind, id: service.id }, title, value);
   const button = (text, onclick, disabled = false) => h('button', { type: 'button', onclick, disabled }, text);
   return [
+    service.phase === 'canary' && button('Promote', open('promoteCanaries', `Promote the canaries of ${service.name}?`)),
     service.mode === 'replicated' && button('Scale', open('scale', `Scale ${service.name}?`, service.desired)),
     service.hasImage && button('Change image', open('image', `Change the image of ${service.name}?`, service.work)),
     button('Restart', open('restart', `Restart ${service.name}?`)),
@@ -61,6 +62,7 @@ function overview(service, { data, error }) {
         ['Runs', h('span', { class: 'mono' }, service.work)],
         ['Mode', service.mode.replace('-', ' ')],
         ['Ports', service.ports],
+        ['Data', data?.data.length > 0 && data.data.map((text) => h('p', null, text))],
         ['Client addresses', data?.clientAddresses.length > 0 && data.clientAddresses.map((text) => h('p', null, text))],
         ['Id', h('span', { class: 'mono' }, service.id)],
       ]), data && h('details', null, h('summary', null, 'All settings'), settingList(data.settings))),

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Dashboard.Rows;
 using Swarm.Scheduler;
 
-namespace Swarm.Dashboard.Actions;
+namespace Swarm.Client.Internal;
 
 /// <summary>
 /// Predicts on which nodes new tasks will run, with the rules of the scheduler. The scheduler can decide differently if the cluster changes
 /// in the meantime, or if the managers have plugins of their own. Not thread-safe.
 /// </summary>
-internal sealed class PlacementForecast
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class PlacementForecast
 {
     /// <summary>The maximum number of tasks in a forecast. For more tasks, the user needs no list of nodes.</summary>
     public const int MaxTasks = 2_000;
@@ -21,22 +22,23 @@ internal sealed class PlacementForecast
     private readonly DateTimeOffset _now;
     private int _created;
 
-    public PlacementForecast(ClusterSnapshot state)
+    /// <summary>Creates a forecast from all nodes and tasks of a cluster.</summary>
+    public PlacementForecast(IReadOnlyCollection<Node> nodes, IReadOnlyCollection<ClusterTask> tasks, DateTimeOffset now)
     {
-        _now = state.Now;
-        _tasks = state.Tasks;
-        _names = state.Nodes.ToDictionary(static n => n.Id, NodeRows.NameOf, StringComparer.Ordinal);
+        _now = now;
+        _tasks = tasks;
+        _names = nodes.ToDictionary(static n => n.Id, NameText.Of, StringComparer.Ordinal);
 
         // Cluster volumes are not part of the state here. Without them, their filter would reject all nodes.
         var set = new NodeSet(
             new PlacementOptions { Plugins = [.. PlacementPlugins.Default.Where(static p => p.Name != "cluster-volumes")] }
         );
-        foreach (Node node in state.Nodes)
+        foreach (Node node in nodes)
         {
             set.AddOrUpdateNode(node);
         }
 
-        foreach (ClusterTask task in state.Tasks)
+        foreach (ClusterTask task in tasks)
         {
             set.AddOrUpdateTask(task, _now);
         }
@@ -45,7 +47,7 @@ internal sealed class PlacementForecast
     }
 
     /// <summary>Stops all tasks of a node, and prevents new tasks there.</summary>
-    public void Drain(Node node, IEnumerable<ClusterTask> tasks)
+    internal void Drain(Node node, IEnumerable<ClusterTask> tasks)
     {
         _placer.Nodes.AddOrUpdateNode(node.WithSpec((node.Spec ?? new NodeSpec()).WithAvailability(NodeSpec.Types.Availability.Drain)));
         foreach (ClusterTask task in tasks)

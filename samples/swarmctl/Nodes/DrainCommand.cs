@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Swarm.Client;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The command <c>swarmctl node drain</c>.</summary>
+internal static class DrainCommand
+{
+    /// <summary>Creates the command.</summary>
+    /// <param name="cli">The environment of the run.</param>
+    /// <returns>The command.</returns>
+    public static Command Build(Cli cli)
+    {
+        Argument<string[]> nodes = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);
+        Option<TimeSpan?> deadline = Flag.Duration(
+            "--deadline",
+            "Time after which the remaining tasks stop, also without a replacement (default 1h; 0s stops all tasks now)"
+        );
+        Option<bool> onlyPlan = new("--dry-run") { Description = "Only print what would move and what would stop" };
+        Option<bool> detach = new("--detach", "-d") { Description = "Do not wait until the tasks have left" };
+        const string Description = "Move the tasks of nodes to other nodes, and wait until no task runs there";
+        return cli.CreateCommand("drain", Description, [nodes, deadline, onlyPlan, detach], async run =>
+        {
+            var ids = new List<string>();
+            await run.ForEachAsync(nodes, async node => ids.Add((await NodeReference.ResolveAsync(run, node)).Id));
+            DrainPlan plan = await run.Client.Drains.PlanAsync(ids, run.Get(deadline), run.Cancellation);
+            foreach (string line in plan.Effects.Concat(plan.Warnings.Select(static w => "Warning: " + w)))
+            {
+                run.Output.WriteLine(line);
+            }
+
+            if (run.Get(onlyPlan))
+            {
+                return;
+            }
+
+            foreach (string id in ids)
+            {
+                await run.Client.Drains.StartAsync(id, run.Get(deadline), run.Cancellation);
+            }
+
+            if (!run.Get(detach))
+            {
+                await WaitAsync(run, ids);
+            }
+        });
+    }
+
+    private static async Task WaitAsync(Invocation run, List<string> ids)
+    {
+        try
+        {
+            foreach (string id in ids)
+            {
+                await run.Client.Drains.WaitAsync(id, new Reporter<string>(run.Output.WriteLine), run.Cancellation);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            await run.Cli.Error.WriteLineAsync(
+                "The drain continues in the background. 'swarmctl node activate NODE' cancels it, and "
+                    + "'swarmctl node drain NODE --deadline 0s' stops the remaining tasks now."
+            );
+            throw;
+        }
+    }
+}

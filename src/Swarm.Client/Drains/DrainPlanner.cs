@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Client.Internal;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Client;
+
+/// <summary>Creates one <see cref="DrainPlan"/>. Pure, not thread-safe.</summary>
+internal sealed class DrainPlanner
+{
+    private readonly List<string> _effects = [];
+    private readonly List<string> _warnings = [];
+    private readonly List<string> _withoutNode = [];
+    private readonly Dictionary<string, Node> _drained;
+    private readonly ILookup<string, ClusterTask> _leaving;
+    private readonly HashSet<string> _runElsewhere;
+    private readonly PlacementForecast _forecast;
+    private readonly TimeSpan _deadline;
+    private readonly bool _hasOtherNodes;
+
+    public DrainPlanner(
+        IReadOnlyCollection<string> nodeIds,
+        TimeSpan? deadline,
+        IReadOnlyCollection<Node> nodes,
+        IReadOnlyCollection<ClusterTask> tasks,
+        DateTimeOffset now
+    )
+    {
+        _drained = nodes.Where(n => nodeIds.Contains(n.Id)).ToDictionary(static n => n.Id, StringComparer.Ordinal);
+        _deadline = deadline ?? _drained.Values.Min(static n => DrainDeadline.Find(n.Spec)) ?? DrainDeadline.Default;
+        _hasOtherNodes = nodes.Any(n => !_drained.ContainsKey(n.Id) && !n.MustBeEmpty());
+        ILookup<bool, ClusterTask> isLeaving = tasks.Where(static t => t.IsActive()).ToLookup(t => _drained.ContainsKey(t.NodeId));
+        _leaving = isLeaving[true].ToLookup(static t => t.ServiceId);
+        _runElsewhere = [.. isLeaving[false].Where(static t => t.ObservedState() == TaskState.Running).Select(static t => t.ServiceId)];
+        _forecast = new PlacementForecast(nodes, tasks, now);
+        foreach (Node node in _drained.Values)
+        {
+            _forecast.Drain(node, isLeaving[true].Where(t => t.NodeId == node.Id));
+        }
+    }
+
+    public DrainPlan Plan(IEnumerable<Service> services)
+    {
+        foreach (Service service in services.OrderBy(ObjectNaming.GetName, StringComparer.Ordinal))
+        {
+            AddService(service, [.. _leaving[service.Id].OrderBy(static t => t.Slot)]);
+        }
+
+        if (_withoutNode.Count > 0)
+        {
+            _warnings.Add($"No other node is active, so {NameText.List(_withoutNode)} cannot move. {DescribeDeadline()}");
+        }
+
+        if (_effects.Count == 0 && _warnings.Count == 0)
+        {
+            _effects.Add($"No task of a service runs on {NameText.List([.. _drained.Values.Select(NameText.Of)])}.");
+        }
+
+        return new DrainPlan(_effects, _warnings);
+    }
+
+    private void AddService(Service service, ClusterTask[] tasks)
+    {
+        var moving = new List<ClusterTask>();
+        foreach (ClusterTask task in tasks)
+        {
+            Node node = _drained[task.NodeId];
+            if (DrainRules.GetOrder(service.Spec, task, node) == DrainOrder.StopLast)
+            {
+                AddStop(service, task, node);
+            }
+            else
+            {
+                moving.Add(task);
+            }
+        }
+
+        if (!_hasOtherNodes)
+        {
+            _withoutNode.AddRange(moving.Select(NameText.Of));
+        }
+        else if (moving.Count > 0)
+        {
+            AddMoves(service, moving);
+        }
+    }
+
+    private void AddStop(Service service, ClusterTask task, Node node)
+    {
+        string name = NameText.Of(task);
+        if (!TaskNaming.HasSlotNumber(task, service))
+        {
+            _effects.Add($"{name} stops last on {NameText.Of(node)}. It is global, so it has no replacement.");
+        }
+        else if (LocalVolumes.GetBinding(service.Spec, task, node) is { Count: > 0 } volumes)
+        {
+            _warnings.Add(
+                $"{name} stops last, and waits until you activate {NameText.Of(node)}: its data is there, in {NameText.List(volumes)}."
+            );
+        }
+        else if (task.Spec?.Restart?.Condition == RestartPolicy.Types.RestartCondition.None)
+        {
+            _warnings.Add($"{name} stops last, and has no replacement: its restart condition is 'none'.");
+        }
+        else
+        {
+            _warnings.Add($"{name} stops last. If this job has not completed by then, it starts again on another node.");
+        }
+    }
+
+    private void AddMoves(Service service, List<ClusterTask> tasks)
+    {
+        (IReadOnlyList<string> targets, string reason) = _forecast.Place(service, tasks.Count);
+        string[] names = [.. tasks.Select(NameText.Of)];
+        if (targets.Count < tasks.Count)
+        {
+            _warnings.Add($"{NameText.List(names[targets.Count..])} cannot move: {reason}. {DescribeDeadline()}");
+        }
+
+        if (targets.Count == 0)
+        {
+            return;
+        }
+
+        Node node = _drained[tasks[0].NodeId];
+        bool startsFirst = _deadline > TimeSpan.Zero && DrainRules.GetOrder(service.Spec, tasks[0], node) == DrainOrder.StartFirst;
+        string moved = NameText.List(names[..targets.Count]);
+        string order = startsFirst ? "The new task starts first" : "The old task stops first";
+        _effects.Add($"{moved} will move to {NameText.List([.. targets.Distinct().Order(StringComparer.Ordinal)])}. {order}.");
+        if (!startsFirst && !_runElsewhere.Contains(service.Id))
+        {
+            _warnings.Add($"{ObjectNaming.GetName(service)} has no running task for a short time.");
+        }
+
+        string[] files =
+        [
+            .. LocalVolumes.GetSources(tasks[0].Spec).Where(source => !NodeVolumes.IsRemote(node, source)),
+            .. (tasks[0].Spec?.Container?.Mounts ?? []).Where(IsWritableFolder).Select(static m => m.Source),
+        ];
+        if (files.Length > 0)
+        {
+            _warnings.Add($"The files in {NameText.List(files)} do not move with {moved}.");
+        }
+    }
+
+    private static bool IsWritableFolder(Mount mount) =>
+        mount is { Type: Mount.Types.Type.Bind, Readonly: false } && !mount.Source.EndsWith(".sock", StringComparison.Ordinal);
+
+    private string DescribeDeadline() =>
+        _deadline == TimeSpan.Zero
+            ? "Such a task stops now, and waits for a node."
+            : $"Such a task runs until another node can take it, or until the deadline of {GoDuration.Format(_deadline)}.";
+}

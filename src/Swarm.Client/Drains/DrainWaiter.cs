@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
+
+namespace Swarm.Client;
+
+/// <summary>Waits once until no task runs on a drained node. See <see cref="DrainOperations.WaitAsync"/>. Not thread-safe.</summary>
+internal sealed class DrainWaiter(NodeOperations nodes, TaskOperations tasks, TimeProvider time, IProgress<string>? progress)
+{
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(500);
+
+    private readonly Dictionary<string, (string Name, string State)> _reported = new(StringComparer.Ordinal);
+
+    public async Task WaitAsync(string id, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            Node node = await nodes.GetAsync(id, cancellationToken);
+            string name = NameText.Of(node);
+            if (node.Spec?.Availability != NodeSpec.Types.Availability.Drain)
+            {
+                throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{name} is no longer drained, so its remaining tasks stay");
+            }
+
+            if (node.Status?.State == NodeStatus.Types.State.Down)
+            {
+                progress?.Report($"{name} is drained and DOWN. If tasks still run there, they stop when it returns.");
+                return;
+            }
+
+            ClusterTask[] left = [.. (await tasks.ListAsync(new() { NodeIds = { id } }, cancellationToken)).Where(MayRun)];
+            await ReportAsync(node, left, cancellationToken);
+            if (left.Length == 0)
+            {
+                progress?.Report($"{name} is drained: no task runs there.");
+                return;
+            }
+
+            await Task.Delay(_pollInterval, time, cancellationToken);
+        }
+    }
+
+    // A task without a service only connects a container of a user to a network.
+    private static bool MayRun(ClusterTask task) =>
+        task.ServiceId.Length > 0 && task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running;
+
+    private async Task ReportAsync(Node node, ClusterTask[] left, CancellationToken cancellationToken)
+    {
+        foreach (string ended in _reported.Keys.Except(left.Select(static t => t.Id)).ToList())
+        {
+            progress?.Report($"{_reported[ended].Name} has stopped on {NameText.Of(node)}.");
+            _reported.Remove(ended);
+        }
+
+        var moving = new TaskFilters { ServiceIds = { left.Where(IsMoving).Select(static t => t.ServiceId).Distinct() } };
+        IReadOnlyList<ClusterTask> others = moving.ServiceIds.Count == 0 ? [] : await tasks.ListAsync(moving, cancellationToken);
+        foreach (ClusterTask task in left.OrderBy(NameText.Of, StringComparer.Ordinal))
+        {
+            string state = Describe(task, others);
+            if (_reported.GetValueOrDefault(task.Id).State != state)
+            {
+                _reported[task.Id] = (NameText.Of(task), state);
+                progress?.Report($"{NameText.Of(task)} {state}.");
+            }
+        }
+    }
+
+    private static bool IsMoving(ClusterTask task) => task.IsActive() && task.IsBeingReplaced();
+
+    private static string Describe(ClusterTask task, IEnumerable<ClusterTask> others)
+    {
+        if (!task.IsActive())
+        {
+            return "stops";
+        }
+
+        if (!IsMoving(task))
+        {
+            return "runs until the other tasks have moved";
+        }
+
+        // The next attempt has no error yet, so the last error stays on the screen.
+        string? problem = others
+            .Where(t => t.ServiceId == task.ServiceId && t.Slot == task.Slot && TaskReasons.CreatedAt(t) >= TaskReasons.CreatedAt(task))
+            .OrderBy(TaskReasons.CreatedAt)
+            .Select(TaskReasons.Of)
+            .LastOrDefault(static reason => reason.Length > 0);
+        return problem is null
+            ? "runs, and waits for its replacement"
+            : $"runs, and its replacement does not start: {problem.TrimEnd('.')}";
+    }
+}

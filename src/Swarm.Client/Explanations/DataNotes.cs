@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Scheduler;
+
+namespace Swarm.Client;
+
+/// <summary>Explains where the local volumes of a service are, and what separates its tasks from them. Pure functions.</summary>
+internal static class DataNotes
+{
+    /// <summary>Says for each volume where it is, and whether its tasks stay there.</summary>
+    public static string[] Describe(ServiceSpec spec, IEnumerable<DataLocation> locations) =>
+        [
+            .. from location in locations
+            where LocalVolumes.GetSources(spec.Task).Contains(location.Source) && IsNeeded(location, spec)
+            group location by location.Source into volume
+            let rule = LocalVolumes.MustStay(spec, volume.Key)
+                ? "A task runs only on the node with its data"
+                : "A task prefers its node, but starts elsewhere without its data if necessary"
+            select $"the volume {volume.Key} is on {ListNodes(volume)}. {rule}",
+        ];
+
+    /// <summary>Gets advice for a task that waits for the node with its data.</summary>
+    public static string Advise(string service) =>
+        "Make this node and its volume available to the task again. If the data is lost, or if you have copied it to another node, run "
+        + $"\"swarmctl service forget-data {service}\". Without a copy, the task then starts with an empty volume";
+
+    /// <summary>Finds what a new spec does to the data of a service.</summary>
+    public static IEnumerable<string> FindRisks(
+        ServiceSpec spec,
+        ServiceSpec? stored,
+        IEnumerable<DataLocation> locations,
+        IReadOnlyList<Node> nodes
+    )
+    {
+        string name = spec.Annotations.Name;
+        IReadOnlyList<string> sources = LocalVolumes.GetSources(spec.Task);
+        foreach (IGrouping<string, DataLocation> volume in locations.Where(l => IsNeeded(l, stored ?? spec)).GroupBy(static l => l.Source))
+        {
+            string data = $"the volume {volume.Key} on {ListNodes(volume)}";
+            bool wasUsed = LocalVolumes.GetSources(stored?.Task).Contains(volume.Key);
+            if (!sources.Contains(volume.Key))
+            {
+                if (wasUsed)
+                {
+                    yield return $"{name} will no longer write to {data}. The data stays there, and is not copied";
+                }
+            }
+            else if (!LocalVolumes.MustStay(spec, volume.Key))
+            {
+                if (wasUsed && LocalVolumes.MustStay(stored!, volume.Key))
+                {
+                    yield return $"{name} will no longer stay with {data}: a task on another node gets an empty volume. "
+                        + $"The label {LocalVolumes.StayLabel}=true keeps each task on its node";
+                }
+            }
+            else if (volume.FirstOrDefault(l => !nodes.Any(n => CanUse(spec, l, n))) is { } away)
+            {
+                yield return $"{name} stays with the volume {away.Volume} on {ForeignText.Clean(away.Hostname)}, but a new task cannot start there. "
+                    + $"Check this node and the constraints, or see \"swarmctl service why {name}\"";
+            }
+        }
+
+        if (OverlapsOnVolume(spec) && (stored is null || !OverlapsOnVolume(stored)))
+        {
+            yield return $"{name} has the update order start-first, so two tasks will write to {NameText.List(sources)} at the same time. "
+                + "A database needs stop-first";
+        }
+    }
+
+    // At zero, all locations can be needed again.
+    private static bool IsNeeded(DataLocation location, ServiceSpec spec) =>
+        spec.Replicated is not { Replicas: > 0 and var replicas }
+        || location.Slot <= replicas
+        || !LocalVolumes.MustStay(spec, location.Source);
+
+    private static bool OverlapsOnVolume(ServiceSpec spec) =>
+        spec.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
+        && LocalVolumes.GetSources(spec.Task).Any(source => LocalVolumes.MustStay(spec, source));
+
+    private static bool CanUse(ServiceSpec spec, DataLocation location, Node node)
+    {
+        if (node.Id != location.NodeId && !DataLocationRecords.HasJoinedAgainAs(location, node))
+        {
+            return false;
+        }
+
+        return !node.MustBeEmpty()
+            && !DataLocationRecords.IsDeleted(location, node)
+            && (spec.Task.Placement?.Constraints ?? []).All(c =>
+                ConstraintExpression.TryParse(c, out ConstraintExpression? parsed, out _) && parsed.Matches(node)
+            );
+    }
+
+    private static string ListNodes(IEnumerable<DataLocation> locations) =>
+        NameText.List([.. locations.Select(static l => ForeignText.Clean(l.Hostname)).Distinct().Order(StringComparer.Ordinal)]);
+}

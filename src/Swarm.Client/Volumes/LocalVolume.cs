@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Client;
+
+/// <summary>A named volume on the disk of one node. A volume with the same name on another node has other data. Immutable.</summary>
+/// <param name="Name">The name of the volume.</param>
+/// <param name="NodeId">The id of the node. The node can have left the cluster.</param>
+/// <param name="Node">The name of the node.</param>
+/// <param name="Slots">The slots whose data is here, such as <c>db.1</c>, also if they have no task now. Can be empty.</param>
+public sealed record LocalVolume(string Name, string NodeId, string Node, IReadOnlyList<string> Slots);

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using State = Swarm.Api.UpdateStatus.Types.UpdateState;
+
+namespace Swarm.Core.Internal;
+
+/// <summary>Reads the settings and the state of canaries: the first tasks of an update, after which it waits. Pure functions.</summary>
+/// <remarks>The settings are labels. The state is UPDATING with one of the <see cref="StatusMarkers"/>, so each leader knows it.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class Canaries
+{
+    /// <summary>The label with the number of canaries. 0 means none.</summary>
+    public const string Label = "swarm.update.canary";
+
+    /// <summary>The label with the time without failures after which the update continues. <c>0s</c> means never.</summary>
+    public const string PromoteAfterLabel = "swarm.update.promote-after";
+
+    private const int MaxCount = 1_000_000;
+
+    private static readonly TimeSpan MaxPromoteAfter = TimeSpan.FromDays(30);
+
+    /// <summary>Gets the number of canaries that each update of a service has.</summary>
+    public static int GetCount(ServiceSpec? spec) =>
+        LabelValues.Find(spec?.Annotations, Label) is { } text ? LabelValues.ParseNumber(text, MaxCount) ?? 0 : 0;
+
+    /// <summary>Gets the time after which the leader promotes the canaries. Null if only a user promotes them.</summary>
+    public static TimeSpan? GetPromoteAfter(ServiceSpec? spec) =>
+        LabelValues.ParseDuration(LabelValues.Find(spec?.Annotations, PromoteAfterLabel)) is { Ticks: > 0 } time ? time : null;
+
+    /// <summary>Gets whether the update of a service may replace only its canaries.</summary>
+    public static bool AreActive(Service service) =>
+        service.UpdateStatus is { State: State.Updating, Message: StatusMarkers.CanariesStart or StatusMarkers.CanariesWait };
+
+    /// <summary>Gets whether all canaries of a service run, and wait for their promotion.</summary>
+    public static bool AreWaiting(Service service) =>
+        service.UpdateStatus is { State: State.Updating, Message: StatusMarkers.CanariesWait };
+
+    /// <summary>Gets whether the spec of a service is not proven: its canaries are active, or its update with canaries has failed.</summary>
+    public static bool AreActiveOrFailed(Service service) =>
+        AreActive(service) || (service.UpdateStatus?.State == State.Paused && GetCount(service.Spec) > 0);
+
+    /// <summary>Gets whether the tasks of one spec can stay for another spec, on any node. Such a change needs no canaries.</summary>
+    public static bool HasSameTasks(this ServiceSpec spec, ServiceSpec other) =>
+        SpecForm.HasSameWork(WithoutCredentials(spec.Task), WithoutCredentials(other.Task))
+        && (spec.Task?.Placement ?? new()).Equals(other.Task?.Placement ?? new())
+        && (spec.Endpoint ?? new()).Equals(other.Endpoint ?? new())
+        && GatewayPort.Of(spec) == GatewayPort.Of(other);
+
+    /// <summary>Checks the spec that a user requests. Managers call this, and so does a deployment before its first change.</summary>
+    /// <param name="spec">The requested spec.</param>
+    /// <param name="stored">The service. Null if it is new.</param>
+    /// <exception cref="SwarmException">The spec has more canaries than replicas, or other canaries are not promoted yet.</exception>
+    public static void Check(ServiceSpec spec, Service? stored)
+    {
+        string name = spec.Annotations.Name;
+        if (stored is not null && AreActive(stored) && !spec.HasSameTasks(stored.Spec) && stored.PreviousSpec?.HasSameTasks(spec) != true)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"the canaries of service {name} are not promoted yet, so it accepts no other update. "
+                    + $"First run \"swarmctl service promote {name}\" or \"swarmctl service rollback {name}\""
+            );
+        }
+
+        int count = GetCount(spec);
+        ulong replicas = (ulong?)ScaledReplicas.FindRange(spec)?.Max ?? spec.Replicated?.Replicas ?? 0;
+        if (replicas > 0 && (ulong)count > replicas)
+        {
+            bool onlyScales = stored is not null && spec.HasSameTasks(stored.Spec) && count == GetCount(stored.Spec);
+            LabelValues.Require(
+                onlyScales,
+                $"service {name} cannot have more canaries ({count}) than replicas ({replicas}): lower --update-canary, or the label {Label}"
+            );
+        }
+    }
+
+    internal static void Validate(ServiceSpec spec)
+    {
+        LabelValues.RequireKnown(spec.Annotations, "swarm.update.", Label, PromoteAfterLabel);
+        if (LabelValues.Find(spec.Annotations, Label) is { } count)
+        {
+            LabelValues.Require(
+                LabelValues.ParseNumber(count, MaxCount) is not null,
+                $"the label {Label} is \"{count}\": use a number of tasks, such as 1"
+            );
+            LabelValues.Require(!JobRuns.IsJob(spec), "a job cannot have canaries, because it has no updates: remove the setting");
+        }
+
+        if (LabelValues.Find(spec.Annotations, PromoteAfterLabel) is { } text)
+        {
+            TimeSpan? time = LabelValues.ParseDuration(text);
+            LabelValues.Require(
+                time >= TimeSpan.Zero && time <= MaxPromoteAfter,
+                $"the label {PromoteAfterLabel} is \"{text}\": use a time of at most 720h, such as 10m"
+            );
+            LabelValues.Require(
+                LabelValues.Find(spec.Annotations, Label) is not null,
+                $"there are no canaries to promote after {text}: set their number with --update-canary, or with the label {Label}"
+            );
+        }
+    }
+
+    private static TaskSpec? WithoutCredentials(TaskSpec? spec) =>
+        spec?.Container?.PullOptions is null ? spec : spec.WithContainer(spec.Container.WithPullOptions(null));
+}

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Core;
+
+/// <summary>The ways in which a running task leaves a node that is drained.</summary>
+public enum DrainOrder
+{
+    /// <summary>The replacement starts on another node. The task stops when the replacement is ready.</summary>
+    StartFirst,
+
+    /// <summary>Another node prepares the replacement. Then the task stops, and then the replacement starts.</summary>
+    StopFirst,
+
+    /// <summary>
+    /// The task stops after the other tasks have moved. It stays with its data, belongs to a global service or a job, or never restarts.
+    /// </summary>
+    StopLast,
+}

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Swarm.Api;
+using Swarm.Api.Objects;
+
+namespace Swarm.Core.Internal;
+
+/// <summary>Decides how a task leaves a drained node. The leader and the plans that users read share this rule. Pure.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class DrainRules
+{
+    /// <summary>Gets how a running task leaves its node.</summary>
+    /// <param name="service">The current spec of the service. Null if the task has no service.</param>
+    /// <param name="task">The task.</param>
+    /// <param name="node">The node of the task.</param>
+    public static DrainOrder GetOrder(ServiceSpec? service, ClusterTask task, Node node)
+    {
+        if (service?.Replicated is null || LocalVolumes.GetBinding(service, task, node).Count > 0)
+        {
+            return DrainOrder.StopLast;
+        }
+
+        if (service.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst)
+        {
+            return DrainOrder.StartFirst;
+        }
+
+        if (service.Replicated.Replicas > 1 && !WritesFiles(task.Spec) && RebalanceLabels.Get(service.Annotations) != RebalanceLabels.Never)
+        {
+            return DrainOrder.StartFirst;
+        }
+
+        return task.Spec?.Restart?.Condition == RestartPolicy.Types.RestartCondition.None ? DrainOrder.StopLast : DrainOrder.StopFirst;
+    }
+
+    // Even a read-only cluster volume can be limited to one node.
+    private static bool WritesFiles(TaskSpec? task) =>
+        TaskVolumes.GetRequests(task).Count > 0
+        || task?.Container?.Mounts.Any(static m => !m.Readonly && m.Type != Mount.Types.Type.Tmpfs) == true;
+}

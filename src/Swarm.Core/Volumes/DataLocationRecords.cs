@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+
+namespace Swarm.Core.Internal;
+
+/// <summary>Reads where the data of slots is. The managers store one resource for each slot and local volume. Thread-safe.</summary>
+/// <remarks>The id of a resource has the name of the service. So a stack that is removed and deployed again finds its data.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class DataLocationRecords
+{
+    /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
+    public const string Kind = "swarm.ext.v1.data-location";
+
+    /// <summary>Gets the start of the ids and names of all resources of a service. Null selects all services.</summary>
+    public static string GetPrefix(string? service) => service is null ? "data/" : $"data/{service}/";
+
+    /// <summary>Gets the id of a resource. It is also its name.</summary>
+    public static string GetId(ServiceSpec service, ClusterTask task, string source)
+    {
+        string name = service.Annotations.Name;
+
+        // Names in the store ignore case, but names of volumes do not.
+        string volume = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{name}/{source}")).AsSpan(0, 8));
+        return string.Create(CultureInfo.InvariantCulture, $"{GetPrefix(name)}{GetSlot(service, task, source)}/{volume}");
+    }
+
+    /// <summary>Gets the slot under which the location of a task is stored. The only replica of a service can have any number.</summary>
+    public static ulong GetSlot(ServiceSpec service, ClusterTask task, string source) =>
+        service.Replicated?.Replicas == 1 && !LocalVolumes.HasTemplate(source) ? 1 : task.Slot;
+
+    /// <summary>Gets the content of a resource. Null if there is no such content.</summary>
+    public static DataLocation? Read(Resource? resource)
+    {
+        try
+        {
+            return resource is { Kind: Kind, Payload: { } payload } && payload.TryUnpack(out DataLocation location) ? location : null;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null; // Another program can have written the resource.
+        }
+    }
+
+    /// <summary>Gets whether a node with another id is the machine of a location, for example after a restore.</summary>
+    /// <remarks>The id of the engine is not enough: all machines from one disk image have the same id.</remarks>
+    public static bool HasJoinedAgainAs(DataLocation location, Node node)
+    {
+        bool hasSameName = location.Hostname == node.Description?.Hostname;
+        if (location.EngineId.Length == 0)
+        {
+            // The former node had Docker's own agent.
+            return hasSameName && NodeVolumes.Has(node, location.Volume) == true;
+        }
+
+        return location.EngineId == NodeVolumes.GetEngineId(node)
+            && (hasSameName || !location.HasTwin)
+            && (NodeVolumes.Has(node, location.Volume) ?? hasSameName);
+    }
+
+    /// <summary>Gets whether the node of a location has reported that the volume no longer exists.</summary>
+    public static bool IsDeleted(DataLocation location, Node node)
+    {
+        bool hasOtherEngine = location.EngineId.Length > 0 && location.EngineId != NodeVolumes.GetEngineId(node);
+        return NodeVolumes.Has(node, location.Volume) == false && (location.WasReported || hasOtherEngine);
+    }
+}

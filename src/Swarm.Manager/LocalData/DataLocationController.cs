@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Stores the node on which each slot has last started with a local volume. The scheduler reads this. Not thread-safe.</summary>
+/// <remarks>It runs before the orchestrators, so the location of a task that fails at once is stored before its replacement exists.</remarks>
+internal sealed class DataLocationController : IController
+{
+    /// <summary>The maximum number of locations that no service uses. The oldest are removed first.</summary>
+    public const int MaxUnused = 1_000;
+
+    private readonly WorkQueue<string> _tasks = new();
+    private readonly WorkQueue<string> _records = new();
+    private readonly WorkQueue<string> _excess = new();
+    private readonly HashSet<string> _changedNodes = new(StringComparer.Ordinal);
+    private bool _mustCheckAll = true;
+
+    public string Name => "data-locations";
+
+    public void Initialize(IControllerInitContext context) => context.ForEach<ClusterTask>(Enqueue);
+
+    public void OnChanged(in StoreChange change, IStoreReader head)
+    {
+        switch (change.Old, change.New)
+        {
+            case (ClusterTask, ClusterTask task):
+                Enqueue(task);
+                break;
+            case (Node old, Node node) when !NodeVolumes.AreEqual(old, node):
+                _changedNodes.Add(node.Id);
+                break;
+            case (Service old, _) when LocalVolumes.GetSources(old.Spec?.Task) is { Count: > 0 } sources:
+                _mustCheckAll |= sources.Except(LocalVolumes.GetSources((change.New as Service)?.Spec?.Task)).Any();
+                break;
+        }
+    }
+
+    public bool Reconcile(IControllerContext context)
+    {
+        if (!_tasks.TryProcessAll(context, TryRecord))
+        {
+            return true;
+        }
+
+        if (_mustCheckAll || _changedNodes.Count > 0)
+        {
+            EnqueueRecords(context.Head);
+        }
+
+        return !_records.TryProcessAll(context, TryRefresh) || !_excess.TryProcessAll(context, TryRemoveUnused);
+    }
+
+    // A task that must stop can be a late report of a lost node, whose data a user has given up.
+    private static bool HasStarted(ClusterTask task) =>
+        task.DesiredState is TaskState.Running or TaskState.Complete
+        && task.ObservedState() is TaskState.Starting or TaskState.Running or TaskState.Complete or TaskState.Failed;
+
+    private void Enqueue(ClusterTask task)
+    {
+        if (HasStarted(task) && LocalVolumes.GetSources(task.Spec).Count > 0)
+        {
+            _tasks.Add(task.Id);
+        }
+    }
+
+    private static bool TryRecord(IControllerContext context, string taskId)
+    {
+        IStoreReader head = context.Head;
+        if (head.Get<ClusterTask>(taskId) is not { } task || head.Get<Node>(task.NodeId) is not { } node)
+        {
+            return true;
+        }
+
+        if (head.Get<Service>(task.ServiceId) is not { } service || !TaskNaming.HasSlotNumber(task, service))
+        {
+            return true;
+        }
+
+        foreach (string source in LocalVolumes.GetSources(task.Spec))
+        {
+            string id = DataLocationRecords.GetId(service.Spec, task, source);
+            ulong slot = DataLocationRecords.GetSlot(service.Spec, task, source);
+            string volume = LocalVolumes.GetName(source, task, node);
+            DataLocation? stored = DataLocationRecords.Read(head.Get<Resource>(id));
+            bool isKnown = stored?.NodeId == node.Id && stored.ServiceId == service.Id && stored.Volume == volume;
+            if (isKnown || NodeVolumes.IsRemote(node, volume) || IsSuperseded(task, slot, head))
+            {
+                continue;
+            }
+
+            var location = new DataLocation
+            {
+                Service = service.Spec.Annotations.Name,
+                ServiceId = service.Id,
+                Slot = slot,
+                Source = source,
+                Volume = volume,
+                NodeId = node.Id,
+            };
+            Describe(location, node, head);
+            if (!context.TryUpdateOrSkip(task, tx => Write(tx, id, location)))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    // A slot can have a newer task after start-first, and after the next run of a job.
+    private static bool IsSuperseded(ClusterTask task, ulong slot, IStoreReader head) =>
+        head.TasksBySlot(task.ServiceId, slot)
+            .Any(other =>
+                slot == task.Slot
+                    ? other.GetOrder() > task.GetOrder() && (HasStarted(other) || other.GetRun() != task.GetRun())
+                    : other.DesiredState < TaskState.Remove
+            );
+
+    private static void Describe(DataLocation location, Node node, IStoreReader head)
+    {
+        string engine = NodeVolumes.GetEngineId(node);
+        if (engine.Length > 0 && engine != location.EngineId)
+        {
+            location.EngineId = engine;
+            location.HasTwin = head.All<Node>()
+                .Any(n => n.Id != node.Id && n.Status?.State == NodeStatus.Types.State.Ready && NodeVolumes.GetEngineId(n) == engine);
+        }
+
+        location.Hostname = node.Description?.Hostname ?? node.Id;
+        location.WasReported |= NodeVolumes.Has(node, location.Volume) == true;
+    }
+
+    private void EnqueueRecords(IStoreReader head)
+    {
+        var unused = new List<Resource>();
+        foreach (Resource record in head.ResourcesByKind(DataLocationRecords.Kind))
+        {
+            if (DataLocationRecords.Read(record) is not { } location || !(_mustCheckAll || _changedNodes.Contains(location.NodeId)))
+            {
+                continue;
+            }
+
+            _records.Add(record.Id);
+            if (!IsUsed(location, head.GetByName<Service>(location.Service)))
+            {
+                unused.Add(record);
+            }
+        }
+
+        foreach (Resource record in unused.OrderByDescending(static r => r.Meta.Version.Index).Skip(MaxUnused))
+        {
+            _excess.Add(record.Id);
+        }
+
+        _mustCheckAll = false;
+        _changedNodes.Clear();
+    }
+
+    private static bool IsUsed(DataLocation location, Service? service) =>
+        LocalVolumes.GetSources(service?.Spec?.Task).Contains(location.Source);
+
+    // Follows what the node reports about the volume.
+    private static bool TryRefresh(IControllerContext context, string id)
+    {
+        IStoreReader head = context.Head;
+        Resource? record = head.Get<Resource>(id);
+        if (DataLocationRecords.Read(record) is not { } stored || head.Get<Node>(stored.NodeId) is not { } node)
+        {
+            return true;
+        }
+
+        // Who removes a service and its volume wants a new start. If only the volume is gone, the service waits and says so.
+        bool isDeleted = DataLocationRecords.IsDeleted(stored, node);
+        if (NodeVolumes.IsRemote(node, stored.Volume) || (isDeleted && !IsUsed(stored, head.Get<Service>(stored.ServiceId))))
+        {
+            return context.TryUpdateOrSkip(record!, tx => tx.Remove<Resource>(id));
+        }
+
+        if (isDeleted)
+        {
+            return true;
+        }
+
+        DataLocation location = stored.Clone();
+        Describe(location, node, head);
+        return location.Equals(stored) || context.TryUpdateOrSkip(record!, tx => Write(tx, id, location));
+    }
+
+    private static bool TryRemoveUnused(IControllerContext context, string id)
+    {
+        Resource? record = context.Head.Get<Resource>(id);
+        if (DataLocationRecords.Read(record) is not { } location || IsUsed(location, context.Head.GetByName<Service>(location.Service)))
+        {
+            return true;
+        }
+
+        return context.TryUpdateOrSkip(record!, tx => tx.Remove<Resource>(id));
+    }
+
+    // With a fixed id, a restore recognises the locations that the cluster already has.
+    private static void Write(IStoreTransaction tx, string id, DataLocation location) =>
+        ManagedKinds.Write(
+            tx,
+            DataLocationRecords.Kind,
+            "The nodes of local volumes. The managers write these resources.",
+            id,
+            location,
+            id
+        );
+}

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Scheduler;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>The gRPC service with which a user gives up the data of waiting tasks. Thread-safe.</summary>
+internal sealed class DataLocationService(StoreWriter writer) : DataLocations.DataLocationsBase
+{
+    public static readonly SpecRule TaskWaits = new(
+        "data-task-waits",
+        SwarmErrorCode.FailedPrecondition,
+        "no {0} waits for the node with its data, so nothing has changed. To move a running task without its data, first drain its node"
+    );
+
+    /// <summary>Removes the locations of the tasks that wait for their data. Tasks that run keep theirs.</summary>
+    public static ForgetDataResponse Forget(IStoreTransaction tx, ForgetDataRequest request)
+    {
+        ServiceSpec spec = tx.Get<Service>(request.ServiceId)?.Spec
+            ?? throw new SwarmException(SwarmErrorCode.NotFound, $"service {request.ServiceId} not found");
+        string[] ids =
+        [
+            .. from task in tx.TasksByService(request.ServiceId)
+            where request.Slots.Count == 0 || request.Slots.Contains(task.Slot)
+            where task.IsActive() && PendingReason.Has(task, PlacementReason.DataNotAvailable)
+            from source in LocalVolumes.GetSources(task.Spec)
+            select DataLocationRecords.GetId(spec, task, source),
+        ];
+        var response = new ForgetDataResponse();
+        foreach (string id in ids)
+        {
+            if (DataLocationRecords.Read(tx.Get<Resource>(id)) is { } location)
+            {
+                response.Locations.Add(location);
+                tx.Remove<Resource>(id);
+            }
+        }
+
+        string slots = request.Slots.Count == 0 ? "" : $" in slot {string.Join(" or ", request.Slots)}";
+        TaskWaits.Require(response.Locations.Count > 0, $"task of service {spec.Annotations.Name}{slots}");
+        return response;
+    }
+
+    public override Task<ForgetDataResponse> Forget(ForgetDataRequest request, ServerCallContext context) =>
+        writer.SubmitAsync<ForgetDataResponse>(
+            "ForgetData",
+            tx =>
+            {
+                ForgetDataResponse response = Forget(tx, request);
+                return _ => response;
+            },
+            context.CancellationToken
+        );
+}

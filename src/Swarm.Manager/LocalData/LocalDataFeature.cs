@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
+
+namespace Swarm.Manager;
+
+/// <summary>Keeps tasks on the nodes that have their local volumes. <see cref="OrchestrationControllers"/> runs its controller.</summary>
+internal sealed class LocalDataFeature : ManagerFeature
+{
+    public override IReadOnlyList<string> ResourceKinds => [DataLocationRecords.Kind];
+
+    public override IReadOnlyList<string> BackupKinds => ResourceKinds;
+
+    public override void AddTo(FeatureContext manager) =>
+        manager.LeaderServices.Add(Api.Ext.DataLocations.BindService(new DataLocationService(manager.Writer)));
+}

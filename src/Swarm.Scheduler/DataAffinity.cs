@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Scheduler;
+
+/// <summary>Finds the node that has the local volumes of one task. Not thread-safe.</summary>
+/// <remarks>This is no plugin, because plugins decide for all slots of a service at once.</remarks>
+internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementContext context)
+{
+    /// <summary>The name that takes the place of a plugin in a <see cref="FailureCount"/>.</summary>
+    public const string Name = "local-volumes";
+
+    private readonly ClusterTask _task = context.Task;
+    private readonly string _service = context.Task.ServiceAnnotations?.Name ?? "";
+
+    /// <summary>Selects the node.</summary>
+    /// <param name="isAvoided">Gets whether a node is not worth a preference, because tasks fail there.</param>
+    /// <param name="failure">The reason why the task must wait. Null if it can start.</param>
+    /// <returns>A suitable node with the data. Null if the task must wait, or can start on any node.</returns>
+    public NodeInfo? Select(Func<NodeInfo, bool> isAvoided, out PlacementFailure? failure)
+    {
+        failure = null;
+        if (context.Get<Service>(_task.ServiceId)?.Spec is not { } service)
+        {
+            return null;
+        }
+
+        NodeInfo? required = null;
+        NodeInfo? preferred = null;
+        foreach (string source in LocalVolumes.GetSources(_task.Spec))
+        {
+            bool mustStay = LocalVolumes.MustStay(service, source);
+            if (FindLocation(service, source) is not { } location)
+            {
+                // Replicas that share a name must not all go to the node of the first one.
+                bool isOwnVolume = LocalVolumes.HasOneReplica(service) || source.Contains(".Task.Slot", StringComparison.Ordinal);
+                preferred ??= isOwnVolume ? FindExistingVolume(source) : null;
+                continue;
+            }
+
+            NodeInfo? node = FindNode(location);
+            if (!mustStay)
+            {
+                preferred ??= node is not null && !isAvoided(node) && Accepts(node) ? node : null;
+                continue;
+            }
+
+            failure = Check(location, node, required);
+            if (failure is not null)
+            {
+                return null;
+            }
+
+            required = node;
+        }
+
+        return required ?? preferred;
+    }
+
+    private DataLocation? FindLocation(ServiceSpec service, string source) =>
+        DataLocationRecords.Read(context.Get<Resource>(DataLocationRecords.GetId(service, _task, source)));
+
+    // The volume is older than the service, or another service uses it, or a user has copied it.
+    private NodeInfo? FindExistingVolume(string source) =>
+        nodes.Nodes.FirstOrDefault(n => NodeVolumes.Has(n.Node, LocalVolumes.GetName(source, _task, n.Node)) == true && Accepts(n));
+
+    private NodeInfo? FindNode(DataLocation location)
+    {
+        NodeInfo? former = nodes.TryGetNode(location.NodeId, out NodeInfo? known) ? known : null;
+        if (former is not null && !IsDown(former) && !DataLocationRecords.IsDeleted(location, former.Node))
+        {
+            return former;
+        }
+
+        NodeInfo[] later = [.. nodes.Nodes.Where(n => !IsDown(n) && DataLocationRecords.HasJoinedAgainAs(location, n.Node))];
+        NodeInfo? sameName = Array.Find(later, n => n.Node.Description.Hostname == location.Hostname);
+        return sameName ?? (later.Length == 1 ? later[0] : former);
+    }
+
+    private static bool IsDown(NodeInfo node) => node.Node.Status?.State == NodeStatus.Types.State.Down;
+
+    private bool Accepts(NodeInfo node) => plugins.Filter(context, node, out _) is null;
+
+    private PlacementFailure? Check(DataLocation location, NodeInfo? node, NodeInfo? required)
+    {
+        string name = ForeignText.Clean(node?.Node.Description?.Hostname ?? location.Hostname);
+
+        // The node is first, because "docker service ps" shows only 30 characters.
+        string data = $"its data is on {name} (volume {location.Volume})";
+        if (node is null)
+        {
+            return Wait($"{data}, which is not in the cluster");
+        }
+
+        if (!node.IsReady)
+        {
+            return Wait($"{data}, which is {DescribeState(node.Node)}");
+        }
+
+        if (DataLocationRecords.IsDeleted(location, node.Node))
+        {
+            return Wait($"its data was on {name}, but the volume {location.Volume} no longer exists there");
+        }
+
+        if (required is not null && required != node)
+        {
+            return Wait($"{data}, but another volume of the task is on another node");
+        }
+
+        // Two databases on one volume would damage it.
+        if (nodes.GetTasksWithVolumes(node).Any(IsStoppingPredecessor))
+        {
+            return Wait($"{data}, where the previous task still stops", PlacementReason.VolumeNotAvailable);
+        }
+
+        if (plugins.Filter(context, node, out int filter) is not { } reason)
+        {
+            return null;
+        }
+
+        var rejections = new Rejections();
+        rejections.Add(filter, reason);
+        FailureCount cause = plugins.Explain(context, rejections).Counts[0];
+        return new PlacementFailure([.. Wait($"{data}, which cannot run it").Counts, cause], NodeChangeKinds.All);
+    }
+
+    private bool IsStoppingPredecessor(ClusterTask other) =>
+        other.DesiredState > TaskState.Complete && other.Slot == _task.Slot && other.ServiceAnnotations?.Name == _service;
+
+    private static string DescribeState(Node node) =>
+        node switch
+        {
+            { Status.State: NodeStatus.Types.State.Down } => "DOWN",
+            { Spec.Availability: NodeSpec.Types.Availability.Drain } => "drained",
+            { Spec.Availability: NodeSpec.Types.Availability.Pause } => "paused",
+            _ => "not READY",
+        };
+
+    private static PlacementFailure Wait(string text, PlacementReason reason = PlacementReason.DataNotAvailable) =>
+        new([new FailureCount(Name, reason, 1, text)], NodeChangeKinds.All);
+}

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core.Internal;
+
+namespace Swarm.Client.Tests.Swarmctl;
+
+/// <summary>Tests the commands for drains, canaries and local volumes. The manager has no controllers.</summary>
+public sealed class PlannedWorkCommandTests
+{
+    [Fact]
+    public async Task Drain_DryRunOrAMistake_ChangesNoNode()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+
+        Assert.Equal(
+            "No task of a service runs on node-1.\n",
+            (await manager.CtlAsync("node", "drain", "node-1", "--dry-run")).Succeeded().Output
+        );
+        (await manager.CtlAsync("node", "drain", "node-1", "node-9")).FailedWith("node-9");
+        (await manager.CtlAsync("node", "drain", "node-1", "--deadline", "1000h")).FailedWith("use 0s to 720h");
+
+        Assert.Equal(NodeSpec.Types.Availability.Active, manager.Writer.Committed.Get<Node>("n1")!.Spec.Availability);
+    }
+
+    [Fact]
+    public async Task LocalVolume_WithoutATask_IsListedWithEachNode()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        foreach (string name in (string[])["node-1", "node-2"])
+        {
+            Node node = TestObjects.Node(name, name);
+            node.Description.Engine = new EngineDescription { Labels = { [NodeVolumes.Label] = "rows" } };
+            await manager.PutAsync(node);
+        }
+
+        Assert.Matches("rows +local .*node-1, node-2", (await manager.CtlAsync("volume", "ls")).Succeeded().Output);
+        Assert.Empty((await manager.CtlAsync("volume", "ls", "-q")).Succeeded().Output);
+        (await manager.CtlAsync("volume", "rm", "rows")).FailedWith("rows is a local volume on node-1, node-2");
+    }
+
+    [Fact]
+    public async Task Canary_Waits_IsListedUntilItsPromotion()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        await manager.Client.Services.CreateAsync(TestObjects.Spec("web"));
+        (await manager.CtlAsync("service", "update", "web", "--update-canary", "1", "--force")).Succeeded();
+        var waits = new UpdateStatus { State = UpdateStatus.Types.UpdateState.Updating, Message = StatusMarkers.CanariesWait };
+        await manager.WriteAsync(tx => tx.Update(tx.GetByName<Service>("web")!.WithUpdateStatus(waits)));
+
+        Assert.Contains("canary waits for promotion", (await manager.CtlAsync("service", "ls")).Output, StringComparison.Ordinal);
+        Assert.Contains("swarmctl service promote web", (await manager.CtlAsync("service", "why", "web")).Output, StringComparison.Ordinal);
+        (await manager.CtlAsync("service", "promote", "web")).Succeeded();
+        Assert.DoesNotContain("canary", (await manager.CtlAsync("service", "ls")).Output, StringComparison.Ordinal);
+    }
+}

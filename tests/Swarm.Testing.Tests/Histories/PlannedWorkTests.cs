@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Client;
+using Swarm.Core;
+
+namespace Swarm.Testing.Tests.Histories;
+
+/// <summary>Tests what a user reads about data, drains and canaries, on complete simulated nodes. All services start on node-1.</summary>
+public sealed class PlannedWorkTests : IDisposable, IProgress<string>
+{
+    private readonly HistoryCluster _history = new(seed: 1, workers: 0);
+    private readonly List<string> _lines = [];
+    private readonly string _node;
+
+    public PlannedWorkTests()
+    {
+        _node = _history.State.All<Node>().Single().Id;
+        _history.Rules.Deadlines[_node] = DateTimeOffset.MaxValue;
+        Call(() => Client.Services.CreateAsync(Database()));
+        Call(() => Client.Services.CreateAsync(Spec("web", 2)));
+        _history.RunFor(TimeSpan.FromSeconds(30));
+        _history.Cluster.AddWorker();
+        _history.RunFor(TimeSpan.FromSeconds(30));
+    }
+
+    private SwarmClient Client => _history.Client;
+
+    public void Dispose() => _history.Dispose();
+
+    void IProgress<string>.Report(string value) => _lines.Add(value);
+
+    // nomad#14293: the drain was complete while its tasks still stopped.
+    [Fact]
+    public void Drain_SaysWhatHappens_AndEndsWhenNothingRuns()
+    {
+        DrainPlan plan = Call(() => Client.Drains.PlanAsync([_node]));
+        Assert.Equal(["web.1, web.2 will move to node-2. The new task starts first."], plan.Effects);
+        Assert.Equal(["db.1 stops last, and waits until you activate node-1: its data is there, in rows."], plan.Warnings);
+
+        Drain();
+
+        Assert.Empty(_history.Disks["node-1"].Running);
+        Assert.Contains("web.1 runs, and waits for its replacement.", _lines);
+        Assert.Equal(["db.1 stops.", "db.1 has stopped on node-1.", "node-1 is drained: no task runs there."], _lines[^3..]);
+    }
+
+    [Fact]
+    public void Data_IsGivenUp_BothVolumesAreListed()
+    {
+        Drain();
+        ServiceStory story = Call(() => Client.Services.ExplainAsync("db"));
+        Assert.Equal(["the volume rows is on node-1. A task runs only on the node with its data"], story.Data);
+        Assert.Equal("waits, because its data is on node-1 (volume rows), which is drained", story.Slots[0].Summary);
+        Assert.Contains("swarmctl service forget-data db", story.Slots[0].Advice, StringComparison.Ordinal);
+
+        _history.Rules.GiveUp(_history.State.Get<ClusterTask>(story.Slots[0].TaskId)!);
+        Call(() => Client.Services.ForgetDataAsync("db"));
+        Call(() => Client.Services.WaitAsync("db"));
+
+        IReadOnlyList<LocalVolume> volumes = Call(() => Client.Volumes.ListLocalAsync());
+        Assert.Equal(["rows node-1 ", "rows node-2 db.1"], volumes.Select(static v => $"{v.Name} {v.Node} {string.Concat(v.Slots)}"));
+    }
+
+    [Fact]
+    public void NewSpec_SeparatesATaskFromItsData_HasOneWarning()
+    {
+        Assert.Empty(FindRisks(static s => s.Task.Container.Image = "next"));
+        AssertRisk("db will no longer write to the volume rows on node-1", static s => s.Task.Container.Mounts[0].Source = "other");
+        AssertRisk("db will no longer stay with the volume rows on node-1", static s => s.Replicated.Replicas = 2);
+        AssertRisk("db stays with the volume rows on node-1, but", static s =>
+            s.Task.Placement = new() { Constraints = { "node.role==worker" } }
+        );
+        AssertRisk("db has the update order start-first", static s =>
+            s.Update = new() { Order = UpdateConfig.Types.UpdateOrder.StartFirst }
+        );
+
+        void AssertRisk(string start, Action<ServiceSpec> change) =>
+            Assert.StartsWith(start, Assert.Single(FindRisks(change)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Canary_EndsTheWait_AndAcceptsOnlyItsPromotion()
+    {
+        AssertRejected("service web has no canaries to promote", () => Client.Services.PromoteAsync("web"));
+        AssertRejected("service web cannot have more canaries (3) than replicas (2)", () => ReleaseAsync(canaries: 3));
+
+        Call(() => ReleaseAsync(canaries: 1));
+        Assert.True(Call(() => Client.Services.WaitAsync("web")) is { Phase: ServicePhase.Canary, Updated: 1, Running: 2 });
+        AssertRejected("the canaries of service web are not promoted yet", () => ReleaseAsync(canaries: 1));
+
+        Call(() => Client.Services.PromoteAsync("web"));
+        Assert.True(Call(() => Client.Services.WaitAsync("web")) is { Phase: ServicePhase.Converged, Updated: 2 });
+    }
+
+    [Fact]
+    public void Canary_IsPromotedAfterMoreThanTheTimeout_TheWaitContinues()
+    {
+        Call(() => ReleaseAsync(canaries: 1, TimeSpan.FromSeconds(30)));
+        Assert.Equal(
+            ServicePhase.Converged,
+            Call(() => Client.Services.WaitAsync("web", new() { Timeout = TimeSpan.FromSeconds(28) })).Phase
+        );
+    }
+
+    private static ServiceSpec Spec(string name, ulong replicas) =>
+        new()
+        {
+            Annotations = new Annotations { Name = name },
+            Task = new TaskSpec { Container = new ContainerSpec { Image = "first" } },
+            Replicated = new ReplicatedService { Replicas = replicas },
+        };
+
+    private static ServiceSpec Database()
+    {
+        ServiceSpec spec = Spec("db", 1);
+        spec.Task.Container.Mounts.Add(
+            new Mount
+            {
+                Type = Mount.Types.Type.Volume,
+                Source = "rows",
+                Target = "/data",
+            }
+        );
+        return spec;
+    }
+
+    private T Call<T>(Func<Task<T>> call) => _history.Cluster.Call(call);
+
+    private void Drain()
+    {
+        Call(() => Client.Drains.StartAsync(_node));
+        _history.Cluster.Call(() => Client.Drains.WaitAsync(_node, this));
+        _history.Check();
+    }
+
+    private IReadOnlyList<string> FindRisks(Action<ServiceSpec> change)
+    {
+        ServiceSpec spec = Database();
+        change(spec);
+        return Call(() => Client.Services.FindDataRisksAsync(spec, Database()));
+    }
+
+    private Task<ServiceHandle> ReleaseAsync(int canaries, TimeSpan? promoteAfter = null) => Client.Services.UpdateAsync("web", spec =>
+        {
+            spec.Task.ForceUpdate++;
+            return ServiceBuilder.From(spec).Canary(canaries, promoteAfter);
+        });
+
+    private void AssertRejected(string start, Func<Task<ServiceHandle>> call) =>
+        Assert.StartsWith(start, Assert.Throws<SwarmException>(() => Call(call)).Message, StringComparison.Ordinal);
+}
