@@ -31,7 +31,7 @@ internal sealed class DrainPlanner
         _drained = nodes.Where(n => nodeIds.Contains(n.Id)).ToDictionary(static n => n.Id, StringComparer.Ordinal);
         _deadline = deadline ?? _drained.Values.Min(static n => DrainDeadline.Find(n.Spec)) ?? DrainDeadline.Default;
         _hasOtherNodes = nodes.Any(n => !_drained.ContainsKey(n.Id) && !n.MustBeEmpty());
-        ILookup<bool, ClusterTask> isLeaving = tasks.Where(static t => t.IsActive()).ToLookup(t => _drained.ContainsKey(t.NodeId));
+        ILookup<bool, ClusterTask> isLeaving = tasks.Where(static t => t.MustRun()).ToLookup(t => _drained.ContainsKey(t.NodeId));
         _leaving = isLeaving[true].ToLookup(static t => t.ServiceId);
         _runElsewhere = [.. isLeaving[false].Where(static t => t.ObservedState() == TaskState.Running).Select(static t => t.ServiceId)];
         _forecast = new PlacementForecast(nodes, tasks, now);

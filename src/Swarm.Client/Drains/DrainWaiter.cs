@@ -68,11 +68,11 @@ internal sealed class DrainWaiter(NodeOperations nodes, TaskOperations tasks, Ti
         }
     }
 
-    private static bool IsMoving(ClusterTask task) => task.IsActive() && task.IsBeingReplaced();
+    private static bool IsMoving(ClusterTask task) => task.MustRun() && task.IsBeingReplaced();
 
     private static string Describe(ClusterTask task, IEnumerable<ClusterTask> others)
     {
-        if (!task.IsActive())
+        if (!task.MustRun())
         {
             return "stops";
         }

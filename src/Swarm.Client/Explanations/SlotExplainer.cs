@@ -95,7 +95,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     public string GetAdvice(IReadOnlyList<NodeObstacle> missing) => Advice.For(missing, nodes.FindMissedConstraints(CreateNext(), missing));
 
     private Node? FindDrainingNode(List<ClusterTask> slot, ClusterTask newest) =>
-        slot.Where(t => t.Id != newest.Id && t.IsActive())
+        slot.Where(t => t.Id != newest.Id && t.MustRun())
             .Select(t => nodes.Find(t.NodeId))
             .FirstOrDefault(static n => n?.IsDraining() == true);
 

@@ -29,8 +29,14 @@ public static class TaskStates
     /// <returns>True for an active task.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public static bool IsActive(this ClusterTask task) =>
-        task.DesiredState <= TaskState.Complete && !task.ObservedState().IsTerminal() && !task.IsBeingReplaced();
+    public static bool IsActive(this ClusterTask task) => task.MustRun() && !task.IsBeingReplaced();
+
+    /// <summary>Gets whether a task must run now or later, and has not ended.</summary>
+    /// <param name="task">The task.</param>
+    /// <returns>True for an active task, and for a task that runs until its replacement is ready.</returns>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool MustRun(this ClusterTask task) => task.DesiredState <= TaskState.Complete && !task.ObservedState().IsTerminal();
 
     /// <summary>Gets the observed state of a task. Returns <see cref="TaskState.New"/> if no state was set.</summary>
     /// <param name="task">The task.</param>

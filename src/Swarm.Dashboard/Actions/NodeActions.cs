@@ -37,7 +37,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
     public PlannedAction Pause()
     {
         Require(_spec.Availability != Availability.Pause, "is already paused");
-        int tasks = state.Tasks.Count(t => t.NodeId == node.Id && t.IsActive());
+        int tasks = state.Tasks.Count(t => t.NodeId == node.Id && t.MustRun());
         string kept = tasks > 0 ? $"{_name} keeps its {Words.Count(tasks, "task")}, and gets no new tasks." : $"{_name} gets no tasks.";
         return Plan($"Pause {_name}?", "Pause", [kept], [], _spec.WithAvailability(Availability.Pause), $"{_name} gets no new tasks.");
     }

@@ -16,7 +16,7 @@ public sealed class CanaryTests : IAsyncDisposable
 {
     private const string Web = "svc-web";
 
-    private readonly World _world = new() { OnRun = static t => t.Spec.Container.Image == "bad" ? TaskState.Failed : TaskState.Running };
+    private readonly World _world = new(new OrchestrationOptions { Admission = World.Admission }) { OnRun = static t => t.Spec.Container.Image == "bad" ? TaskState.Failed : TaskState.Running };
 
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 

@@ -157,7 +157,7 @@ public sealed class DrainTests : IAsyncDisposable
                 Assert.True(
                     world
                         .View.All<ClusterTask>()
-                        .Where(static t => t.IsActive())
+                        .Where(static t => t.MustRun())
                         .Select(static t => t.NodeId)
                         .SequenceEqual(["n2", "n2", "n2", "n2"]),
                     where

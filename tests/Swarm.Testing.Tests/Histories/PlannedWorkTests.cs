@@ -46,6 +46,20 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     }
 
     [Fact]
+    public void Drain_OfAllNodes_SaysWhyTheTasksStillRun()
+    {
+        string[] all = [.. _history.State.All<Node>().Select(static n => n.Id)];
+        Array.ForEach(all, id => Call(() => Client.Drains.StartAsync(id)));
+        _history.RunFor(TimeSpan.FromMinutes(1));
+
+        Assert.Equal(3, _history.Disks["node-1"].Running.Count);
+        string warning = Call(() => Client.Drains.PlanAsync(all)).Warnings[^1];
+        Assert.StartsWith("No other node is active, so web.1, web.2 cannot move.", warning, StringComparison.Ordinal);
+        string summary = Call(() => Client.Services.ExplainAsync("web")).Slots[0].Summary;
+        Assert.Contains("The previous task still runs on node-1", summary, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Data_IsGivenUp_BothVolumesAreListed()
     {
         Drain();
