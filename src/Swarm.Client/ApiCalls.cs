@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using System.Runtime.CompilerServices;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Api;
@@ -86,6 +87,47 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
         }
     }
 
+    /// <summary>Opens a stream and reads its messages. The errors are those of <see cref="MoveNextAsync"/>.</summary>
+    internal static async IAsyncEnumerable<T> ReadAllAsync<T>(
+        Func<AsyncServerStreamingCall<T>> open,
+        [EnumeratorCancellation] CancellationToken cancellationToken,
+        string? unimplemented = null
+    )
+    {
+        using AsyncServerStreamingCall<T> call = open();
+        while (await MoveNextAsync(call.ResponseStream, cancellationToken, unimplemented))
+        {
+            yield return call.ResponseStream.Current;
+        }
+    }
+
+    /// <summary>Reads, changes and writes an object. Also retries if only the status of the object changed during an election.</summary>
+    /// <param name="read">Reads the object.</param>
+    /// <param name="getSettings">Gets all that the write can change. If it is still equal, an interrupted write was not applied.</param>
+    /// <param name="write">Writes the changed object.</param>
+    internal static Task<TResult> ReadModifyWriteAsync<T, TResult>(
+        Func<Task<T>> read,
+        Func<T, object> getSettings,
+        Func<T, Task<TResult>> write
+    ) =>
+        ReadModifyWriteAsync(async () =>
+        {
+            T stored = await read();
+            try
+            {
+                return await write(stored);
+            }
+            catch (SwarmException e) when (e.Reason == RetryInterceptor.ChangedReason)
+            {
+                if (Equals(getSettings(stored), getSettings(await read())))
+                {
+                    throw new SwarmException(SwarmErrorCode.OutOfSequence, "update out of sequence", e);
+                }
+
+                throw;
+            }
+        });
+
     /// <summary>Reads, changes and writes an object. Retries if another client changed the object at the same time.</summary>
     internal static async Task<T> ReadModifyWriteAsync<T>(Func<Task<T>> attempt)
     {
@@ -103,7 +145,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     }
 
     // SwarmKit's managers report this error only in the message.
-    private static bool IsOutOfSequence(SwarmException e) =>
+    internal static bool IsOutOfSequence(SwarmException e) =>
         e.Code == SwarmErrorCode.OutOfSequence || e.Message.Contains("update out of sequence", StringComparison.Ordinal);
 
     // The text says what an old manager cannot do. Without it, the user would see only the name of a method.

@@ -125,13 +125,16 @@ public abstract class ObjectOperations<T, TFilters>
         where TSpec : IDeepCloneable<TSpec>
     {
         ArgumentNullException.ThrowIfNull(change);
-        return ApiCalls.ReadModifyWriteAsync(async () =>
-        {
-            T stored = await SendGetAsync(id, cancellationToken);
-            TSpec spec = getSpec(stored).Clone();
-            change(spec);
-            return await send(stored, spec);
-        });
+        return ApiCalls.ReadModifyWriteAsync(
+            () => SendGetAsync(id, cancellationToken),
+            stored => getSpec(stored),
+            async stored =>
+            {
+                TSpec spec = getSpec(stored).Clone();
+                change(spec);
+                return await send(stored, spec);
+            }
+        );
     }
 
     private protected IAsyncEnumerable<ObjectChange<T>> WatchByNameAsync(

@@ -13,6 +13,7 @@ namespace Swarm.Client;
 /// </summary>
 /// <remarks>
 /// Most methods require ids. To find an object by a name or by at least the first 4 characters of its id, use the <c>ResolveAsync</c> methods.
+/// If an election interrupts an operation, the client retries it for about 30 seconds. The cluster applies each change once.
 /// </remarks>
 public partial class SwarmClient : IAsyncDisposable
 {
@@ -34,8 +35,13 @@ public partial class SwarmClient : IAsyncDisposable
     /// Streams (logs, backups) have no limit.
     /// </param>
     public SwarmClient(CallInvoker invoker, TimeProvider? time = null, TimeSpan? callTimeout = null)
+        : this(invoker, connection: null, time, callTimeout) { }
+
+    private SwarmClient(CallInvoker invoker, IRpcConnection? connection, TimeProvider? time, TimeSpan? callTimeout)
     {
         ArgumentNullException.ThrowIfNull(invoker);
+        _connection = connection;
+        invoker = invoker.Intercept(new RetryInterceptor(time ?? TimeProvider.System, waitsForRestart: connection is not null));
         if (callTimeout is { } limit)
         {
             ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(limit, TimeSpan.Zero, nameof(callTimeout));
@@ -77,7 +83,7 @@ public partial class SwarmClient : IAsyncDisposable
 #pragma warning restore CS8618
 
     private SwarmClient(IRpcConnection connection, TimeProvider? time, TimeSpan callTimeout)
-        : this(connection.Invoker, time, callTimeout) => _connection = connection;
+        : this(connection.Invoker, connection, time, callTimeout) { }
 
     /// <summary>
     /// Gets the object that sends the calls. Use it with the generated clients of <c>Swarm.Api</c> for calls that have no method here. Its

@@ -45,6 +45,11 @@ public class BackupOperations
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         options ??= new SaveBackupOptions();
+        return await new CallRetry(_calls.Time).RunAsync(() => SaveOnceAsync(path, options, cancellationToken), cancellationToken);
+    }
+
+    private async Task<BackupSummary> SaveOnceAsync(string path, SaveBackupOptions options, CancellationToken cancellationToken)
+    {
         ThrowIfExists(path, options.Overwrite);
         string aside = $"{path}.{SystemIdGenerator.Instance.NewId()}.part";
         try
@@ -96,6 +101,11 @@ public class BackupOperations
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         options ??= new RestoreBackupOptions();
+        return await new CallRetry(_calls.Time).RunAsync(() => RestoreOnceAsync(path, options, cancellationToken), cancellationToken);
+    }
+
+    private async Task<RestoreSummary> RestoreOnceAsync(string path, RestoreBackupOptions options, CancellationToken cancellationToken)
+    {
         await using FileStream file = BackupFile.Open(path);
         BackupSummary summary = await BackupFile.CheckAsync(file, path, options.Key, cancellationToken);
         file.Position = 0;
@@ -265,8 +275,11 @@ public class BackupOperations
             SwarmErrorCode.Unavailable or SwarmErrorCode.OutcomeUnknown or SwarmErrorCode.Aborted => new SwarmException(
                 error.Code,
                 $"{error.Message.TrimEnd('.')}. {outcome}",
-                e
-            ),
+                error
+            )
+            {
+                Reason = error.Reason,
+            },
             _ => error,
         };
     }

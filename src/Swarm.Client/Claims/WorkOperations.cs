@@ -316,6 +316,11 @@ public class WorkOperations
             request.States.Add(selected);
         }
 
+        return await new CallRetry(_calls.Time).RunAsync(() => ReceiveClaimsAsync(request, cancellationToken), cancellationToken);
+    }
+
+    private async Task<List<Claim>> ReceiveClaimsAsync(ListClaimsRequest request, CancellationToken cancellationToken)
+    {
         var claims = new List<Claim>();
         using AsyncServerStreamingCall<ListClaimsResponse> call = _calls.Claims.List(request, cancellationToken: cancellationToken);
         while (await ApiCalls.MoveNextAsync(call.ResponseStream, cancellationToken, Unimplemented))

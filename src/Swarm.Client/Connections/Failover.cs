@@ -23,7 +23,7 @@ internal static class Failover
 
             // The manager rejected the certificate in the handshake. Another manager can have the correct time or the correct root certificate.
             SwarmErrorCode.Unauthenticated => RpcErrors.IsTransportError(error),
-            SwarmErrorCode.Unavailable => isRead,
+            SwarmErrorCode.Unavailable => isRead || CallRetry.HasNoLeader(RpcErrors.ToSwarmException(error)),
             _ => false,
         };
 
@@ -47,7 +47,10 @@ internal static class Failover
             cause.Code,
             $"none of the {errors.Count} managers accepted the call. One of the errors: {cause.Message}",
             cause
-        );
+        )
+        {
+            Reason = cause.Reason,
+        };
         return new RpcException(new Status(RpcErrors.ToStatusCode(all.Code), all.Message, all));
     }
 

@@ -29,20 +29,45 @@ public class ImageOperations
     /// Sends an archive with images to nodes. All nodes receive it at the same time, and the slowest node limits the speed. Nothing is stored on
     /// the managers. Nodes that join the cluster later do not have the images.
     /// </summary>
-    /// <param name="archive">The archive, in the format of <c>docker save</c>. It can be compressed. It is read only once.</param>
+    /// <param name="archive">
+    /// The archive, in the format of <c>docker save</c>. It can be compressed. If the stream can seek, it is sent again after an election.
+    /// </param>
     /// <param name="nodeIds">The ids of the nodes. Default: all nodes that run containers.</param>
     /// <param name="sentBytes">Receives the number of bytes that the nodes have accepted so far. Default: null.</param>
     /// <param name="cancellationToken">Cancels the call. Nodes that have not received everything discard the archive.</param>
     /// <returns>The result of each node, with the names of its new images. Empty if the cluster has no node that runs containers.</returns>
     /// <exception cref="SwarmException">The call was rejected or interrupted. The nodes do not have the images then.</exception>
-    public virtual async IAsyncEnumerable<NodeImagesResult> LoadAsync(
+    public virtual IAsyncEnumerable<NodeImagesResult> LoadAsync(
         Stream archive,
         IReadOnlyList<string>? nodeIds = null,
         IProgress<long>? sentBytes = null,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default
+        CancellationToken cancellationToken = default
     )
     {
         ArgumentNullException.ThrowIfNull(archive);
+        if (!archive.CanSeek)
+        {
+            return LoadOnceAsync(archive, nodeIds, sentBytes, cancellationToken);
+        }
+
+        long start = archive.Position;
+        return RetryAsync(
+            () =>
+            {
+                archive.Position = start;
+                return LoadOnceAsync(archive, nodeIds, sentBytes, cancellationToken);
+            },
+            cancellationToken
+        );
+    }
+
+    private async IAsyncEnumerable<NodeImagesResult> LoadOnceAsync(
+        Stream archive,
+        IReadOnlyList<string>? nodeIds,
+        IProgress<long>? sentBytes,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
         using AsyncDuplexStreamingCall<LoadImagesRequest, NodeImagesResult> call = _calls.Images.Load(cancellationToken: cancellationToken);
         await SendAsync(call.RequestStream, archive, new ImageNodes { NodeIds = { nodeIds ?? [] } }, sentBytes, cancellationToken);
         while (await MoveNextAsync(call.ResponseStream, cancellationToken))
@@ -62,14 +87,24 @@ public class ImageOperations
     /// <returns>The result of each node, as for <see cref="LoadAsync"/>.</returns>
     /// <exception cref="SwarmException">The file is not an archive, or the call was rejected or interrupted.</exception>
     /// <exception cref="IOException">The file cannot be read, or the disk for temporary files is full.</exception>
-    public virtual async IAsyncEnumerable<NodeImagesResult> LoadFileAsync(
+    public virtual IAsyncEnumerable<NodeImagesResult> LoadFileAsync(
         string path,
         IReadOnlyList<string>? nodeIds = null,
         IProgress<long>? sentBytes = null,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default
+        CancellationToken cancellationToken = default
     )
     {
         ArgumentNullException.ThrowIfNull(path);
+        return RetryAsync(() => LoadFileOnceAsync(path, nodeIds, sentBytes, cancellationToken), cancellationToken);
+    }
+
+    private async IAsyncEnumerable<NodeImagesResult> LoadFileOnceAsync(
+        string path,
+        IReadOnlyList<string>? nodeIds,
+        IProgress<long>? sentBytes,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
         ArchiveLayers layers = await ArchiveLayers.ReadAsync(path, cancellationToken);
         var request = new ListImagesRequest
         {
@@ -92,7 +127,7 @@ public class ImageOperations
             IReadOnlyList<string> known = same.First().Known;
             await using Stream archive = await layers.OpenWithoutAsync(known, cancellationToken);
             await foreach (
-                NodeImagesResult node in LoadAsync(archive, [.. same.Select(static n => n.NodeId)], total.Start(), cancellationToken)
+                NodeImagesResult node in LoadOnceAsync(archive, [.. same.Select(static n => n.NodeId)], total.Start(), cancellationToken)
             )
             {
                 if (node.Error.Length == 0 || known.Count == 0)
@@ -110,7 +145,7 @@ public class ImageOperations
         {
             // These nodes may have removed a layer in the meantime. So they receive the complete archive.
             await using FileStream archive = File.OpenRead(path);
-            await foreach (NodeImagesResult node in LoadAsync(archive, failed, total.Start(), cancellationToken))
+            await foreach (NodeImagesResult node in LoadOnceAsync(archive, failed, total.Start(), cancellationToken))
             {
                 yield return node;
             }
@@ -134,7 +169,10 @@ public class ImageOperations
             Nodes = new ImageNodes { NodeIds = { nodeIds ?? [] } },
             Name = name ?? "",
         };
-        return ReadAsync(() => _calls.Images.List(request, cancellationToken: cancellationToken), cancellationToken);
+        return RetryAsync(
+            () => ReadAsync(() => _calls.Images.List(request, cancellationToken: cancellationToken), cancellationToken),
+            cancellationToken
+        );
     }
 
     /// <summary>Removes an image from nodes.</summary>
@@ -158,7 +196,25 @@ public class ImageOperations
             Name = name,
             Force = force,
         };
-        return ReadAsync(() => _calls.Images.Remove(request, cancellationToken: cancellationToken), cancellationToken);
+        return RetryAsync(
+            () => ReadAsync(() => _calls.Images.Remove(request, cancellationToken: cancellationToken), cancellationToken),
+            cancellationToken
+        );
+    }
+
+    // Each node has one result, also after a retry.
+    private async IAsyncEnumerable<NodeImagesResult> RetryAsync(
+        Func<IAsyncEnumerable<NodeImagesResult>> open,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        var nodes = new HashSet<string>(StringComparer.Ordinal);
+        await foreach (
+            NodeImagesResult result in new CallRetry(_calls.Time).ReadAsync(() => open().Where(r => nodes.Add(r.NodeId)), cancellationToken)
+        )
+        {
+            yield return result;
+        }
     }
 
     private static async IAsyncEnumerable<NodeImagesResult> ReadAsync(

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Runtime.CompilerServices;
-using Grpc.Core;
 using Swarm.Api;
 using Swarm.Client.Internal;
 using Swarm.Core;
@@ -23,7 +23,7 @@ public class LogOperations
 
     /// <summary>
     /// Reads log lines as nodes send them. The stream ends after the last line. With the option <c>follow</c>, it continues until all
-    /// selected tasks have ended and no other task will follow.
+    /// selected tasks have ended and no other task will follow. After an election, it continues without a lost or repeated line.
     /// </summary>
     /// <param name="selector">The ids of the services, tasks or nodes.</param>
     /// <param name="options">
@@ -35,26 +35,73 @@ public class LogOperations
     /// The log lines, each with its line break. A very long line has several messages. Only the last of them has a line break. The lines of
     /// one task are in order. The lines of several tasks are mixed in the order of their arrival.
     /// </returns>
-    /// <exception cref="SwarmException">The subscription was rejected or interrupted.</exception>
+    /// <exception cref="SwarmException">The subscription was rejected, or no leader was reachable for too long.</exception>
     public virtual async IAsyncEnumerable<LogMessage> ReadAsync(
         LogSelector selector,
         LogSubscriptionOptions? options = null,
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        // In SwarmKit's API, a positive number skips the first lines.
-        options = options is { Tail: > 0 } ? options.WithTail(LogTail.Last(options.Tail)) : options;
-        var request = new SubscribeLogsRequest { Selector = selector, Options = options ?? new LogSubscriptionOptions() };
-        using AsyncServerStreamingCall<SubscribeLogsMessage> call = _calls.Logs.SubscribeLogs(
-            request,
-            cancellationToken: cancellationToken
-        );
-        while (await ApiCalls.MoveNextAsync(call.ResponseStream, cancellationToken))
+        await foreach (IReadOnlyList<LogMessage> batch in ReadBatchesAsync(selector, options, cancellationToken))
         {
-            foreach (LogMessage message in call.ResponseStream.Current.Messages)
+            foreach (LogMessage message in batch)
             {
                 yield return message;
             }
+        }
+    }
+
+    /// <summary>Reads log lines like <see cref="ReadAsync"/>, but returns the lines that arrived together as one list.</summary>
+    /// <inheritdoc cref="ReadAsync"/>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public virtual IAsyncEnumerable<IReadOnlyList<LogMessage>> ReadBatchesAsync(
+        LogSelector selector,
+        LogSubscriptionOptions? options,
+        CancellationToken cancellationToken
+    )
+    {
+        options ??= new LogSubscriptionOptions();
+
+        // In SwarmKit's API, a positive number skips the first lines.
+        LogSubscriptionOptions requested = options.Tail > 0 ? options.WithTail(LogTail.Last(options.Tail)) : options;
+        LogCursors? cursors = null;
+        return new CallRetry(_calls.Time).ReadAsync(Open, cancellationToken);
+
+        IAsyncEnumerable<IReadOnlyList<LogMessage>> Open()
+        {
+            if (cursors is not null)
+            {
+                return ResumeAsync(cursors);
+            }
+
+            cursors = new LogCursors(requested, _calls.Time.GetUtcNow());
+            return Subscribe(requested, cursors.Accept);
+        }
+
+        async IAsyncEnumerable<IReadOnlyList<LogMessage>> ResumeAsync(LogCursors known)
+        {
+            if (known.MayMissTail(_calls.Time.GetUtcNow()))
+            {
+                await foreach (IReadOnlyList<LogMessage> batch in Subscribe(requested.WithFollow(false), known.ResumeTail()))
+                {
+                    yield return batch;
+                }
+            }
+
+            await foreach (IReadOnlyList<LogMessage> batch in Subscribe(known.Resume(), known.Accept))
+            {
+                yield return batch;
+            }
+        }
+
+        IAsyncEnumerable<IReadOnlyList<LogMessage>> Subscribe(LogSubscriptionOptions lines, Func<LogMessage, bool> accept)
+        {
+            var request = new SubscribeLogsRequest { Selector = selector, Options = lines };
+            return ApiCalls
+                .ReadAllAsync(() => _calls.Logs.SubscribeLogs(request, cancellationToken: cancellationToken), cancellationToken)
+                .Select(message => message.Messages.Where(accept).ToList())
+                .Where(static batch => batch.Count > 0);
         }
     }
 
@@ -66,7 +113,7 @@ public class LogOperations
     /// <param name="options">The streams, follow, tail and since, as for <see cref="ReadAsync"/>.</param>
     /// <param name="cancellationToken">Stops reading.</param>
     /// <returns>The log lines.</returns>
-    /// <exception cref="SwarmException">The subscription was rejected or interrupted.</exception>
+    /// <exception cref="SwarmException">The subscription was rejected, or no leader was reachable for too long.</exception>
     public virtual IAsyncEnumerable<LogMessage> ReadSortedAsync(
         LogSelector selector,
         LogSubscriptionOptions? options = null,

@@ -123,20 +123,23 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     )
     {
         ArgumentNullException.ThrowIfNull(change);
-        return ReadModifyWriteAsync(async () =>
-        {
-            Service service = await ResolveAsync(id, cancellationToken);
-            ServiceSpec spec = await _references.ResolveAsync(change(service.Spec.Clone()), cancellationToken);
-            return await SendUpdateAsync(
-                new UpdateServiceRequest
-                {
-                    ServiceId = service.Id,
-                    ServiceVersion = service.Meta.Version,
-                    Spec = spec,
-                },
-                cancellationToken
-            );
-        });
+        return ReadModifyWriteAsync(
+            () => ResolveAsync(id, cancellationToken),
+            GetSettings,
+            async service =>
+            {
+                ServiceSpec spec = await _references.ResolveAsync(change(service.Spec.Clone()), cancellationToken);
+                return await SendUpdateAsync(
+                    new UpdateServiceRequest
+                    {
+                        ServiceId = service.Id,
+                        ServiceVersion = service.Meta.Version,
+                        Spec = spec,
+                    },
+                    cancellationToken
+                );
+            }
+        );
     }
 
     /// <summary>
@@ -175,31 +178,34 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <returns>A handle for the service with its previous spec.</returns>
     /// <exception cref="SwarmException">There is no previous spec, or the call failed.</exception>
     public virtual Task<ServiceHandle> RollBackAsync(string id, CancellationToken cancellationToken = default) =>
-        ReadModifyWriteAsync(async () =>
-        {
-            Service service = await ResolveAsync(id, cancellationToken);
-            if (service.PreviousSpec is null)
+        ReadModifyWriteAsync(
+            () => ResolveAsync(id, cancellationToken),
+            GetSettings,
+            async service =>
             {
-                // The error of the managers contains the id instead of the name, and does not say what to do.
-                string name = ObjectNaming.GetName(service);
-                throw new SwarmException(
-                    SwarmErrorCode.FailedPrecondition,
-                    $"service {name} does not have a previous spec: it never changed, or its last update was already rolled back. "
-                        + $"\"swarmctl service history {name}\" lists its revisions"
+                if (service.PreviousSpec is null)
+                {
+                    // The error of the managers contains the id instead of the name, and does not say what to do.
+                    string name = ObjectNaming.GetName(service);
+                    throw new SwarmException(
+                        SwarmErrorCode.FailedPrecondition,
+                        $"service {name} does not have a previous spec: it never changed, or its last update was already rolled back. "
+                            + $"\"swarmctl service history {name}\" lists its revisions"
+                    );
+                }
+
+                return await SendUpdateAsync(
+                    new UpdateServiceRequest
+                    {
+                        ServiceId = service.Id,
+                        ServiceVersion = service.Meta.Version,
+                        Spec = service.Spec,
+                        Rollback = UpdateServiceRequest.Types.Rollback.Previous,
+                    },
+                    cancellationToken
                 );
             }
-
-            return await SendUpdateAsync(
-                new UpdateServiceRequest
-                {
-                    ServiceId = service.Id,
-                    ServiceVersion = service.Meta.Version,
-                    Spec = service.Spec,
-                    Rollback = UpdateServiceRequest.Types.Rollback.Previous,
-                },
-                cancellationToken
-            );
-        });
+        );
 
     /// <summary>Restores an earlier spec of a service.</summary>
     /// <param name="id">The id or the name of the service.</param>
@@ -211,27 +217,30 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// failed.
     /// </exception>
     public virtual Task<ServiceHandle> RollBackAsync(string id, ulong revision, CancellationToken cancellationToken = default) =>
-        ReadModifyWriteAsync(async () =>
-        {
-            Service service = await ResolveAsync(id, cancellationToken);
-            var request = new RollBackToRevisionRequest
+        ReadModifyWriteAsync(
+            () => ResolveAsync(id, cancellationToken),
+            GetSettings,
+            async service =>
             {
-                ServiceId = service.Id,
-                ServiceVersion = service.Meta.Version.Index,
-                Revision = revision,
-            };
-            try
-            {
-                RollBackToRevisionResponse response = await CallAsync(
-                    Calls.Revisions.RollBackAsync(request, cancellationToken: cancellationToken)
-                );
-                return new ServiceHandle(this, response.Service);
+                var request = new RollBackToRevisionRequest
+                {
+                    ServiceId = service.Id,
+                    ServiceVersion = service.Meta.Version.Index,
+                    Revision = revision,
+                };
+                try
+                {
+                    RollBackToRevisionResponse response = await CallAsync(
+                        Calls.Revisions.RollBackAsync(request, cancellationToken: cancellationToken)
+                    );
+                    return new ServiceHandle(this, response.Service);
+                }
+                catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
+                {
+                    return await UpdateToRevisionAsync(service, revision, cancellationToken);
+                }
             }
-            catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
-            {
-                return await UpdateToRevisionAsync(service, revision, cancellationToken);
-            }
-        });
+        );
 
     /// <summary>Gets the specs that a service has now and had before.</summary>
     /// <remarks>Managers keep the last 10 specs. They do not contain the credentials for registries.</remarks>
@@ -429,6 +438,9 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             cancellationToken
         );
     }
+
+    // An update with the same spec starts a job again.
+    private static object GetSettings(Service service) => (service.Spec, service.SpecVersion, service.JobStatus);
 
     // A name with 25 lower-case letters and digits looks like an id, and is not found here. For such a service, callers must pass the id.
     private async Task<string> FindIdAsync(string reference, CancellationToken cancellationToken) =>

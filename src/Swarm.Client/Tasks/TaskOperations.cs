@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Runtime.CompilerServices;
 using Google.Protobuf.Collections;
-using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
@@ -107,19 +105,17 @@ public class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// when the caller stops reading.
     /// </returns>
     /// <exception cref="SwarmException">The call was rejected or interrupted, for example by a change of the leader.</exception>
-    public virtual async IAsyncEnumerable<UsageReport> ReadUsageAsync(
+    public virtual IAsyncEnumerable<UsageReport> ReadUsageAsync(
         ReadUsageRequest? selection = null,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default
+        CancellationToken cancellationToken = default
     )
     {
-        using AsyncServerStreamingCall<UsageReport> call = Calls.Usage.Read(
-            selection ?? new ReadUsageRequest(),
-            cancellationToken: cancellationToken
-        );
-        while (await MoveNextAsync(call.ResponseStream, cancellationToken))
-        {
-            yield return call.ResponseStream.Current;
-        }
+        IAsyncEnumerable<UsageReport> Open() =>
+            ReadAllAsync(
+                () => Calls.Usage.Read(selection ?? new ReadUsageRequest(), cancellationToken: cancellationToken),
+                cancellationToken
+            );
+        return new CallRetry(Calls.Time).ReadAsync(Open, cancellationToken);
     }
 
     /// <summary>

@@ -4,7 +4,6 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
 using Google.Protobuf.WellKnownTypes;
-using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -53,10 +52,9 @@ internal sealed class LogRoutes(ClusterAccess cluster)
         SwarmManager manager = cluster.Manager;
         var contexts = new LogContexts(() => manager.Writer.Committed, selector);
         using CancellationTokenSource stop = LongRequest.CreateStop(http);
-        var message = new SubscribeLogsRequest { Selector = selector, Options = query.Options };
-        using AsyncServerStreamingCall<SubscribeLogsMessage> call = new Api.Logs.LogsClient(
-            cluster.GetClient(request).Invoker
-        ).SubscribeLogs(message, cancellationToken: stop.Token);
+        IAsyncEnumerable<IReadOnlyList<LogMessage>> batches = cluster
+            .GetClient(request)
+            .Logs.ReadBatchesAsync(selector, query.Options, stop.Token);
         bool hasMultiplexedType = !isTerminal && request.Version >= FirstWithMultiplexedType;
         await LongRequest.StartResponseAsync(http, hasMultiplexedType ? MultiplexedStream : RawStream);
 
@@ -64,9 +62,9 @@ internal sealed class LogRoutes(ClusterAccess cluster)
         var writer = new LogWriter(output, hasFrames: !isTerminal, query.HasTimestamps, query.HasDetails);
         try
         {
-            while (await call.ResponseStream.MoveNext(stop.Token))
+            await foreach (IReadOnlyList<LogMessage> batch in batches)
             {
-                foreach (LogMessage line in call.ResponseStream.Current.Messages)
+                foreach (LogMessage line in batch)
                 {
                     LogContext context = contexts.Complete(line.Context);
                     if (context.TaskId.Length > 0 || !query.HasDetails)

@@ -80,8 +80,26 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
                 _order.Accept(sequence, caller.NodeId, _writer.LeadingTerm, claims.Store);
             }
 
+            if (Receipts.Find<ClaimResults>(claims.Store, context) is { } earlier)
+            {
+                results = earlier;
+                return;
+            }
+
             results = new ClaimCommandBatch(claims, caller).Execute(request.Commands);
             hasWrites = claims.HasWrites;
+            if (hasWrites && request.Sequence is null)
+            {
+                // Claims can be large and secret, and operators need only the codes.
+                Receipts.Add(
+                    claims.Store,
+                    context,
+                    new ClaimResults
+                    {
+                        Results = { results.Results.Select(static r => new ClaimResult { Code = r.Code, Error = r.Error }) },
+                    }
+                );
+            }
         }
     }
 

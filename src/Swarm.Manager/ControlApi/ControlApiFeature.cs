@@ -8,7 +8,7 @@ namespace Swarm.Manager;
 /// <summary>The calls with which users read and change objects, and the history of these changes.</summary>
 internal sealed class ControlApiFeature : ManagerFeature
 {
-    public override IReadOnlyList<string> ResourceKinds => [ServiceRevisions.Kind, ChangeRecords.Kind];
+    public override IReadOnlyList<string> ResourceKinds => [ServiceRevisions.Kind, ChangeRecords.Kind, Receipts.Kind];
 
     public override void AddTo(FeatureContext manager)
     {

@@ -13,6 +13,7 @@ using static Swarm.Manager.RequestedObjects;
 using Extension = Swarm.Api.Objects.Extension;
 using SpecRules = Swarm.Core.SpecRules;
 using SpecValidator = Swarm.Core.SpecValidator;
+using StringValue = Google.Protobuf.WellKnownTypes.StringValue;
 
 namespace Swarm.Manager;
 
@@ -189,9 +190,12 @@ internal sealed class ControlService : Control.ControlBase
         var changes = new AuthorRecorder(context);
         return SubmitAsync<RemoveNetworkResponse>(nameof(RemoveNetwork), context, tx =>
         {
-            Network network = ReadNetwork(tx, request.NetworkId, request.Name);
-            NetworkCommands.Remove(tx, network);
-            changes.Add(tx, network, null);
+            Receipts.WriteOnce(tx, context, () =>
+            {
+                Network network = ReadNetwork(tx, request.NetworkId, request.Name);
+                NetworkCommands.Remove(tx, network);
+                changes.Add(tx, network, null);
+            });
             return static _ => new RemoveNetworkResponse();
         });
     }
@@ -459,9 +463,14 @@ internal sealed class ControlService : Control.ControlBase
         var changes = new AuthorRecorder(context);
         return SubmitAsync<TResponse>(name, context, tx =>
         {
-            T? before = changedId is null ? null : tx.Get<T>(changedId);
-            T written = tx.Get<T>(write(tx))!;
-            changes.Add(tx, before, written, isRollback);
+            StringValue id = Receipts.WriteOnce(tx, context, () =>
+            {
+                T? before = changedId is null ? null : tx.Get<T>(changedId);
+                T after = tx.Get<T>(write(tx))!;
+                changes.Add(tx, before, after, isRollback);
+                return new StringValue { Value = after.Id };
+            });
+            T written = Read<T>(tx, id.Value);
             return state => respond(state.Get<T>(written.Id) ?? written);
         });
     }
@@ -479,10 +488,13 @@ internal sealed class ControlService : Control.ControlBase
         var changes = new AuthorRecorder(context);
         return SubmitAsync<TResponse>(name, context, tx =>
         {
-            T stored = Read<T>(tx, id);
-            CheckWithFeatures(tx, context, stored, changed: null);
-            remove(tx, stored);
-            changes.Add(tx, stored, null);
+            Receipts.WriteOnce(tx, context, () =>
+            {
+                T stored = Read<T>(tx, id);
+                CheckWithFeatures(tx, context, stored, changed: null);
+                remove(tx, stored);
+                changes.Add(tx, stored, null);
+            });
             return static _ => new TResponse();
         });
     }

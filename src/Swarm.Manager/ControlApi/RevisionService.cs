@@ -21,12 +21,15 @@ internal sealed class RevisionService(StoreWriter writer, ServiceAdmission admis
             tx =>
             {
                 Service stored = RequestedObjects.Read<Service>(tx, request.ServiceId);
-                ControlRules.ObjectSequence.Require(stored.Meta?.Version?.Index == request.ServiceVersion);
-                if (Rollbacks.ToRevision(tx, stored, request.Revision) is { } change)
+                Receipts.WriteOnce(tx, context, () =>
                 {
-                    Service updated = admission.Write(tx, change with { Caller = context.FindCaller() });
-                    changes.Add(tx, stored, updated, isRollback: true);
-                }
+                    ControlRules.ObjectSequence.Require(stored.Meta?.Version?.Index == request.ServiceVersion);
+                    if (Rollbacks.ToRevision(tx, stored, request.Revision) is { } change)
+                    {
+                        Service updated = admission.Write(tx, change with { Caller = context.FindCaller() });
+                        changes.Add(tx, stored, updated, isRollback: true);
+                    }
+                });
 
                 Service written = tx.Get<Service>(stored.Id)!;
                 return state => new RollBackToRevisionResponse { Service = state.Get<Service>(written.Id) ?? written };

@@ -329,7 +329,7 @@ public sealed class BackupTests : IDisposable
     }
 
     private static BackupOperations Cut(TestManager manager, int messages, bool quietly = false) =>
-        new(new ApiCalls(manager.Invoker.Intercept(new InterruptingInterceptor(messages, quietly))));
+        new(new ApiCalls(manager.Invoker.Intercept(new InterruptingInterceptor(messages, quietly)), manager.Time));
 
     private void OnlyTheFile() => Assert.Equal([Path], Directory.EnumerateFileSystemEntries(_directory));
 

@@ -3,8 +3,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
+using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 using Swarm.Store;
@@ -15,6 +17,9 @@ namespace Swarm.Hosting.Tests.Life;
 /// <summary>Three managers and some workers with simulated time. Each node runs two copies of a service, and can run leader-only work.</summary>
 internal sealed class FailoverWorld
 {
+    /// <summary>The number of lines that the work "count" writes.</summary>
+    public const int CountedLines = 120;
+
     private const int Managers = 3;
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
     private readonly InMemoryNetwork _connections;
@@ -63,6 +68,24 @@ internal sealed class FailoverWorld
     {
         Loop.Run(_operator, () => Nodes[0].Node.Client.Services.CreateAsync(spec), Limit);
         RunForSomeSeconds();
+    }
+
+    /// <summary>Creates a client on another machine. It calls the given manager first.</summary>
+    public SwarmClient Connect(SimulatedNode first)
+    {
+        IRpcConnector connector = _connections.AddHost("operator", _operator).CreateConnector(RpcTrust.Mutual(first.Node.Credentials));
+        string[] managers = [.. Nodes.Take(Managers).OrderBy(n => n != first).Select(static n => n.Place.Address)];
+        return new SwarmClient(new ClusterConnection(connector, () => managers).Invoker, _operator.Time);
+    }
+
+    /// <summary>Starts a command of the operator. It continues while the simulation runs.</summary>
+    public Task Begin(Func<Task> command) => _operator.RunAsync(command);
+
+    /// <summary>Runs until a command has ended, and throws its error.</summary>
+    public void End(Task command)
+    {
+        Measure(() => command.IsCompleted);
+        command.GetAwaiter().GetResult();
     }
 
     /// <summary>Adds leader-only work to all nodes. The given node gets the lease.</summary>
@@ -115,6 +138,18 @@ internal sealed class FailoverWorld
     // So each seed has its fault at another moment between two heartbeats.
     private void RunForSomeSeconds() => Loop.RunFor(_random.NextTimeSpan(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(5)));
 
+    // Three lines have the same time.
+    private static async Task CountAsync(InProcessTaskContext task, CancellationToken stop)
+    {
+        for (int i = 0; i < CountedLines; i++)
+        {
+            task.WriteLine($"{i}");
+            await Task.Delay(TimeSpan.FromMilliseconds(i % 3 == 2 ? 500 : 0), task.Time, stop);
+        }
+
+        await Task.Delay(Timeout.InfiniteTimeSpan, task.Time, stop);
+    }
+
     private Task WorkAsync(LeaderTerm term, CancellationToken stop)
     {
         Terms++;
@@ -129,6 +164,7 @@ internal sealed class FailoverWorld
         RecordedMailboxes mailboxes = _mailboxes[node] = new RecordedMailboxes(host);
         var executor = new InProcessExecutor(mailboxes);
         Workload.RegisterOn(executor, node.Name);
+        executor.Register("count", CountAsync);
         string join = token.Length > 0 ? Nodes[0].Place.Address : "";
         node.Node = new SwarmNode(
             new SwarmNodeOptions

@@ -103,15 +103,28 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
             CertificateDigest = PemCertificates.GetDigest(certificate),
             RootDigest = ClusterAuthority.GetNewestRootDigest(cluster),
         };
-        await _writer.SubmitAsync("CreateClient", tx => ClientRecords.Create(tx, client, MaxClients), context.CancellationToken);
-        ClientsLog.Created(_logger, client.Name, client.Id, client.ReadOnly ? "read" : "read and change", client.ExpiresAt.ToTime());
-        return new CreateClientResponse
+        var created = new CreateClientResponse
         {
             Client = client,
             Certificate = certificate,
             RootCertificate = ClusterAuthority.GetClientRoots(cluster),
             Managers = { addresses },
         };
+        CreateClientResponse response = await _writer.SubmitAsync<CreateClientResponse>(
+            "CreateClient",
+            tx =>
+            {
+                CreateClientResponse first = Receipts.WriteOnce(tx, context, () =>
+                {
+                    ClientRecords.Create(tx, client, MaxClients);
+                    return created;
+                });
+                return _ => first;
+            },
+            context.CancellationToken
+        );
+        ClientsLog.Created(_logger, client.Name, client.Id, client.ReadOnly ? "read" : "read and change", client.ExpiresAt.ToTime());
+        return response;
     }
 
     public override async Task<ListClientsResponse> List(ListClientsRequest request, ServerCallContext context)
@@ -130,7 +143,9 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
             "RevokeClient",
             tx =>
             {
-                var revoked = new RevokeClientResponse { Client = ClientRecords.Revoke(tx, request.Client) };
+                RevokeClientResponse revoked = Receipts.WriteOnce(tx, context, () =>
+                    new RevokeClientResponse { Client = ClientRecords.Revoke(tx, request.Client) }
+                );
                 return _ => revoked;
             },
             context.CancellationToken

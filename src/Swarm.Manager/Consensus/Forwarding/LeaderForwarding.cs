@@ -27,10 +27,10 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         + "Make sure more than half of the managers are online.";
 
     /// <summary>The <see cref="SwarmException.Reason"/> of an error with the message <see cref="NoLeader"/>.</summary>
-    public const string NoLeaderReason = "no-leader";
+    public const string NoLeaderReason = RetryProtocol.NoLeaderReason;
 
     /// <summary>The <see cref="SwarmException.Reason"/> if the managers have lost their quorum. The message then says what to do.</summary>
-    public const string NoQuorumReason = "no-quorum";
+    public const string NoQuorumReason = RetryProtocol.NoQuorumReason;
 
     /// <summary>Says what to do if the missing managers cannot return.</summary>
     public const string HowToRecover =

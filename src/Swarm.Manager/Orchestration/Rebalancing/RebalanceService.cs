@@ -61,13 +61,13 @@ internal sealed class RebalanceService : Api.Ext.Rebalancing.RebalancingBase
     public override Task<RebalanceStatus> Stop(StopRebalanceRequest request, ServerCallContext context) =>
         WriteAsync("StopRebalance", context, static tx => RebalanceRequests.Stop(tx, "requested by a user"));
 
-    private Task<RebalanceStatus> WriteAsync(string name, ServerCallContext context, Func<IStoreTransaction, RebalanceStatus> write)
+    private Task<RebalanceStatus> WriteAsync(string name, ServerCallContext context, Action<IStoreTransaction> write)
     {
         return _writer.SubmitAsync<RebalanceStatus>(
             name,
             tx =>
             {
-                write(tx);
+                Receipts.WriteOnce(tx, context, () => write(tx));
                 return RebalanceRequests.Read;
             },
             context.CancellationToken
