@@ -8,6 +8,26 @@ namespace Swarm.Scheduler.Tests;
 public sealed class TaskPlacerTests
 {
     [Fact]
+    public void Place_CountAndNameOfOneKind_ClaimsThisNameAndAnotherOne()
+    {
+        NodeSet nodes = Make.Nodes(
+            Make.Node("a", with: n =>
+                n.Description.Resources.Generic.AddRange("u1 u2 u3 test".Split(' ').Select(static name => Make.Named("gpu", name)))
+            )
+        );
+        ClusterTask[] tasks =
+        [
+            .. Enumerable.Range(1, 2).Select(i => Make.Pending("t" + i, slot: (ulong)i, with: Make.Reserving(0, 0, ("gpu", 1)))),
+        ];
+        Array.ForEach(tasks, static t => t.Spec.Resources.Reservations.Generic.Add(Make.Named("gpu", "test")));
+
+        IReadOnlyList<PlacementDecision> decisions = new TaskPlacer(nodes).Place(tasks, Make.Now);
+
+        Assert.Equal([Make.Named("gpu", "test"), Make.Named("gpu", "u1")], decisions[0].Claims);
+        Assert.Equal("no suitable node (insufficient resources on 1 node: gpu=test (1 needed, none free))", decisions[1].Failure?.Text);
+    }
+
+    [Fact]
     public void Place_EqualNodes_SpreadsByServiceThenByAllThenById()
     {
         NodeSet nodes = Make.Nodes(Make.Node("a"), Make.Node("b"), Make.Node("c"));

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using System.Globalization;
+using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Scheduler;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -62,8 +64,36 @@ internal static class BackupCommands
                     $"{resumed}{restored.Restored} objects restored from cluster {from}, {restored.Present} already existed"
                 )
             );
+            await WarnAboutConstraintsAsync(run, restored.Backup);
         });
     }
+
+    // A restore does not create nodes, so their labels are lost.
+    private static async Task WarnAboutConstraintsAsync(Invocation run, BackupSummary backup)
+    {
+        IReadOnlyList<Node> nodes = await run.Client.Nodes.ListAsync(cancellationToken: run.Cancellation);
+        IReadOnlyList<Service> services = await run.Client.Services.ListAsync(cancellationToken: run.Cancellation);
+        foreach (Service service in services.OrderBy(static s => s.Spec.Annotations.Name, StringComparer.Ordinal))
+        {
+            string[] constraints = [.. service.Spec.Task?.Placement?.Constraints ?? []];
+            if (constraints.Length == 0 || nodes.Any(n => Meets(n, constraints)))
+            {
+                continue;
+            }
+
+            string[] former = [.. backup.Nodes.Where(n => Meets(n, constraints)).Select(Names.NodeName)];
+            string before = former.Length > 0 ? $" (in the backup: {string.Join(", ", former)})" : "";
+            string advice = constraints.Any(static c => c.Contains("node.labels.", StringComparison.OrdinalIgnoreCase))
+                ? "Labels of nodes are not restored. Set them with \"swarmctl node update NODE --label-add KEY=VALUE\""
+                : "Add such a node, or change the constraints";
+            await run.Cli.Error.WriteLineAsync(
+                $"Warning: service {service.Spec.Annotations.Name} waits for a node with {string.Join(" and ", constraints)}{before}. {advice}."
+            );
+        }
+    }
+
+    private static bool Meets(Node node, string[] constraints) =>
+        constraints.All(c => ConstraintExpression.TryParse(c, out ConstraintExpression? constraint, out _) && constraint.Matches(node));
 
     private static Argument<string> File() => new("file") { Description = "Path of the backup file" };
 
@@ -97,7 +127,7 @@ internal static class BackupCommands
 
         run.Output.WriteLine();
         var table = new TextTable(TextTable.ListGap, "Node ID", "Name", "Role", "Availability", "Labels");
-        foreach (Api.Objects.Node node in backup.Nodes)
+        foreach (Node node in backup.Nodes)
         {
             IEnumerable<KeyValuePair<string, string>> labels = node.Spec?.Annotations?.Labels ?? [];
             table.Add(

@@ -22,7 +22,7 @@ internal static class ExecCommand
     {
         Argument<string> id = new(ObjectNames.RunningTask + " ID")
         {
-            Description = "ID of the task. The first 4 characters of the ID are enough",
+            Description = "ID of the task (4 characters are enough), its name such as web.2, or a service for its first running task",
         };
         Argument<string[]> program = ExecArguments.Create();
         Option<bool> interactive = new("--interactive", "-i") { Description = "Pass on the standard input" };
@@ -36,7 +36,7 @@ internal static class ExecCommand
             StandardStreams streams = cli.OpenStreams();
             bool hasTerminal = run.Get(tty);
             Cli.Require(!hasTerminal || streams.HasTerminal, "the standard input is not a terminal. Leave out --tty (-t)");
-            ClusterTask task = await run.Client.Tasks.ResolveAsync(run.Get(id), run.Cancellation);
+            ClusterTask task = await FindTaskAsync(run, run.Get(id));
             var options = new ExecOptions
             {
                 Terminal = hasTerminal ? GetTerminalSize() : null,
@@ -47,6 +47,31 @@ internal static class ExecCommand
             await using TaskExec exec = await run.Client.Tasks.ExecAsync(task.Id, run.Get(program), options, run.Cancellation);
             return await ConnectAsync(run, exec, streams, run.Get(interactive), hasTerminal);
         });
+    }
+
+    // A name has priority over the beginning of an id.
+    private static async Task<ClusterTask> FindTaskAsync(Invocation run, string reference)
+    {
+        string[] parts = reference.Split('.', 2);
+        IReadOnlyList<Service> services = await run.Client.Services.ListAsync(new() { Names = { parts[0] } }, run.Cancellation);
+        ulong slot = 0;
+        if (services is not [var service] || (parts.Length > 1 && !ulong.TryParse(parts[1], out slot)))
+        {
+            return await run.Client.Tasks.ResolveAsync(reference, run.Cancellation);
+        }
+
+        IReadOnlyList<ClusterTask> tasks = await run.Client.Tasks.ListAsync(new() { ServiceIds = { service.Id } }, run.Cancellation);
+        return tasks
+            .Where(t =>
+                t.ObservedState() == TaskState.Running && t.DesiredState <= TaskState.Complete && (parts.Length == 1 || t.Slot == slot)
+            )
+            .OrderBy(static t => t.Slot)
+            .ThenBy(static t => t.Id, StringComparer.Ordinal)
+            .FirstOrDefault()
+            ?? throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"{reference} has no running task. \"swarmctl service why {parts[0]}\" shows the state of the service"
+            );
     }
 
     private static async Task<int> ConnectAsync(

@@ -171,7 +171,9 @@ internal static class WorkFields
             indent + " Generic",
             List(
                 resources.Generic.Select(static g =>
-                    $"{g.DiscreteResourceSpec?.Kind}={(g.DiscreteResourceSpec?.Value ?? 0).ToString(CultureInfo.InvariantCulture)}"
+                    g.NamedResourceSpec is { } named
+                        ? $"{named.Kind}={named.Value}"
+                        : $"{g.DiscreteResourceSpec?.Kind}={(g.DiscreteResourceSpec?.Value ?? 0).ToString(CultureInfo.InvariantCulture)}"
                 )
             )
         );

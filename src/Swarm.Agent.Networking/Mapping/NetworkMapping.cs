@@ -33,7 +33,8 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     private const int TunnelHeaders = 50;
     private const int MaxNameLength = 200;
     private const int MaxIdLength = 50;
-    private const int MinMtu = 1280;
+    private const int MinMtu = 576;
+    private const int MinIPv6Mtu = 1280;
     private const int MaxMtu = 65485;
 
     // Encryption and tunnels over IPv6 need more headers, but IPv6 packets must still have 1,280 bytes.
@@ -297,7 +298,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             ? requested
             : settings.LinkMtu;
         bool hasIPv6 = Subnets.Any(static s => s.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6);
-        return Math.Clamp(link - TunnelHeaders, hasIPv6 ? MinMtu + MaxMoreHeaders : MinMtu, MaxMtu);
+        return Math.Clamp(link - TunnelHeaders, hasIPv6 ? MinIPv6Mtu + MaxMoreHeaders : MinMtu, MaxMtu);
     }
 
     private IReadOnlyList<IPAddress> AddressesOf(LocalTask task) => task.Networks.First(n => n.Id == Id).Addresses;

@@ -5,6 +5,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Scheduler;
+using Swarm.Scheduler.Internal;
 
 namespace Swarm.Client;
 
@@ -141,9 +142,16 @@ internal sealed class NodeExplainer
         var texts = new List<string>();
         Compare("CPUs", needed.NanoCpus, node.FreeNanoCpus, Amounts.FormatCpus);
         Compare("of memory", needed.MemoryBytes, node.FreeMemoryBytes, Amounts.FormatBytes);
-        IEnumerable<IGrouping<string, long>> amountsByKind = needed
-            .Generic.Where(static g => g.DiscreteResourceSpec is not null)
-            .GroupBy(static g => g.DiscreteResourceSpec.Kind, static g => g.DiscreteResourceSpec.Value);
+        IEnumerable<IGrouping<string, long>> amountsByKind = needed.Generic.GroupBy(
+            static g => g.NamedResourceSpec?.Kind ?? g.DiscreteResourceSpec?.Kind ?? "",
+            static g => g.DiscreteResourceSpec?.Value ?? 1
+        );
+        texts.AddRange(
+            from resource in needed.Generic
+            let named = resource.NamedResourceSpec
+            where named is not null && !ResourceFilter.IsFree(node, named)
+            select $"{named.Kind}={named.Value} is missing or in use"
+        );
         foreach (IGrouping<string, long> kind in amountsByKind)
         {
             Compare(kind.Key, kind.Sum(), node.FreeGenericResource(kind.Key), static n => n.ToString(CultureInfo.InvariantCulture));

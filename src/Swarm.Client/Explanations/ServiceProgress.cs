@@ -75,7 +75,7 @@ public sealed record ServiceProgress(
         {
             reason = string.Create(CultureInfo.InvariantCulture, $"{completed} completed");
         }
-        else if (phase == ServicePhase.Converging && reason.Length == 0 && current < replicas)
+        else if (phase == ServicePhase.Converging && reason.Length == 0 && current == 0 && replicas > 0)
         {
             reason = OfWaitingUpdate(service);
         }

@@ -115,9 +115,9 @@ internal static class HostNetworksCheck
             yield return $"{at} its number is {network.Id}. Use a number from 1 to 16777215.";
         }
 
-        if (network.Mtu is < 1280 or > 65485)
+        if (network.Mtu is < 576 or > 65485)
         {
-            yield return $"{at} its MTU is {network.Mtu}. Use a value from 1280 to 65485.";
+            yield return $"{at} its MTU is {network.Mtu}. Use a value from 576 to 65485.";
         }
 
         if (network.Subnets.Any(static s => s.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6) && network.LinkMtuFor(host) < 1280)

@@ -25,7 +25,8 @@ namespace Swarm.Networking.Overlays;
 public sealed record OverlayNetwork(string Name, uint Id, IReadOnlyList<IPNetwork> Subnets, IReadOnlyList<IPAddress> BalancerAddresses)
 {
     /// <summary>
-    /// The MTU in bytes, 1,280 to 65,485. Default: 1,450. It must be at least 50 bytes smaller than the MTU between the hosts. Encrypted
+    /// The MTU in bytes, 576 to 65,485. IPv6 subnets need at least 1,280. Default: 1,450.
+    /// It must be at least 50 bytes smaller than the MTU between the hosts. Encrypted
     /// networks automatically use 26 bytes less. Networks between hosts with IPv6 addresses automatically use 20 bytes less.
     /// </summary>
     public int Mtu { get; init; } = 1450;

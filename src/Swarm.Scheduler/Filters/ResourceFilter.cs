@@ -19,6 +19,11 @@ public sealed class ResourceFilter : IFilterPlugin, IReservePlugin
     /// <inheritdoc/>
     public IReadOnlyList<QueueingHint> QueueingHints { get; } = [QueueingHint.ForNodes(NodeChangeKinds.Capacity)];
 
+    /// <summary>Checks whether a node has the generic resource with this name, and no task uses it.</summary>
+    public static bool IsFree(NodeInfo node, NamedGenericResource resource) =>
+        node.Node.Description?.Resources?.Generic.Any(r => resource.Equals(r.NamedResourceSpec)) == true
+        && !node.IsClaimed(resource.Kind, resource.Value);
+
     /// <inheritdoc/>
     public string? Filter(PlacementContext context, NodeInfo node)
     {
@@ -87,6 +92,18 @@ internal sealed class ResourceShortage(string name, Int128 needed, Func<NodeInfo
         foreach ((string kind, Int128 count) in TaskDemands.Generic(task))
         {
             resources.Add(new ResourceShortage(kind, count, n => n.FreeGenericResource(kind), static n => n.ToString()));
+        }
+
+        foreach (NamedGenericResource named in TaskDemands.Named(task))
+        {
+            resources.Add(
+                new ResourceShortage(
+                    $"{named.Kind}={named.Value}",
+                    1,
+                    n => ResourceFilter.IsFree(n, named) ? 1 : 0,
+                    static n => n.ToString()
+                )
+            );
         }
 
         return [.. resources];

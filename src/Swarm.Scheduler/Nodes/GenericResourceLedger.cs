@@ -51,8 +51,12 @@ internal sealed class GenericResourceLedger
         return free;
     }
 
-    /// <summary>Selects free resources for a task, in the order in which the node lists them.</summary>
-    public List<GenericResource> Choose(Resources? capacity, IReadOnlyList<(string Kind, Int128 Count)> demands)
+    /// <summary>Selects free resources for a task: first the requested names, then in the order in which the node lists them.</summary>
+    public List<GenericResource> Choose(
+        Resources? capacity,
+        IReadOnlyList<(string Kind, Int128 Count)> demands,
+        IEnumerable<NamedGenericResource> requested
+    )
     {
         var chosen = new List<GenericResource>();
         foreach ((string kind, Int128 count) in demands)
@@ -71,7 +75,8 @@ internal sealed class GenericResourceLedger
                 continue;
             }
 
-            foreach (string name in names.Where(n => !_names.ContainsKey((kind, n))).Take((int)Int128.Min(count, names.Count)))
+            IEnumerable<string> ordered = requested.Where(r => r.Kind == kind).Select(static r => r.Value).Union(names);
+            foreach (string name in ordered.Where(n => !_names.ContainsKey((kind, n))).Take((int)Int128.Min(count, names.Count)))
             {
                 chosen.Add(
                     new GenericResource

@@ -107,7 +107,9 @@ public sealed class NodeInfo
     internal int EndingTasksOf(string serviceId) => _endingByService?.GetValueOrDefault(serviceId) ?? 0;
 
     internal IReadOnlyList<GenericResource> ChooseGenericResources(ClusterTask task) =>
-        TaskDemands.Generic(task) is { Count: > 0 } demands ? _generic.Choose(Node.Description?.Resources, demands) : [];
+        TaskDemands.Generic(task) is { Count: > 0 } demands
+            ? _generic.Choose(Node.Description?.Resources, demands, TaskDemands.Named(task))
+            : [];
 
     internal void SetNode(Node node)
     {

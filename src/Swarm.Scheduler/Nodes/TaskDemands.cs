@@ -27,7 +27,11 @@ internal static class TaskDemands
         var demands = new List<(string Kind, Int128 Count)>(requested.Count);
         foreach (GenericResource resource in requested)
         {
-            if (resource.DiscreteResourceSpec is not { Value: > 0 } demand)
+            // A name is one unit of its kind.
+            DiscreteGenericResource? demand = resource.NamedResourceSpec is { } named
+                ? new() { Kind = named.Kind, Value = 1 }
+                : resource.DiscreteResourceSpec;
+            if (demand is not { Value: > 0 })
             {
                 continue;
             }
@@ -45,6 +49,12 @@ internal static class TaskDemands
 
         return demands;
     }
+
+    /// <summary>Gets the generic resources that the task reserves by their names.</summary>
+    public static IEnumerable<NamedGenericResource> Named(ClusterTask task) =>
+        task.Spec?.Resources?.Reservations?.Generic is { Count: > 0 } requested
+            ? requested.Select(static r => r.NamedResourceSpec).OfType<NamedGenericResource>()
+            : [];
 
     /// <summary>
     /// Gets the host ports that the task needs. They are in the allocated endpoint, or in the endpoint spec before allocation. Port 0 is

@@ -18,6 +18,13 @@ public sealed class DesiredNetworksTests
     private readonly DesiredNetworks _desired = new();
 
     [Fact]
+    public void Mtu_LinkOfAVpn_LeavesSpaceForTheTunnel() =>
+        Assert.Equal(
+            1230,
+            Assert.Single(_desired.Create(Content(BackNetwork()), Settings with { LinkMtu = 1280 }, [Own], []).Networks).Mtu
+        );
+
+    [Fact]
     public void Task_IsConnectedToItsNetworks_AndReachesTheOutsideThroughTheNetworkForPorts()
     {
         HostNetworks desired = Create(

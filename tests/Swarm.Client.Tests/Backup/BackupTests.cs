@@ -23,6 +23,25 @@ public sealed class BackupTests : IDisposable
 
     private string Path => System.IO.Path.Combine(_directory, "cluster.backup");
 
+    [Fact]
+    public async Task Restore_ServiceNeedsALostLabel_Warns()
+    {
+        await using TestManager from = await OldClusterAsync(1);
+        await using TestManager to = await NewClusterAsync();
+        await from.Client.Services.CreateAsync(ServiceBuilder.From(TestObjects.Spec("db")).Constraint("node.labels.rack==4"), Cancellation);
+        await from.Client.Backups.SaveAsync(Path, cancellationToken: Cancellation);
+        await to.WriteAsync(static tx => tx.All<Node>().ToList().ForEach(n => tx.Update(n.WithSpec(new()))));
+
+        Assert.Contains(
+            "service db waits for a node with node.labels.rack==4 (in the backup: host-1). Labels of nodes are not restored",
+            (await to.CtlAsync("restore", Path)).Error,
+            StringComparison.Ordinal
+        );
+
+        (await to.CtlAsync("node", "update", "node-of-new", "--label-add", "rack=4")).Succeeded();
+        Assert.DoesNotContain("service db ", (await to.CtlAsync("restore", Path)).Error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, true)]

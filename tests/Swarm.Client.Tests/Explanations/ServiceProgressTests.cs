@@ -8,6 +8,22 @@ namespace Swarm.Client.Tests;
 public sealed class ServiceProgressTests
 {
     [Fact]
+    public void Of_UpdateHasStartedAfterAJob_NoLongerWaitsForIt()
+    {
+        Service old = TestObjects.Service();
+        Service service = TestObjects.Service().WithSpecVersion(new ObjectVersion { Index = 6 });
+        service.Spec.Task.Container.Image = "new";
+        service.Spec.Annotations.Labels[StartOrder.Label] = "migrate" + StartOrder.CompletionSuffix;
+        ClusterTask second = TestObjects.Task("b", old, 2);
+
+        Assert.Equal(
+            "the update starts when migrate has completed",
+            ServiceProgress.Of(service, [TestObjects.Task("a", old), second]).Reason
+        );
+        Assert.Equal("", ServiceProgress.Of(service, [TestObjects.Task("a", service), second]).Reason);
+    }
+
+    [Fact]
     public void Of_AllRun_IsConverged()
     {
         Service service = TestObjects.Service();

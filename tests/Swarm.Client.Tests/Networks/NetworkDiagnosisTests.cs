@@ -165,7 +165,7 @@ public sealed class NetworkDiagnosisTests
     public void Create_OnlySmallPacketsArrive_SuggestsNoNewNetworks()
     {
         NetworkProblem problem = Assert.Single(
-            Diagnose(Create(2), node => node == 1 ? [$"address {TaskAddress(2)} 1272 larger packets are lost"] : []).Problems
+            Diagnose(Create(2), node => node == 1 ? [$"address {TaskAddress(2)} 568 larger packets are lost"] : []).Problems
         );
 
         Assert.Equal("allow larger packets on these links", problem.Advice);

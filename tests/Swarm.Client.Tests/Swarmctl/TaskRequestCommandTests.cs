@@ -35,6 +35,22 @@ public sealed class TaskRequestCommandTests
     );
 
     [Theory]
+    [InlineData("web", "t1")]
+    [InlineData("web.2", "t3")]
+    [InlineData("web.3", null)]
+    public async Task Exec_NameOfAServiceOrSlot_UsesARunningTask(string name, string? task)
+    {
+        await using TestManager manager = await StartAsync();
+        await manager.PutAsync(TestObjects.Ended(TestObjects.Task("t0", TestObjects.Service(), slot: 2), 10));
+        await manager.PutAsync(TestObjects.Task("t3", TestObjects.Service(), slot: 2));
+
+        CtlResult result = await manager.CtlAsync("task", "exec", name, "cat");
+
+        Assert.Equal(task, _execs.Program?.TaskId);
+        Assert.Equal(task is null, result.Error.Contains("has no running task", StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData("task", "exec", "-i", "t1", "cat", "-n", "--help")]
     [InlineData("task", "exec", "-i", "t1", "--", "cat", "-n", "--help")]
     [InlineData("task", "exec", "--interactive", "--", "t1", "cat", "-n", "--help")]

@@ -202,12 +202,12 @@ public sealed class NetworkSpecRuleTests
         SpecRules.NetworkReserved.Rejects(() => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Reserved = { ["nas"] = address } }));
 
     [Theory]
-    [InlineData("1280")]
+    [InlineData("626")]
     [InlineData("65485")]
     public void NetworkMtu_Accepted(string mtu) => Check(n => n.DriverConfig = WithMtu(mtu));
 
     [Theory]
-    [InlineData("1279")]
+    [InlineData("625")]
     [InlineData("65486")]
     [InlineData("-1")]
     [InlineData("")]

@@ -45,12 +45,12 @@ public sealed class TaskSpecRuleTests
 
     [Fact]
     public void GenericResource_Accepted() =>
-        Specs.Check(static s => s.Task.Resources = Generic(Count("gpu", 2), Count("ssd", 1), Count("gpu", 1)));
+        Specs.Check(static s => s.Task.Resources = Generic(Count("gpu", 2), Count("ssd", 1), Count("gpu", 1), Named("gpu", "test")));
 
     [Fact]
     public void GenericResource_Rejected()
     {
-        SpecRules.GenericResource.Rejects(static () => Specs.Check(static s => s.Task.Resources = Generic(Named("gpu", "uuid1"))));
+        SpecRules.GenericResource.Rejects(static () => Specs.Check(static s => s.Task.Resources = Generic(Named("gpu", ""))));
         SpecRules.GenericResource.Rejects(() => Specs.Check(static s => s.Task.Resources = Generic(Count("gpu", 0))));
     }
 

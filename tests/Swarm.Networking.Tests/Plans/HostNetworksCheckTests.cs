@@ -47,7 +47,7 @@ public sealed class HostNetworksCheckTests
             { "needs its own network namespace", With(Back with { Endpoints = [Task with { Namespace = "swarm:x" }] }) },
             { "needs its own network namespace", With(Back with { Endpoints = [Task with { Namespace = "" }] }) },
             { "its number is 16777216", With(Back with { Id = 1 << 24 }) },
-            { "its MTU is 1279", With(Back with { Mtu = 1279 }) },
+            { "its MTU is 575", With(Back with { Mtu = 575 }) },
             { "one IPv4 range, one IPv6 range", With(Back with { Subnets = [] }) },
             { "the balancer of this host needs one address", With(Back with { BalancerAddresses = [] }) },
             {

@@ -11,7 +11,7 @@ internal static class PathDiagnosis
 {
     // The option of a network sets the size of packets between nodes. Packets of tasks are smaller, but never limited to less than this.
     private const int TunnelHeaders = 50;
-    private const int MinTaskMtu = 1280;
+    private const int MinTaskMtu = 576;
 
     /// <summary>Finds the problems.</summary>
     /// <param name="state">The state of the cluster at the start of the check.</param>

@@ -125,7 +125,7 @@ public sealed class NetworkBuilder
     public NetworkBuilder Encrypted() => Option(NetworkObjects.EncryptedOption, "");
 
     /// <summary>Sets the size of the largest packet.</summary>
-    /// <param name="bytes">The MTU, from 1280 to 65485 bytes. Default: what fits on the link between the nodes.</param>
+    /// <param name="bytes">The MTU, from 626 to 65485 bytes. Default: what fits on the link between the nodes.</param>
     /// <returns>This builder.</returns>
     public NetworkBuilder Mtu(int bytes) => Option(NetworkObjects.MtuOption, bytes.ToString(CultureInfo.InvariantCulture));
 

@@ -11,7 +11,9 @@ namespace Swarm.Core;
 internal static class NetworkSpecValidator
 {
     // The limits of IPv6, and of a tunnel packet with its headers.
-    private const int MinMtu = 1280;
+
+    // The 576 bytes that each IPv4 host must accept (RFC 791), and the headers of the tunnel.
+    private const int MinMtu = 626;
     private const int MaxMtu = 65_485;
     private const int MaxIpv6SubnetSize = 125;
 

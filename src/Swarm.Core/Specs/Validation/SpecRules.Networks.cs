@@ -99,7 +99,7 @@ public static partial class SpecRules
         "subnet {0} does not contain the reserved address {1}"
     );
 
-    /// <summary>The MTU is from 1280 to 65485 bytes. Arguments: the driver option, its value, the lowest and the highest MTU.</summary>
+    /// <summary>The MTU is from 626 to 65485 bytes. Arguments: the driver option, its value, the lowest and the highest MTU.</summary>
     public static readonly SpecRule NetworkMtu = new(
         "network-mtu",
         InvalidArgument,

@@ -22,7 +22,7 @@ public static partial class SpecRules
     /// <summary>A memory limit or reservation is at least 4 MiB. Arguments: the number of bytes.</summary>
     public static readonly SpecRule MemoryFloor = new("memory-floor", InvalidArgument, "invalid memory value {0}: Must be at least 4MiB");
 
-    /// <summary>A generic resource has a count of at least 1. Arguments: the kind.</summary>
+    /// <summary>A generic resource has a name, or a count of at least 1. Arguments: the kind.</summary>
     public static readonly SpecRule GenericResource = new(
         "generic-resource",
         InvalidArgument,

@@ -76,7 +76,7 @@ internal static class TaskSpecValidator
         {
             DiscreteGenericResource? count = resource.DiscreteResourceSpec;
             SpecRules.GenericResource.Require(
-                count is { Kind.Length: > 0, Value: >= 1 },
+                count is { Kind.Length: > 0, Value: >= 1 } || resource.NamedResourceSpec is { Kind.Length: > 0, Value.Length: > 0 },
                 count?.Kind ?? resource.NamedResourceSpec?.Kind ?? "(none)"
             );
         }
