@@ -12,6 +12,9 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class StatusMarkers
 {
+    /// <summary>The message of a completed rollback after a restore. No update has failed in the new cluster.</summary>
+    public const string RolledBackBeforeBackup = "rollback completed before the backup";
+
     /// <summary>The status message of a node whose host is stopping or has stopped.</summary>
     public const string NodeStopping = "the host is stopping";
 

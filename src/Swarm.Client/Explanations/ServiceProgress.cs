@@ -91,7 +91,7 @@ public sealed record ServiceProgress(
     )
     {
         // A rollback that a user requested keeps the other spec as the previous spec. An automatic rollback has none.
-        bool isAutomatic = service.PreviousSpec is null;
+        bool isAutomatic = service.PreviousSpec is null && service.UpdateStatus?.Message != StatusMarkers.RolledBackBeforeBackup;
         State update = service.UpdateStatus?.State ?? State.Unknown;
         switch (update)
         {

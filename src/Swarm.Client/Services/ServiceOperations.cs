@@ -145,6 +145,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <summary>
     /// Changes a service, unless it already has the new spec. Managers store the spec before each update for a rollback. An update without a
     /// change would replace it. Jobs and paused updates are always updated: as in Docker, this starts them again.
+    /// After an automatic rollback, the same spec is written, too. This removes the status of the failed update.
     /// </summary>
     /// <param name="service">The service as stored.</param>
     /// <param name="change">Changes the spec in place, which a <see cref="ServiceBuilder"/> does not. It can be called more than once.</param>
@@ -163,7 +164,8 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         change(desired);
         bool isPaused =
             service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
-        if (desired.Equals(service.Spec) && !service.IsJob() && !isPaused)
+        bool isRolledBack = service is { PreviousSpec: null, UpdateStatus.State: UpdateStatus.Types.UpdateState.RollbackCompleted };
+        if (desired.Equals(service.Spec) && !service.IsJob() && !isPaused && !isRolledBack)
         {
             return false;
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 
@@ -156,7 +157,13 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
                 stored => StackPlan.Complete(spec, stored, deployed),
                 cancellationToken
             ),
-            _ => new ServiceHandle(client.Services, deployed.FindService(change.Name)!),
+            _ => await KeepAsync(deployed.FindService(change.Name)!, cancellationToken),
         };
     }
+
+    // After an automatic rollback, the file confirms the restored spec. The same spec restarts no task, but removes the failed status.
+    private async Task<ServiceHandle> KeepAsync(Service service, CancellationToken cancellationToken) =>
+        service is { PreviousSpec: null, UpdateStatus.State: UpdateStatus.Types.UpdateState.RollbackCompleted }
+            ? await client.Services.UpdateAsync(service.Id, static stored => stored, cancellationToken)
+            : new ServiceHandle(client.Services, service);
 }

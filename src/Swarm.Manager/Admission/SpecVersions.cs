@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -91,6 +92,11 @@ internal static class SpecVersions
         Service restored = service.WithSpecVersion(new ObjectVersion { Index = index });
         restored.PreviousSpecVersion = service.PreviousSpec is null ? null : new ObjectVersion { Index = index - 1 };
         restored.JobStatus = null;
+        if (service.UpdateStatus is { State: UpdateStatus.Types.UpdateState.RollbackCompleted } status)
+        {
+            restored.UpdateStatus = status.WithMessage(StatusMarkers.RolledBackBeforeBackup);
+        }
+
         if (service.IsJob())
         {
             restored.JobStatus = JobRuns.CreateWaiting(JobRuns.HasStarted(service) ? 0 : service.GetRun());

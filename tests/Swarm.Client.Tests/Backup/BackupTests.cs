@@ -24,6 +24,22 @@ public sealed class BackupTests : IDisposable
     private string Path => System.IO.Path.Combine(_directory, "cluster.backup");
 
     [Fact]
+    public async Task Restore_ServiceThatWasRolledBack_HasNoFailedUpdate()
+    {
+        await using TestManager from = await OldClusterAsync(1);
+        await using TestManager to = await NewClusterAsync();
+        await from.PutAsync(
+            TestObjects.Service(0).WithUpdateStatus(new() { State = Api.UpdateStatus.Types.UpdateState.RollbackCompleted })
+        );
+        await from.Client.Backups.SaveAsync(Path, cancellationToken: Cancellation);
+
+        await to.Client.Backups.RestoreAsync(Path, cancellationToken: Cancellation);
+
+        Assert.Equal(ServicePhase.RolledBack, (await from.Client.Services.GetProgressAsync("web", Cancellation)).Phase);
+        Assert.Equal(ServicePhase.Converged, (await to.Client.Services.GetProgressAsync("web", Cancellation)).Phase);
+    }
+
+    [Fact]
     public async Task Restore_ServiceNeedsALostLabel_Warns()
     {
         await using TestManager from = await OldClusterAsync(1);

@@ -148,8 +148,10 @@ public sealed class StackCommandTests : IDisposable
     }
 
     // The cluster matches the file, although the last change of the service has failed.
-    [Fact]
-    public async Task Deploy_UnchangedServiceAfterARollback_Succeeds()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Deploy_UnchangedServiceAfterARollback_RemovesTheFailure(bool usesFile)
     {
         await using TestManager manager = await TestManager.StartAsync();
         string path = Write("c.yml", "services: { web: { image: nginx, deploy: { replicas: 0 } } }");
@@ -158,9 +160,11 @@ public sealed class StackCommandTests : IDisposable
         web.UpdateStatus = new UpdateStatus { State = UpdateStatus.Types.UpdateState.RollbackCompleted, Message = "rollback completed" };
         await manager.Writer.SubmitAsync("test", tx => tx.Update(web), TestContext.Current.CancellationToken);
 
-        CtlResult updated = await manager.CtlAsync("service", "update", "st_web", "--replicas", "0", "--wait");
-        Assert.Contains("was rolled back", updated.Error, StringComparison.Ordinal);
-        (await manager.CtlAsync("stack", "deploy", "-c", path, "--wait", "st")).Succeeded();
+        string[] command = usesFile ? ["stack", "deploy", "-c", path, "st"] : ["service", "update", "st_web", "--replicas", "0"];
+        (await manager.CtlAsync([.. command, "--wait"])).Succeeded();
+
+        Service after = manager.Writer.Committed.Get<Service>(web.Id)!;
+        Assert.Equal((ServicePhase.Converged, web.Spec.Task), (ServiceProgress.Of(after, []).Phase, after.Spec.Task));
     }
 
     [Fact]
