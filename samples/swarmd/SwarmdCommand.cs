@@ -9,6 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Options;
+using Swarm.Agent;
 using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Runtime;
@@ -353,6 +354,7 @@ internal static partial class SwarmdCommand
 
         Action<SwarmNodeOptions> configureCluster = ClusterFlags.Read(parsed, isLeaving);
         string unlockKey = UnlockKeyFlags.Read(parsed);
+        host.Services.Configure<SwarmAgentOptions>(static agent => agent.MeasuresMachine = true);
         ISwarmBuilder builder = host.Services.AddSwarmNode(node =>
         {
             node.StateDirectory = stateDirectory;

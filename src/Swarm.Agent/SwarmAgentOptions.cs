@@ -52,6 +52,10 @@ public sealed class SwarmAgentOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyList<Swarm.Agent.Internal.ApplicationMetric> Metrics { get; set; } = [];
 
+    /// <summary>True to report the CPU and memory use of the complete machine, in addition to the tasks. Works only on Linux.</summary>
+    /// <value>Default: false. <c>swarmd</c> switches it on.</value>
+    public bool MeasuresMachine { get; set; }
+
     /// <summary>The storage plugins of this machine. The caller owns them, and disposes them after the agent.</summary>
     /// <value>Default: null. Then the node gets no tasks with cluster volumes.</value>
     /// <remarks>Only for other Swarm packages.</remarks>

@@ -33,7 +33,8 @@ internal static class AttemptExplainer
             }
             else
             {
-                attempts.Add(new SlotAttempt(slot[i].Id, text, slot[i].Status?.Timestamp.ToTime(), 1));
+                bool hasFailed = slot[i].ObservedState() is TaskState.Failed or TaskState.Rejected or TaskState.Orphaned;
+                attempts.Add(new SlotAttempt(slot[i].Id, text, slot[i].Status?.Timestamp.ToTime(), 1) { HasFailed = hasFailed });
             }
         }
 

@@ -109,4 +109,5 @@ internal sealed record Obstacle(string Node, string Name, string Text);
 /// <param name="Text">How the task ended, and where. Example: "failed on node-1: exit code 3".</param>
 /// <param name="At">The time when it ended. Null if it is unknown.</param>
 /// <param name="Count">The number of tasks.</param>
-internal sealed record Attempt(string Task, string Text, DateTimeOffset? At, int Count);
+/// <param name="HasFailed">True if the task failed, was rejected or was lost.</param>
+internal sealed record Attempt(string Task, string Text, DateTimeOffset? At, int Count, bool HasFailed);

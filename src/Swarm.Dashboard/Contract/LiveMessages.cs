@@ -98,6 +98,12 @@ internal sealed record ServiceRow(string Id, string Name, string Mode, string Wo
 
     /// <summary>Gets the published ports, for example <c>8080→80/tcp</c>. Null if there are none.</summary>
     public string? Ports { get; init; }
+
+    /// <summary>Gets the host names of the service in the gateway, separated by a comma and a space. Null if there are none.</summary>
+    public string? Hosts { get; init; }
+
+    /// <summary>Gets whether autoscaling has stopped all tasks, and starts one again on demand.</summary>
+    public bool IsSleeping { get; init; }
 }
 
 /// <summary>
@@ -135,7 +141,7 @@ internal sealed record TaskRow(string Id, string State)
 }
 
 /// <summary>The event <c>usage</c> of the live stream. It contains all nodes and services whose use is known.</summary>
-/// <param name="Nodes">The use of each node by its tasks.</param>
+/// <param name="Nodes">The use of each node: of its complete machine if it measures this, otherwise of its tasks.</param>
 /// <param name="Services">The use of each service.</param>
 internal sealed record UsageState(IReadOnlyList<UsageRow> Nodes, IReadOnlyList<UsageRow> Services);
 

@@ -56,7 +56,7 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
             Texts.Of(slot.Condition),
             slot.Summary,
             [.. slot.Obstacles.Select(Create)],
-            [.. slot.Attempts.Select(static a => new Attempt(a.TaskId, a.Text, a.At, a.Count))]
+            [.. slot.Attempts.Select(static a => new Attempt(a.TaskId, a.Text, a.At, a.Count, a.HasFailed))]
         )
         {
             Since = slot.Since,

@@ -200,7 +200,7 @@ internal sealed class LiveFollower(SwarmClient client, LiveState state, TimeProv
             {
                 await foreach (UsageReport report in Client.Tasks.ReadUsageAsync(cancellationToken: stop))
                 {
-                    state.SetUsage(report.Tasks);
+                    state.SetUsage(report.Tasks, report.Machines);
                 }
             }
             catch (Exception)

@@ -113,13 +113,13 @@ internal sealed class LiveState
         }
     }
 
-    /// <summary>Sets the last measurement of all tasks.</summary>
-    public void SetUsage(IReadOnlyList<TaskUsage> tasks)
+    /// <summary>Sets the last measurement of all tasks and machines.</summary>
+    public void SetUsage(IReadOnlyList<TaskUsage> tasks, params IReadOnlyList<TaskUsage> machines)
     {
-        UsageState usage = UsageRows.Create(tasks);
+        UsageState usage = UsageRows.Create(tasks, machines);
         lock (_lock)
         {
-            if (tasks.Count > 0 || _taskUsage.Count > 0)
+            if (usage.Nodes.Count > 0 || _usage is { Nodes.Count: > 0 })
             {
                 _usage = usage;
                 _taskUsage = tasks;

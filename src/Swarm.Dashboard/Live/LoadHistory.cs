@@ -4,10 +4,11 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Dashboard.Contract;
+using Swarm.Dashboard.Rows;
 
 namespace Swarm.Dashboard.Live;
 
-/// <summary>The use of CPUs and memory by all tasks during the last day. It is only in memory. Thread-safe.</summary>
+/// <summary>The use of CPUs and memory on all nodes during the last day. It is only in memory. Thread-safe.</summary>
 internal sealed class LoadHistory
 {
     /// <summary>The time between two measurements.</summary>
@@ -56,7 +57,7 @@ internal sealed class LoadHistory
                 && !missing.Contains(n.Id)
             )
             .ToDictionary(static n => n.Id, static n => n.Description.Resources, StringComparer.Ordinal);
-        TaskUsage[] tasks = [.. report.Tasks.Where(t => measured.ContainsKey(t.NodeId))];
+        TaskUsage[] tasks = [.. UsageRows.OfNodes(report.Tasks, report.Machines).Where(t => measured.ContainsKey(t.NodeId))];
         if (measured.Count == 0)
         {
             return;
@@ -68,7 +69,7 @@ internal sealed class LoadHistory
             TimeSpan passed = now - _measuredAt;
             bool isNext = passed >= Interval / 2 && passed <= Step;
             double cpus = tasks.Sum(t =>
-                isNext && _cpuTimes.TryGetValue(t.TaskId, out TimeSpan before) && TimeOf(t) >= before
+                isNext && _cpuTimes.TryGetValue(KeyOf(t), out TimeSpan before) && TimeOf(t) >= before
                     ? (TimeOf(t) - before) / passed * NanoCpus
                     : t.NanoCpus
             );
@@ -84,7 +85,7 @@ internal sealed class LoadHistory
                 _samples.Dequeue();
             }
 
-            _cpuTimes = tasks.DistinctBy(static t => t.TaskId).ToDictionary(static t => t.TaskId, TimeOf, StringComparer.Ordinal);
+            _cpuTimes = tasks.DistinctBy(KeyOf).ToDictionary(KeyOf, TimeOf, StringComparer.Ordinal);
             _measuredAt = now;
         }
     }
@@ -109,15 +110,18 @@ internal sealed class LoadHistory
         }
     }
 
+    private static string KeyOf(TaskUsage usage) => usage.NodeId + usage.TaskId;
+
     private static TimeSpan TimeOf(TaskUsage task) => task.CpuTime?.ToTimeSpan() ?? TimeSpan.Zero;
 
     private async Task MeasureAsync(SwarmClient client, TimeProvider time, CancellationToken cancel)
     {
-        UsageReport report = await client.Tasks.ReadUsageAsync(cancellationToken: cancel).FirstAsync(cancel);
+        // The first report does not wait for nodes without tasks.
+        UsageReport report = await client.Tasks.ReadUsageAsync(cancellationToken: cancel).Take(2).LastAsync(cancel);
 
         // Nobody can measure tasks inside applications. If only such tasks run, the load is unknown.
         if (
-            report.Tasks.Count > 0
+            report.Tasks.Count + report.Machines.Count > 0
             || !(await client.Tasks.ListAsync(new() { DesiredStates = { TaskState.Running } }, cancel)).Any(static t =>
                 t.Status?.State == TaskState.Running
             )

@@ -5,6 +5,7 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
@@ -37,6 +38,10 @@ internal static class ServiceRows
                     ? Texts.OrNull(stack)
                     : null,
             Ports = Texts.OrNull(string.Join(", ", PortsOf(service).Select(Describe))),
+            Hosts = LabelReader.TryRead(service, out PublishedService? published, out _)
+                ? Texts.OrNull(string.Join(", ", published.GetHosts()))
+                : null,
+            IsSleeping = progress.Desired == 0 && ScaledReplicas.FindRange(service.Spec) is { Min: 0 },
         };
     }
 

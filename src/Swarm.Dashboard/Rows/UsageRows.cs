@@ -10,8 +10,18 @@ internal static class UsageRows
     private const double NanoCpus = 1_000_000_000;
 
     /// <summary>Creates the rows of all nodes and services.</summary>
-    public static UsageState Create(IReadOnlyList<TaskUsage> tasks) =>
-        new(Sum(tasks, static t => t.NodeId), Sum(tasks.Where(static t => t.ServiceId.Length > 0), static t => t.ServiceId));
+    public static UsageState Create(IReadOnlyList<TaskUsage> tasks, IReadOnlyList<TaskUsage> machines) =>
+        new(
+            Sum(OfNodes(tasks, machines), static t => t.NodeId),
+            Sum(tasks.Where(static t => t.ServiceId.Length > 0), static t => t.ServiceId)
+        );
+
+    /// <summary>Selects the measurements that count for each node: its machine if it is measured, otherwise its tasks.</summary>
+    public static IEnumerable<TaskUsage> OfNodes(IReadOnlyList<TaskUsage> tasks, IReadOnlyList<TaskUsage> machines)
+    {
+        HashSet<string> measured = [.. machines.Select(static m => m.NodeId)];
+        return machines.Concat(tasks.Where(t => !measured.Contains(t.NodeId)));
+    }
 
     public static UsageRow Create(TaskUsage task) => Create(task.TaskId, task.NanoCpus, task.MemoryBytes);
 

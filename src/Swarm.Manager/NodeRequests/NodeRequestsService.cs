@@ -80,7 +80,7 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
         return await _runner.Mailbox.InvokeAsync(() =>
             _runner.Step(now =>
             {
-                _machine.ReportUsage(nodeId, request.Tasks, now);
+                _machine.ReportUsage(nodeId, request.Tasks, now, request.Machine);
                 return new ReportUsageResponse();
             })
         );

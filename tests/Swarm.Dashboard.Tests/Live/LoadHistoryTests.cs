@@ -18,6 +18,22 @@ public sealed class LoadHistoryTests
     private readonly LoadHistory _history = new();
 
     [Fact]
+    public void Load_OfAMeasuredMachine_ReplacesItsTasks()
+    {
+        static TaskUsage Use(string task, string node, long cpus) =>
+            new()
+            {
+                TaskId = task,
+                NodeId = node,
+                NanoCpus = cpus * 1_000_000_000,
+            };
+
+        _history.Add(At(0), new UsageReport { Tasks = { Use("a", "n1", 1), Use("b", "n2", 1) }, Machines = { Use("", "n1", 2) } }, Nodes);
+
+        Assert.Equal(0.75, Assert.Single(_history.Read(At(1))).Cpus);
+    }
+
+    [Fact]
     public void Load_BetweenTwoMeasurements_ComesFromTheProcessorTime()
     {
         Add(0, seconds: 0);

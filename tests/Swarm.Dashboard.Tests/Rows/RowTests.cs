@@ -4,6 +4,8 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
+using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
 using Swarm.Dashboard.Tests.Support;
@@ -13,6 +15,20 @@ namespace Swarm.Dashboard.Tests.Rows;
 public sealed class RowTests
 {
     private readonly Service _service = Samples.Service("web", 2);
+
+    [Fact]
+    public void Service_AtZero_SleepsOnlyWithAutoscaling()
+    {
+        Service service = Samples.Service("web", 0);
+        Assert.False(ServiceRows.Create(service, []).IsSleeping);
+
+        service.Spec.Annotations.Labels[ScaledReplicas.RangeLabel] = "0..3";
+        service.Spec.Annotations.Labels[GatewayLabels.Host] = "a.test,b.test";
+        service.Spec.Annotations.Labels[GatewayLabels.Port] = "80";
+        ServiceRow row = ServiceRows.Create(service.WithSpec(ScaledReplicas.WithChosen(service.Spec, 0)), []);
+
+        Assert.Equal((true, "a.test, b.test"), (row.IsSleeping, row.Hosts));
+    }
 
     [Fact]
     public void Task_WithAReplacement_HasNoRowAfterItsEnd()
@@ -168,7 +184,7 @@ public sealed class RowTests
             },
         ];
 
-        UsageState usage = UsageRows.Create(tasks);
+        UsageState usage = UsageRows.Create(tasks, []);
 
         Assert.Equal([new UsageRow("n1", 1.5, 10), new UsageRow("n2", 0.5, 50)], usage.Nodes);
         Assert.Equal([new UsageRow("web", 1.75, 30)], usage.Services);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Cluster } from '/page/scripts/model/cluster.js';
-import { findNotices, findStacks, healthOf, splitAtGaps, summarize } from '/page/scripts/model/summary.js';
-import { needsExplanation, nodeState, progressText, serviceState, taskState } from '/page/scripts/model/states.js';
+import { chartTime, findNotices, findStacks, healthOf, splitAtGaps, summarize } from '/page/scripts/model/summary.js';
+import { findRecentFailures, needsExplanation, nodeState, progressText, serviceState, taskState } from '/page/scripts/model/states.js';
 import { equal } from './equal.js';
 
 function create(nodes, services) {
@@ -19,6 +19,22 @@ function create(nodes, services) {
 const names = (cluster) => findNotices(cluster).map((notice) => `${notice.kind} ${notice.name}: ${notice.text}`);
 
 export default {
+  'distinguishes a sleeping service from a stopped one'() {
+    const cluster = create([], [{ isSleeping: true, stack: 'a' }, { stack: 'a' }, { desired: 1, running: 1, stack: 'a' }]);
+    equal(['sleeping', 'no tasks', 'running'], [...cluster.services.values()].map((service) => serviceState(service).text));
+    equal('running', findStacks(cluster)[0].state.text);
+  },
+
+  'finds the recent crash of a task that runs again'() {
+    const attempt = (task, minutes, hasFailed) => ({ task, hasFailed, at: new Date(Date.now() - minutes * 60_000).toISOString() });
+    const attempts = [attempt('update', 1, false), attempt('crash', 2, true), attempt('old', 2000, true)];
+    equal(['crash'], findRecentFailures([{ condition: 'running', attempts }, { condition: 'crashLoop', attempts }]).map(({ task }) => task));
+  },
+
+  'fits the chart to the age of the cluster'() {
+    equal([10, 120, 1440], [3, 61, 1444].map((minutes) => chartTime([{ at: 0 }], minutes * 60_000) / 60_000));
+  },
+
   'shows a crash loop also while its task runs'() {
     const cluster = create([{}], [{ desired: 1, running: 1 }]);
     const add = (task) => cluster.applyState({ isComplete: false, removed: [], nodes: [], services: [], tasks: [{ id: 't1', service: 's0', node: 'n0', slot: 1, ...task }] });

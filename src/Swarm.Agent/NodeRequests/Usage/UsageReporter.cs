@@ -52,15 +52,17 @@ internal sealed partial class UsageReporter(
     private async Task RunAsync(SessionConnection connection, TimeSpan interval, CancellationToken end)
     {
         var rates = new UsageRates();
+        var machine = new UsageRates();
         try
         {
             _ = rates.Update(await MeasureAsync(getRunning(), end));
+            _ = MeasureMachine(machine);
             for (TimeSpan wait = FirstInterval; ; wait = interval)
             {
                 await Task.Delay(wait, mailbox.Time, end);
                 List<TaskUsage> usages = rates.Update(await MeasureAsync(getRunning(), end));
                 end.ThrowIfCancellationRequested();
-                await ReportAsync(connection, usages);
+                await ReportAsync(connection, usages, MeasureMachine(machine));
             }
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
@@ -69,13 +71,18 @@ internal sealed partial class UsageReporter(
         }
     }
 
-    private async Task ReportAsync(SessionConnection connection, List<TaskUsage> usages)
+    private TaskUsage? MeasureMachine(UsageRates rates) =>
+        options.MeasuresMachine && MachineUsage.Measure() is { } value
+            ? rates.Update(new() { [""] = (value, _clock.Now) }).FirstOrDefault()
+            : null;
+
+    private async Task ReportAsync(SessionConnection connection, List<TaskUsage> usages, TaskUsage? machine)
     {
         DateTime deadline = (mailbox.Time.GetUtcNow() + options.RpcTimeout).UtcDateTime;
         try
         {
             await connection.Requests.ReportUsageAsync(
-                new ReportUsageRequest { Tasks = { usages } },
+                new ReportUsageRequest { Tasks = { usages }, Machine = machine },
                 deadline: deadline,
                 cancellationToken: connection.Closed
             );

@@ -14,7 +14,7 @@ internal sealed partial class NodeRequestsMachine
     private readonly SortedDictionary<long, UsageReader> _usageReaders = [];
 
     // The last report of each node, with the time when it arrived.
-    private readonly SortedDictionary<string, (DateTimeOffset At, IReadOnlyList<TaskUsage> Tasks)> _measurements = new(
+    private readonly SortedDictionary<string, (DateTimeOffset At, IReadOnlyList<TaskUsage> Tasks, TaskUsage? Machine)> _measurements = new(
         StringComparer.Ordinal
     );
 
@@ -60,8 +60,9 @@ internal sealed partial class NodeRequestsMachine
     /// <param name="nodeId">The node id in the caller's certificate.</param>
     /// <param name="tasks">The measurements.</param>
     /// <param name="now">The current time.</param>
+    /// <param name="machine">The use of the complete machine. Null if it is unknown.</param>
     /// <exception cref="SwarmException">This manager is not the leader.</exception>
-    public void ReportUsage(string nodeId, IEnumerable<TaskUsage> tasks, DateTimeOffset now)
+    public void ReportUsage(string nodeId, IEnumerable<TaskUsage> tasks, DateTimeOffset now, TaskUsage? machine = null)
     {
         IStoreReader view = _view ?? throw NotLeading;
         if (_usageReaders.Count == 0)
@@ -81,7 +82,14 @@ internal sealed partial class NodeRequestsMachine
             }
         }
 
-        _measurements[nodeId] = (now, known);
+        if (machine is not null)
+        {
+            machine.NodeId = nodeId;
+            machine.TaskId = "";
+            machine.ServiceId = "";
+        }
+
+        _measurements[nodeId] = (now, known, machine);
         SendFirstReports(now);
     }
 
@@ -164,6 +172,7 @@ internal sealed partial class NodeRequestsMachine
                 .Where(reader.Matches)
                 .OrderBy(static usage => usage.TaskId, StringComparer.Ordinal)
         );
+        report.Machines.AddRange(_measurements.Values.Select(static m => m.Machine).OfType<TaskUsage>().Where(reader.Matches));
         report.MissingNodeIds.AddRange(_view!.All<Node>().Where(node => IsMissing(node, reader)).Select(static node => node.Id));
         return report;
     }

@@ -42,6 +42,14 @@ export const needsExplanation = (slot) => !calmConditions.has(slot.condition) &&
 const startsAsUsual = (slot) => (slot.condition === 'waiting' || slot.condition === 'starting')
   && slot.obstacles.length === 0 && !slot.advice && Date.now() - new Date(slot.since) < usualStartTime;
 
+const day = 24 * 3_600_000;
+
+/** Finds the failures of the last day in slots that work again, newest first. The explanations of the other slots contain their failures. */
+export const findRecentFailures = (slots) => slots.filter((slot) => !needsExplanation(slot))
+  .flatMap(({ name, attempts }) => attempts.map((attempt) => ({ ...attempt, name })))
+  .filter((attempt) => attempt.hasFailed && Date.now() - new Date(attempt.at) < day)
+  .sort((a, b) => new Date(b.at) - new Date(a.at));
+
 /** Returns whether a service is a job: its tasks end. */
 export const isJob = (service) => service.mode.endsWith('-job');
 
@@ -53,6 +61,7 @@ export function serviceState(service) {
     case 'stopped': return { kind: 'bad', text: 'stopped' };
     case 'converged':
       if (isJob(service)) return { kind: 'idle', text: 'completed' };
+      if (service.isSleeping) return { kind: 'good', text: 'sleeping' };
       return service.desired === 0 ? { kind: 'idle', text: 'no tasks' } : { kind: 'good', text: 'running' };
     default:
       if (service.isUpdating) return { kind: 'busy', text: 'updating' };
@@ -78,6 +87,7 @@ export function nodeState(node) {
 
 /** Describes the progress of a service: "3 of 5 tasks are running". */
 export function progressText(service) {
+  if (service.isSleeping) return 'Scaled to zero. A task starts on demand';
   const tasks = service.desired === 1 ? 'task' : 'tasks';
   if (isJob(service)) return `${service.updated} of ${service.desired} ${tasks} completed`;
   return `${service.running} of ${service.desired} ${tasks} ${service.desired === 1 ? 'is' : 'are'} running`;

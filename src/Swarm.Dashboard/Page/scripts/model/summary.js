@@ -71,7 +71,8 @@ export function findStacks(cluster) {
   const members = [...cluster.services.values()].filter((service) => service.stack).sort((a, b) => byName(a.name, b.name));
   return [...Map.groupBy(members, (service) => service.stack)].map(([name, services]) => {
     const sum = (value) => services.filter((service) => !isJob(service)).reduce((total, service) => total + service[value], 0);
-    const [state] = services.map((service) => healthOf(cluster, service)).sort((a, b) => severityOf(a) - severityOf(b));
+    const awakeFirst = services.toSorted((a, b) => !b.isSleeping - !a.isSleeping);
+    const [state] = awakeFirst.map((service) => healthOf(cluster, service)).sort((a, b) => severityOf(a) - severityOf(b));
     return { id: name, name, services, state, mode: 'stack', running: sum('running'), desired: sum('desired'), usage: sumUsage(cluster, services) };
   }).sort((a, b) => byName(a.name, b.name));
 }
@@ -85,6 +86,12 @@ export function sumUsage(cluster, objects) {
 
 /** Puts items with the same key together, in the order of their first item. An item without a key stays alone. */
 export const groupEqual = (items, keyOf) => [...Map.groupBy(items, (item) => keyOf(item) || item).values()];
+
+/** Gets the time that a chart shows, in milliseconds: a round time that contains all measurements, at most a day. */
+export function chartTime(points, now) {
+  const minutes = points.length > 0 ? (new Date(now) - new Date(points[0].at)) / 60_000 : 0;
+  return ([10, 20, 30, 60, 120, 240, 480, 720].find((limit) => minutes <= limit) ?? 1440) * 60_000;
+}
 
 /** Divides measurements where some are missing, so that a chart does not connect them. */
 export function splitAtGaps(points, step) {

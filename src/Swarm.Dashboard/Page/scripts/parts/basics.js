@@ -54,11 +54,11 @@ export function progressBar(service) {
 
 /** Shows the number of running and desired tasks: 3 / 5. */
 export const taskCount = (service) => h('span', { class: 'number nowrap' },
-  h('span', { 'aria-hidden': 'true' }, `${number(isJob(service) ? service.updated : service.running)} / ${number(service.desired)}`),
+  h('span', { 'aria-hidden': 'true' }, service.isSleeping ? 'on demand' : `${number(isJob(service) ? service.updated : service.running)} / ${number(service.desired)}`),
   h('span', { class: 'hidden-text' }, progressText(service)));
 
 /** Shows the use of processors by a node or service. `total` is the number of processors of the node. */
-export const cpuUse = (usage, total) => usage && measure(usage.cpus, total, processors(usage.cpus), 'processors');
+export const cpuUse = (usage, total) => usage && measure(usage.cpus, total, processors(usage.cpus), 'CPUs');
 
 /** Shows the use of memory by a node or service. `total` is the memory of the node. */
 export const memoryUse = (usage, total) => usage && measure(usage.memoryBytes, total, bytes(usage.memoryBytes), 'memory');
@@ -68,6 +68,10 @@ function measure(value, total, text, name) {
   const part = value / total;
   return h('span', { class: 'measure' }, meter(part, `${percent(part)} of the ${name}`), h('span', { class: 'number nowrap' }, text));
 }
+
+/** Lists the host names and the published ports of services. */
+export const addresses = (services) =>
+  [...new Set(['hosts', 'ports'].flatMap((kind) => services.flatMap((service) => service[kind]?.split(', ') ?? [])))].join(', ');
 
 /** Shows a text instead of an empty list. */
 export const empty = (...text) => h('p', { class: 'empty' }, text);

@@ -4,8 +4,8 @@
 import { app } from '../app.js';
 import { polled } from '../details.js';
 import { h } from '../dom.js';
-import { ago, bytes, count, dateTime, percent, processors, until } from '../format.js';
-import { healthOf, splitAtGaps, sumUsage } from '../model/summary.js';
+import { ago, bytes, count, dateTime, percent, processors, span, until } from '../format.js';
+import { chartTime, healthOf, splitAtGaps, sumUsage } from '../model/summary.js';
 import { to } from '../router.js';
 import { loaded, panel, progressBar, stateOf, when } from './basics.js';
 import { deed } from './changes.js';
@@ -21,8 +21,9 @@ const warningTime = 14 * day;
 /** Draws all panels. */
 export function overview() {
   const known = polled('overview');
+  const title = known.data ? `Load in the last ${span(chartTime(known.data.load, known.data.now))}` : 'Load';
   return h('div', { class: 'overview', key: 'overview' },
-    h('section', { class: 'panel load' }, h('header', null, h('h2', null, 'Load in the last 24 hours')), loaded(known, load)),
+    h('section', { class: 'panel load' }, h('header', null, h('h2', null, title)), loaded(known, load)),
     panel('Updates', updates()),
     panel('Certificates', loaded(known, (data) => items(data.certificates, certificate, 'No certificate is known.'))),
     panel('Next jobs', loaded(known, (data) => items(nextJobs(data), job, 'No job has a schedule.'))),
@@ -44,17 +45,18 @@ function load(data) {
   ];
   return [
     h('div', { class: 'columns usage' },
-      chart('Processors', data, 'cpus', current('cpus', processors)), chart('Memory', data, 'memory', current('memoryBytes', bytes))),
+      chart('CPU', data, 'cpus', current('cpus', processors)), chart('Memory', data, 'memory', current('memoryBytes', bytes))),
     data.load.length === 0 && h('p', { class: 'muted small' }, 'There is no measurement yet. The dashboard measures once a minute while it runs.'),
   ];
 }
 
 function chart(title, { now, load: points }, value, current) {
-  const start = new Date(now) - day;
+  const time = chartTime(points, now);
+  const start = new Date(now) - time;
   const valueOf = (point) => point[value] ?? 0;
   const peak = points.reduce((best, point) => valueOf(point) > valueOf(best) ? point : best, points[0]);
   const top = tops.find((limit) => !peak || valueOf(peak) <= limit) ?? 1;
-  const x = (point, steps) => Math.min(width, Math.max(0, (new Date(point.at) - start) / step + steps)).toFixed(1);
+  const x = (point, steps) => Math.min(width, Math.max(0, (new Date(point.at) - start + steps * step) / time * width)).toFixed(1);
   const y = (point) => (height - Math.min(1, valueOf(point) / top) * (height - 1)).toFixed(1);
   const line = (part) => {
     const [from, end] = [x(part[0], 0), x(part.at(-1), 1)];
@@ -68,7 +70,7 @@ function chart(title, { now, load: points }, value, current) {
     h('div', { class: 'plot', 'aria-hidden': 'true' },
       h('span', null, peak && percent(top)),
       h('svg', { class: 'chart', viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none' }, splitAtGaps(points, step).map(line))),
-    h('div', { class: 'axis', 'aria-hidden': 'true' }, ['24 h ago', '12 h ago', 'now'].map((text) => h('span', null, text))));
+    h('div', { class: 'axis', 'aria-hidden': 'true' }, [`${span(time)} ago`, `${span(time / 2)} ago`, 'now'].map((text) => h('span', null, text))));
 }
 
 function updates() {

@@ -71,7 +71,7 @@ function draw(cluster, node, size) {
       node.isLeader ? badge('leader', 'accent') : node.role === 'manager' && badge('manager', 'accent'),
       state.kind !== 'good' && badge(state.text, state.kind)),
     use && h('div', { class: 'meters' },
-      meter(use.cpus, `${processors(usage.cpus)} of ${processors(node.cpus)} processors are in use`),
+      meter(use.cpus, `${processors(usage.cpus)} of ${processors(node.cpus)} CPUs are in use`),
       meter(use.memory, `${bytes(usage.memoryBytes)} of ${bytes(node.memoryBytes)} of memory are in use`)),
     squares(cluster, tasks, size));
 }
@@ -80,7 +80,7 @@ function describe(node, state, tasks, use) {
   const bad = tasks.filter((task) => taskState(task).kind === 'bad').length;
   return [
     '', node.isLeader ? 'leader' : node.role, state.text, count(tasks.length, 'task'), bad ? `${bad} with problems` : null,
-    use && `processors ${percent(use.cpus)}`, use && `memory ${percent(use.memory)}`,
+    use && `CPU ${percent(use.cpus)}`, use && `memory ${percent(use.memory)}`,
   ].filter((text) => text !== null).join(', ');
 }
 

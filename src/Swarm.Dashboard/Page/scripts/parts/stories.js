@@ -39,11 +39,15 @@ export const obstacles = (list) => limited(
 
 /** Shows how earlier tasks ended. */
 export const attempts = (list) => limited(list, 'earlier task', (attempt) => h('li', { key: attempt.task },
-  'Earlier: ', attempt.text, attempt.count > 1 && ` (${attempt.count} times)`, attempt.at && [', ', when(attempt.at)],
+  attempt.name ? `${attempt.name} ` : 'Earlier: ', attempt.text, attempt.count > 1 && ` (${attempt.count} times)`, attempt.at && [', ', when(attempt.at)],
   '. ', h('a', { href: to('tasks', attempt.task, 'logs') }, 'Output')));
 
 /** Shows what to do. */
-export const advice = (text) => text && h('p', { class: 'advice' }, h('strong', null, 'What to do: '), text, /[.!?]$/.test(text) ? '' : '.');
+export const advice = (text) => text && h('p', { class: 'advice' }, h('strong', null, 'What to do: '), withLogLinks(text), /[.!?]$/.test(text) ? '' : '.');
+
+// The advice is also for the command line. Here, the command for logs is a link.
+const withLogLinks = (text) => text.split(/with "swarmctl task logs (\w+)"/)
+  .map((part, i) => i % 2 === 0 ? part : ['in ', h('a', { href: to('tasks', part, 'logs') }, 'its logs')]);
 
 function limited(list, noun, show) {
   if (list.length === 0) return null;

@@ -37,7 +37,7 @@ export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
       cell: (task) => nodeOf(task) ? h('a', { href: to('nodes', task.node) }, nodeOf(task).name) : h('span', { class: 'muted' }, 'none yet'),
     },
     { title: 'Since', sort: (task) => -new Date(task.since ?? 0), cell: (task) => when(task.since) },
-    usage && { title: 'Processors', number: true, descending: true, sort: (task) => usage.get(task.id)?.cpus ?? 0, cell: (task) => cpuUse(usage.get(task.id)) },
+    usage && { title: 'CPU', number: true, descending: true, sort: (task) => usage.get(task.id)?.cpus ?? 0, cell: (task) => cpuUse(usage.get(task.id)) },
     usage && {
       title: 'Memory', number: true, descending: true, sort: (task) => usage.get(task.id)?.memoryBytes ?? 0, cell: (task) => memoryUse(usage.get(task.id)),
     },

@@ -10,9 +10,9 @@ const height = 44;
 export function usagePanel(cluster, id, node) {
   const history = cluster.usageHistoryOf(id);
   const now = history.at(-1);
-  if (!now) return panel('Processors and memory', empty(cluster.hasUsage ? 'Nothing is in use.' : 'No node has reported its use yet.'));
-  return panel('Processors and memory', h('div', { class: 'columns usage' },
-    chart('Processors', history.map((use) => use.cpus), node?.cpus, processors),
+  if (!now) return panel('CPU and memory', empty(cluster.hasUsage ? 'Nothing is in use.' : 'No node has reported its use yet.'));
+  return panel('CPU and memory', h('div', { class: 'columns usage' },
+    chart('CPU', history.map((use) => use.cpus), node?.cpus, processors),
     chart('Memory', history.map((use) => use.memoryBytes), node?.memoryBytes, bytes)));
 }
 

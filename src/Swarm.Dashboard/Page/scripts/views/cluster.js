@@ -19,7 +19,7 @@ const view = { service: '', filter: '', order: 'name', allNotices: false };
 const orders = {
   name: ['Order: name', (a, b) => byName(a.name, b.name)],
   tasks: ['Order: number of tasks', (a, b) => app.cluster.tasksOn(b.id).length - app.cluster.tasksOn(a.id).length || byName(a.name, b.name)],
-  cpus: ['Order: processors in use', (a, b) => use(b, 'cpus') - use(a, 'cpus') || byName(a.name, b.name)],
+  cpus: ['Order: CPU in use', (a, b) => use(b, 'cpus') - use(a, 'cpus') || byName(a.name, b.name)],
   memory: ['Order: memory in use', (a, b) => use(b, 'memoryBytes') - use(a, 'memoryBytes') || byName(a.name, b.name)],
 };
 
@@ -93,7 +93,7 @@ function nodes(services, selected) {
 const legend = () => h('span', { class: 'legend' },
   [['good', 'running'], ['busy', 'starting or waiting'], ['bad', 'failed'], ['idle', 'stopping or completed']]
     .map(([kind, text]) => h('span', { class: `state ${kind}` }, text)),
-  app.cluster.hasUsage && h('span', null, 'bars: processors, memory'));
+  app.cluster.hasUsage && h('span', null, 'bars: CPU, memory'));
 
 function places(service) {
   const names = [...new Set(app.cluster.tasksOf(service.id).filter((task) => task.node).map((task) => task.node))]

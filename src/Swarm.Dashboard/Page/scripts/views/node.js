@@ -30,7 +30,7 @@ export function nodeView([id, tab = '']) {
           panel('Machine', facts([
             ['Role', roleOf(node)],
             ['Address', node.address],
-            ['Processors', node.cpus > 0 && processors(node.cpus)],
+            ['CPUs', node.cpus > 0 && processors(node.cpus)],
             ['Memory', node.memoryBytes > 0 && bytes(node.memoryBytes)],
             ['Platform', node.platform],
             ['Version', node.version],

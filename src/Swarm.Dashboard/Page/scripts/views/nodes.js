@@ -16,7 +16,7 @@ const columns = [
     sort: (node) => app.cluster.tasksOn(node.id).length, cell: (node) => number(app.cluster.tasksOn(node.id).length),
   },
   {
-    title: 'Processors', descending: true,
+    title: 'CPU', descending: true,
     sort: (node) => (app.cluster.usageOf(node.id)?.cpus ?? 0) / (node.cpus || 1),
     cell: (node) => node.state === 'ready'
       && (cpuUse(app.cluster.usageOf(node.id), node.cpus) ?? (node.cpus > 0 && h('span', { class: 'muted' }, processors(node.cpus)))),

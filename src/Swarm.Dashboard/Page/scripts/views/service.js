@@ -3,14 +3,14 @@ import { app } from '../app.js';
 import { polled } from '../details.js';
 import { h } from '../dom.js';
 import { count } from '../format.js';
-import { isJob, needsExplanation, progressText } from '../model/states.js';
+import { findRecentFailures, isJob, needsExplanation, progressText } from '../model/states.js';
 import { healthOf } from '../model/summary.js';
 import { openAction } from '../parts/action.js';
 import { badge, empty, facts, heading, panel, progressBar, stateOf, subtabs, when } from '../parts/basics.js';
 import { changeList, settingList, withoutRestart } from '../parts/changes.js';
 import { logPanel } from '../parts/log.js';
 import { hostList } from '../parts/overview.js';
-import { advice, obstacles, slotStories } from '../parts/stories.js';
+import { advice, attempts, obstacles, slotStories } from '../parts/stories.js';
 import { taskTable } from '../parts/tasks.js';
 import { usagePanel } from '../parts/usage.js';
 import { to } from '../router.js';
@@ -53,6 +53,7 @@ function overview(service, { data, error }) {
   return [
     progress(service, data),
     problems(data, error),
+    failures(findRecentFailures(data?.slots ?? [])),
     data?.runs.length > 0 && h('section', { class: 'panel', key: 'runs' },
       h('header', null, h('h2', null, 'Last runs')),
       h('ul', { class: 'story' }, data.runs.map((text) => h('li', { key: text }, text)))),
@@ -107,6 +108,9 @@ function problems(data, error) {
     h('ul', { class: 'story' }, slotStories(slots),
       data.missingNodes.length > 0 && h('li', { key: 'nodes' }, h('p', null, 'These nodes have no task of the service:'), obstacles(data.missingNodes))));
 }
+
+const failures = (list) => list.length > 0 && h('section', { class: 'panel', key: 'failures' },
+  h('header', null, h('h2', null, 'Failures in the last 24 hours')), h('div', { class: 'story' }, attempts(list)));
 
 function revisionChanges(revision, isOldest) {
   if (revision.changes.length === 0) return h('p', { class: 'muted' }, isOldest ? 'The oldest known settings.' : 'The differences are not known.');

@@ -3,7 +3,7 @@ import { app } from '../app.js';
 import { h } from '../dom.js';
 import { byName, count } from '../format.js';
 import { healthOf } from '../model/summary.js';
-import { badge, cpuUse, empty, heading, memoryUse, progressBar, stateOf, taskCount } from '../parts/basics.js';
+import { addresses, badge, cpuUse, empty, heading, memoryUse, progressBar, stateOf, taskCount } from '../parts/basics.js';
 import { table } from '../parts/table.js';
 import { refresh } from '../refresh.js';
 import { to } from '../router.js';
@@ -24,9 +24,9 @@ const columns = [
     cell: (service) => h('span', { class: 'measure' }, progressBar(service), taskCount(service)),
   },
   { title: 'Image or program', sort: (service) => service.work, cell: (service) => h('span', { class: 'mono' }, service.work) },
-  { title: 'Ports', cell: (service) => service.ports },
+  { title: 'Hosts and ports', cell: (service) => addresses([service]) },
   {
-    title: 'Processors', number: true, descending: true,
+    title: 'CPU', number: true, descending: true,
     sort: (service) => app.cluster.usageOf(service.id)?.cpus ?? 0, cell: (service) => cpuUse(app.cluster.usageOf(service.id)),
   },
   {
@@ -43,7 +43,7 @@ export function servicesView() {
   const all = [...app.cluster.services.values()].sort((a, b) => byName(a.name, b.name));
   const words = view.filter.trim().toLowerCase();
   const shown = all
-    .filter((service) => !words || `${service.name} ${service.work} ${service.ports ?? ''} ${service.stack ?? ''}`.toLowerCase().includes(words))
+    .filter((service) => !words || `${service.name} ${service.work} ${addresses([service])} ${service.stack ?? ''}`.toLowerCase().includes(words))
     .filter((service) => !view.onlyProblems || service.phase !== 'converged' || healthOf(app.cluster, service).kind === 'bad');
   return {
     title: 'Services',
@@ -51,7 +51,7 @@ export function servicesView() {
       heading({ title: 'Services', words: all.length === 0 ? 'The cluster has no services.' : `${count(all.length, 'service')}.` }),
       h('div', { class: 'toolbar' },
         h('input', {
-          type: 'search', class: 'grow', placeholder: 'Filter by name, image, port or stack', 'aria-label': 'Filter the services',
+          type: 'search', class: 'grow', placeholder: 'Filter by name, image, host, port or stack', 'aria-label': 'Filter the services',
           value: view.filter, oninput: (event) => change({ filter: event.target.value }),
         }),
         h('label', { class: 'check' }, h('input', {

@@ -7,7 +7,7 @@ import { h } from '../dom.js';
 import { count, number } from '../format.js';
 import { progressText } from '../model/states.js';
 import { findStacks, severityOf } from '../model/summary.js';
-import { cpuUse, empty, heading, loaded, memoryUse, panel, progressBar, stateOf, subtabs, taskCount } from '../parts/basics.js';
+import { addresses, cpuUse, empty, heading, loaded, memoryUse, panel, progressBar, stateOf, subtabs, taskCount } from '../parts/basics.js';
 import { table } from '../parts/table.js';
 import { to } from '../router.js';
 import { changeTable } from './changes.js';
@@ -23,9 +23,9 @@ const columns = [
     title: 'Tasks', descending: true,
     sort: (stack) => stack.desired, cell: (stack) => h('span', { class: 'measure' }, progressBar(stack), taskCount(stack)),
   },
-  { title: 'Ports', cell: (stack) => stack.services.map((service) => service.ports).filter(Boolean).join(', ') },
+  { title: 'Hosts and ports', cell: (stack) => addresses(stack.services) },
   { title: 'Services', number: true, descending: true, sort: (stack) => stack.services.length, cell: (stack) => number(stack.services.length) },
-  { title: 'Processors', number: true, descending: true, sort: (stack) => stack.usage?.cpus ?? 0, cell: (stack) => cpuUse(stack.usage) },
+  { title: 'CPU', number: true, descending: true, sort: (stack) => stack.usage?.cpus ?? 0, cell: (stack) => cpuUse(stack.usage) },
   { title: 'Memory', number: true, descending: true, sort: (stack) => stack.usage?.memoryBytes ?? 0, cell: (stack) => memoryUse(stack.usage) },
 ];
 
