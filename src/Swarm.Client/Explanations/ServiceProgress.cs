@@ -78,7 +78,7 @@ public sealed record ServiceProgress(
         {
             reason = string.Create(CultureInfo.InvariantCulture, $"{completed} completed");
         }
-        else if (phase == ServicePhase.Converging && reason.Length == 0 && current < replicas)
+        else if (phase == ServicePhase.Converging && reason.Length == 0 && current == 0 && replicas > 0)
         {
             reason = OfWaitingUpdate(service);
         }
@@ -97,7 +97,7 @@ public sealed record ServiceProgress(
     )
     {
         // A rollback that a user requested keeps the other spec as the previous spec. An automatic rollback has none.
-        bool isAutomatic = service.PreviousSpec is null;
+        bool isAutomatic = service.PreviousSpec is null && service.UpdateStatus?.Message != StatusMarkers.RolledBackBeforeBackup;
         State update = service.UpdateStatus?.State ?? State.Unknown;
         switch (update)
         {

@@ -123,25 +123,29 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     )
     {
         ArgumentNullException.ThrowIfNull(change);
-        return ReadModifyWriteAsync(async () =>
-        {
-            Service service = await ResolveAsync(id, cancellationToken);
-            ServiceSpec spec = await _references.ResolveAsync(change(service.Spec.Clone()), cancellationToken);
-            return await SendUpdateAsync(
-                new UpdateServiceRequest
-                {
-                    ServiceId = service.Id,
-                    ServiceVersion = service.Meta.Version,
-                    Spec = spec,
-                },
-                cancellationToken
-            );
-        });
+        return ReadModifyWriteAsync(
+            () => ResolveAsync(id, cancellationToken),
+            GetSettings,
+            async service =>
+            {
+                ServiceSpec spec = await _references.ResolveAsync(change(service.Spec.Clone()), cancellationToken);
+                return await SendUpdateAsync(
+                    new UpdateServiceRequest
+                    {
+                        ServiceId = service.Id,
+                        ServiceVersion = service.Meta.Version,
+                        Spec = spec,
+                    },
+                    cancellationToken
+                );
+            }
+        );
     }
 
     /// <summary>
     /// Changes a service, unless it already has the new spec. Managers store the spec before each update for a rollback. An update without a
     /// change would replace it. Jobs and paused updates are always updated: as in Docker, this starts them again.
+    /// After an automatic rollback, the same spec is written, too. This removes the status of the failed update.
     /// </summary>
     /// <param name="service">The service as stored.</param>
     /// <param name="change">Changes the spec in place, which a <see cref="ServiceBuilder"/> does not. It can be called more than once.</param>
@@ -160,7 +164,8 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         change(desired);
         bool isPaused =
             service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
-        if (desired.Equals(service.Spec) && !service.IsJob() && !isPaused)
+        bool isRolledBack = service is { PreviousSpec: null, UpdateStatus.State: UpdateStatus.Types.UpdateState.RollbackCompleted };
+        if (desired.Equals(service.Spec) && !service.IsJob() && !isPaused && !isRolledBack)
         {
             return false;
         }
@@ -175,31 +180,34 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <returns>A handle for the service with its previous spec.</returns>
     /// <exception cref="SwarmException">There is no previous spec, or the call failed.</exception>
     public virtual Task<ServiceHandle> RollBackAsync(string id, CancellationToken cancellationToken = default) =>
-        ReadModifyWriteAsync(async () =>
-        {
-            Service service = await ResolveAsync(id, cancellationToken);
-            if (service.PreviousSpec is null)
+        ReadModifyWriteAsync(
+            () => ResolveAsync(id, cancellationToken),
+            GetSettings,
+            async service =>
             {
-                // The error of the managers contains the id instead of the name, and does not say what to do.
-                string name = ObjectNaming.GetName(service);
-                throw new SwarmException(
-                    SwarmErrorCode.FailedPrecondition,
-                    $"service {name} does not have a previous spec: it never changed, or its last update was already rolled back. "
-                        + $"\"swarmctl service history {name}\" lists its revisions"
+                if (service.PreviousSpec is null)
+                {
+                    // The error of the managers contains the id instead of the name, and does not say what to do.
+                    string name = ObjectNaming.GetName(service);
+                    throw new SwarmException(
+                        SwarmErrorCode.FailedPrecondition,
+                        $"service {name} does not have a previous spec: it never changed, or its last update was already rolled back. "
+                            + $"\"swarmctl service history {name}\" lists its revisions"
+                    );
+                }
+
+                return await SendUpdateAsync(
+                    new UpdateServiceRequest
+                    {
+                        ServiceId = service.Id,
+                        ServiceVersion = service.Meta.Version,
+                        Spec = service.Spec,
+                        Rollback = UpdateServiceRequest.Types.Rollback.Previous,
+                    },
+                    cancellationToken
                 );
             }
-
-            return await SendUpdateAsync(
-                new UpdateServiceRequest
-                {
-                    ServiceId = service.Id,
-                    ServiceVersion = service.Meta.Version,
-                    Spec = service.Spec,
-                    Rollback = UpdateServiceRequest.Types.Rollback.Previous,
-                },
-                cancellationToken
-            );
-        });
+        );
 
     /// <summary>Restores an earlier spec of a service.</summary>
     /// <param name="id">The id or the name of the service.</param>
@@ -211,27 +219,30 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// failed.
     /// </exception>
     public virtual Task<ServiceHandle> RollBackAsync(string id, ulong revision, CancellationToken cancellationToken = default) =>
-        ReadModifyWriteAsync(async () =>
-        {
-            Service service = await ResolveAsync(id, cancellationToken);
-            var request = new RollBackToRevisionRequest
+        ReadModifyWriteAsync(
+            () => ResolveAsync(id, cancellationToken),
+            GetSettings,
+            async service =>
             {
-                ServiceId = service.Id,
-                ServiceVersion = service.Meta.Version.Index,
-                Revision = revision,
-            };
-            try
-            {
-                RollBackToRevisionResponse response = await CallAsync(
-                    Calls.Revisions.RollBackAsync(request, cancellationToken: cancellationToken)
-                );
-                return new ServiceHandle(this, response.Service);
+                var request = new RollBackToRevisionRequest
+                {
+                    ServiceId = service.Id,
+                    ServiceVersion = service.Meta.Version.Index,
+                    Revision = revision,
+                };
+                try
+                {
+                    RollBackToRevisionResponse response = await CallAsync(
+                        Calls.Revisions.RollBackAsync(request, cancellationToken: cancellationToken)
+                    );
+                    return new ServiceHandle(this, response.Service);
+                }
+                catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
+                {
+                    return await UpdateToRevisionAsync(service, revision, cancellationToken);
+                }
             }
-            catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
-            {
-                return await UpdateToRevisionAsync(service, revision, cancellationToken);
-            }
-        });
+        );
 
     /// <summary>Continues an update that has only replaced its canaries. See <see cref="ServiceBuilder.Canary"/>.</summary>
     /// <param name="id">The id or the name of the service.</param>
@@ -506,6 +517,9 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             cancellationToken
         );
     }
+
+    // An update with the same spec starts a job again.
+    private static object GetSettings(Service service) => (service.Spec, service.SpecVersion, service.JobStatus);
 
     // A name with 25 lower-case letters and digits looks like an id, and is not found here. For such a service, callers must pass the id.
     private async Task<string> FindIdAsync(string reference, CancellationToken cancellationToken) =>

@@ -134,6 +134,11 @@ internal static class SpecVersions
         Service restored = service.WithSpecVersion(new ObjectVersion { Index = index });
         restored.PreviousSpecVersion = service.PreviousSpec is null ? null : new ObjectVersion { Index = index - 1 };
         restored.JobStatus = null;
+        if (service.UpdateStatus is { State: UpdateStatus.Types.UpdateState.RollbackCompleted } status)
+        {
+            restored.UpdateStatus = status.WithMessage(StatusMarkers.RolledBackBeforeBackup);
+        }
+
         if (service.IsJob())
         {
             restored.JobStatus = JobRuns.CreateWaiting(JobRuns.HasStarted(service) ? 0 : service.GetRun());
