@@ -18,6 +18,21 @@ public static class DataLocationRecords
     /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
     public const string Kind = "swarm.ext.v1.data-location";
 
+    // The label of a task with the volumes that must exist before it starts, separated by spaces.
+    private const string ExpectedLabel = "swarm.ext.v1.expected-volumes";
+
+    /// <summary>Gets the volumes that the node of a task must not create: if one is missing, the node rejects the task.</summary>
+    /// <remarks>The leader knows only the last report of the node. Since then, the machine can have started without the disk of its engine.</remarks>
+    public static string[] GetExpectedVolumes(ClusterTask task) => LabelValues.Find(task.Annotations, ExpectedLabel)?.Split(' ') ?? [];
+
+    /// <summary>Creates a copy of a task with the result of <see cref="GetExpectedVolumes"/>.</summary>
+    public static ClusterTask WithExpectedVolumes(ClusterTask task, IEnumerable<string> volumes)
+    {
+        Annotations annotations = task.Annotations?.Clone() ?? new Annotations();
+        annotations.Labels[ExpectedLabel] = string.Join(' ', volumes);
+        return task.WithAnnotations(annotations);
+    }
+
     /// <summary>Gets the start of the ids and names of all resources of a service. Null selects all services.</summary>
     public static string GetPrefix(string? service) => service is null ? "data/" : $"data/{service}/";
 

@@ -107,6 +107,9 @@ internal sealed record ServiceRow(string Id, string Name, string Mode, string Wo
 
     /// <summary>Gets whether autoscaling has stopped all tasks, and starts one again on demand.</summary>
     public bool IsSleeping { get; init; }
+
+    /// <summary>Gets whether a task cannot start, because the node with its local volume cannot run it.</summary>
+    public bool WaitsForData { get; init; }
 }
 
 /// <summary>

@@ -7,6 +7,7 @@ using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
+using Swarm.Scheduler;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Dashboard.Rows;
@@ -41,6 +42,9 @@ internal static class ServiceRows
             Hosts = LabelReader.TryRead(service, out PublishedService? published, out _)
                 ? Texts.OrNull(string.Join(", ", published.GetHosts()))
                 : null,
+            WaitsForData = tasks.Any(static t =>
+                t.ObservedState() == TaskState.Pending && PendingReason.Has(t, PlacementReason.DataNotAvailable)
+            ),
             IsSleeping = progress.Desired == 0 && ScaledReplicas.FindRange(service.Spec) is { Min: 0 },
         };
     }

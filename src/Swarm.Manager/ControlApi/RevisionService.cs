@@ -49,8 +49,11 @@ internal sealed class RevisionService(StoreWriter writer, ServiceAdmission admis
             tx =>
             {
                 Service stored = RequestedObjects.Read<Service>(tx, request.ServiceId);
-                ControlRules.ObjectSequence.Require((stored.SpecVersion?.Index ?? 0) == request.SpecVersion);
-                Promote(tx, stored);
+                Receipts.WriteOnce(tx, context, () =>
+                {
+                    ControlRules.ObjectSequence.Require((stored.SpecVersion?.Index ?? 0) == request.SpecVersion);
+                    Promote(tx, stored);
+                });
                 return state => new PromoteResponse { Service = state.Get<Service>(stored.Id) ?? stored };
             },
             context.CancellationToken

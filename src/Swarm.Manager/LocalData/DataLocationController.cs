@@ -175,9 +175,12 @@ internal sealed class DataLocationController : IController
             return true;
         }
 
-        // Who removes a service and its volume wants a new start. If only the volume is gone, the service waits and says so.
+        // Who removes a service and its volume wants a new start. If only the volume is gone, or the whole disk,
+        // the service waits and says so.
         bool isDeleted = DataLocationRecords.IsDeleted(stored, node);
-        if (NodeVolumes.IsRemote(node, stored.Volume) || (isDeleted && !IsUsed(stored, head.Get<Service>(stored.ServiceId))))
+        bool isGivenUp =
+            isDeleted && stored.EngineId == NodeVolumes.GetEngineId(node) && !IsUsed(stored, head.Get<Service>(stored.ServiceId));
+        if (isGivenUp || NodeVolumes.IsRemote(node, stored.Volume))
         {
             return context.TryUpdateOrSkip(record!, tx => tx.Remove<Resource>(id));
         }

@@ -52,7 +52,7 @@ internal sealed class DataLocationService(StoreWriter writer) : DataLocations.Da
             "ForgetData",
             tx =>
             {
-                ForgetDataResponse response = Forget(tx, request);
+                ForgetDataResponse response = Receipts.WriteOnce(tx, context, () => Forget(tx, request));
                 return _ => response;
             },
             context.CancellationToken

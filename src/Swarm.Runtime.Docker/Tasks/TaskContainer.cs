@@ -14,7 +14,7 @@ namespace Swarm.Runtime.Docker.Containers;
 /// engine does not return the state of the container, methods that wait continue to wait. Only one call at a time may change the container.
 /// Other calls can read it meanwhile.
 /// </summary>
-/// <param name="task">The task. Only its name and its ids are used.</param>
+/// <param name="task">The task. Only its name, its ids and its expected volumes are used.</param>
 /// <param name="services">The engine.</param>
 internal sealed class TaskContainer(ClusterTask task, DockerServices services)
 {
@@ -151,9 +151,20 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     }
 
     /// <summary>Creates the container. Does nothing if an earlier call created it and its response was lost.</summary>
-    /// <exception cref="TaskControllerException">Another container has the name.</exception>
+    /// <exception cref="TaskControllerException">Another container has the name, or the volume with the data of the task is missing.</exception>
     public async Task CreateAsync(CreateContainerParameters parameters, CancellationToken stop)
     {
+        // The engine would silently create an empty volume.
+        foreach (string volume in DataLocationRecords.GetExpectedVolumes(task))
+        {
+            if (await services.Access.CallIfExistsAsync((client, token) => client.Volumes.InspectAsync(volume, token), stop) is null)
+            {
+                throw new TaskControllerException(
+                    $"the volume {volume} with the data of this task no longer exists. Check the disk of the Docker Engine"
+                );
+            }
+        }
+
         await services.Starts.WaitAsync(stop);
         try
         {

@@ -160,6 +160,20 @@ public sealed class LocalDataTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Engine_StartsWithoutItsDisk_TheNodeChecksAndTheLocationStays()
+    {
+        Start();
+        _world.Report(_world.MustRunIn(Db, 1).Id, TaskState.Failed);
+        Assert.Equal(["rows"], DataLocationRecords.GetExpectedVolumes(_world.MustRunIn(Db, 1)));
+        _world.RemoveService(Db);
+        Report("n1", "empty", "");
+        _world.CreateService(Database());
+        AssertWaits("its data was on n1, but the volume rows no longer exists there");
+        Report("n1", "e1", "rows");
+        AssertRunsOn("n1");
+    }
+
+    [Fact]
     public void Volume_IsDeleted_TheTaskWaitsButANewServiceStarts()
     {
         Start();

@@ -113,12 +113,30 @@ internal static class ContainerSteps
         return true;
     }
 
+    private static bool IsKnown(HistoryCluster history, Node node, string volume) =>
+        node.Status.State == NodeStatus.Types.State.Down
+        || (
+            NodeVolumes.Has(node, volume) == true
+            && history
+                .State.TasksByNode(node.Id)
+                .Any(t => t.ObservedState() == TaskState.Running && SimulatedEngine.GetVolumes(t).Contains(volume))
+        );
+
     // The former node gets an empty disk at its next start.
     private static bool ReplaceDisk(HistoryCluster history, bool joinsAgain)
     {
         if (
             history.Pick(history.Cluster.Nodes.Where(n => !n.IsUp && history.Disks.ContainsKey(n.Name))) is not { } node
             || !NodeSteps.CanAdd(history)
+        )
+        {
+            return false;
+        }
+
+        // The cluster cannot notice in time that a volume is lost which is only some seconds old, or whose service is as new.
+        if (
+            history.State.Get<Node>(node.Node!.NodeId) is not { } stored
+            || !history.Disks[node.Name].Volumes.All(v => IsKnown(history, stored, v))
         )
         {
             return false;

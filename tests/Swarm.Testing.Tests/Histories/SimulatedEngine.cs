@@ -12,6 +12,9 @@ internal sealed record EngineDisk(string Id)
 {
     public SortedSet<string> Volumes { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>Gets the ids of the tasks that have a container.</summary>
+    public HashSet<string> Created { get; } = new(StringComparer.Ordinal);
+
     /// <summary>Gets the containers that run, by the id of their task.</summary>
     public SortedDictionary<string, SimulatedEngine.Container> Running { get; } = new(StringComparer.Ordinal);
 }
@@ -60,12 +63,23 @@ internal sealed class SimulatedEngine(EngineDisk disk, TimeProvider time, Action
 
         public Task PrepareAsync(CancellationToken cancellationToken = default)
         {
+            if (!disk.Volumes.IsSupersetOf(DataLocationRecords.GetExpectedVolumes(task)))
+            {
+                throw new TaskControllerException("the volume with the data no longer exists");
+            }
+
             disk.Volumes.UnionWith(GetVolumes(task));
+            disk.Created.Add(task.Id);
             return Task.CompletedTask;
         }
 
         public async Task StartAsync(CancellationToken cancellationToken = default)
         {
+            if (!disk.Created.Contains(task.Id))
+            {
+                throw new TaskControllerException("the container does not exist");
+            }
+
             if (disk.Running.TryAdd(task.Id, this))
             {
                 onStart(task, disk);

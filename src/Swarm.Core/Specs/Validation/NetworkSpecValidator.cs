@@ -10,8 +10,6 @@ namespace Swarm.Core;
 /// <summary>Validates network specs, without access to the store.</summary>
 internal static class NetworkSpecValidator
 {
-    // The limits of IPv6, and of a tunnel packet with its headers.
-
     // The 576 bytes that each IPv4 host must accept (RFC 791), and the headers of the tunnel.
     private const int MinMtu = 626;
     private const int MaxMtu = 65_485;

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
 
@@ -134,11 +135,31 @@ internal sealed class SchedulingController : IController
 
     private static void Place(IStoreTransaction tx, ClusterTask task, PlacementDecision decision)
     {
-        tx.Update(decision.Apply(task, tx.Now));
+        ClusterTask placed = decision.Apply(task, tx.Now);
+        tx.Update(decision.Failure is null && LocalVolumes.GetSources(task.Spec).Count > 0 ? ExpectData(tx, placed) : placed);
         foreach (string volumeId in decision.Volumes.Select(static v => v.Id).Distinct())
         {
             RequestVolume(tx, volumeId, decision.NodeId);
         }
+    }
+
+    private static ClusterTask ExpectData(IStoreReader state, ClusterTask task)
+    {
+        if (state.Get<Service>(task.ServiceId)?.Spec is not { } service || state.Get<Node>(task.NodeId) is not { } node)
+        {
+            return task;
+        }
+
+        // A user may have removed the former service together with its volume a moment ago.
+        string[] volumes =
+        [
+            .. from source in LocalVolumes.GetSources(task.Spec)
+            let location = DataLocationRecords.Read(state.Get<Resource>(DataLocationRecords.GetId(service, task, source)))
+            where location?.ServiceId == task.ServiceId && LocalVolumes.MustStay(service, source)
+            where NodeVolumes.Has(node, location.Volume) == true
+            select location.Volume,
+        ];
+        return volumes.Length == 0 ? task : DataLocationRecords.WithExpectedVolumes(task, volumes);
     }
 
     // Requests a volume on a node, unless it has a status there already.

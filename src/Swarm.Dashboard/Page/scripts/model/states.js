@@ -65,6 +65,7 @@ export function serviceState(service) {
       if (service.isSleeping) return { kind: 'good', text: 'sleeping' };
       return service.desired === 0 ? { kind: 'idle', text: 'no tasks' } : { kind: 'good', text: 'running' };
     default:
+      if (service.waitsForData) return { kind: 'bad', text: 'waits for its data' };
       if (service.isUpdating) return { kind: 'busy', text: 'updating' };
       if (isJob(service)) return { kind: 'busy', text: 'running' };
       return { kind: 'busy', text: service.running > service.desired ? 'stopping tasks' : 'starting tasks' };
