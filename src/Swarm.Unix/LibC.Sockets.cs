@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Swarm.Unix.Internal;
 
-/// <summary>The functions for sockets of families that .NET does not know.</summary>
+/// <summary>The functions for sockets that .NET does not provide.</summary>
 public static partial class LibC
 {
     // sys/socket.h, sys/mount.h
@@ -16,10 +16,43 @@ public static partial class LibC
     internal const int SOCK_CLOEXEC = 0x80000;
     public const int MSG_TRUNC = 0x20;
     public const int MNT_DETACH = 2;
+    internal const int SHUT_RDWR = 2;
+    private const int SOL_SOCKET = 1;
+    private const int SCM_RIGHTS = 1;
+
+    // fcntl.h
+    internal const int F_SETFD = 2;
+    internal const int FD_CLOEXEC = 1;
 
     /// <summary>Creates a socket. Child processes do not inherit it. The handle is invalid after an error.</summary>
     public static SafeFileHandle TryCreateSocket(int family, int type, int protocol) =>
         new(socket(family, type | SOCK_CLOEXEC, protocol), ownsHandle: true);
+
+    /// <summary>Sends a message with a copy of a file descriptor through a connected unix socket.</summary>
+    /// <exception cref="IOException">The message was not sent.</exception>
+    internal static unsafe void SendDescriptor(SafeHandle socket, ReadOnlySpan<byte> text, int descriptor)
+    {
+        fixed (byte* start = text)
+        {
+            // These are struct iovec and struct msghdr. With its padding, each of their fields has the size of a pointer.
+            var rights = new DescriptorMessage(descriptor);
+            nint* vector = stackalloc nint[] { (nint)start, text.Length };
+            nint* message = stackalloc nint[] { 0, 0, (nint)vector, 1, (nint)(&rights), sizeof(DescriptorMessage), 0 };
+            if (sendmsg(socket, message, 0) < 0)
+            {
+                throw Failure("cannot send a file descriptor");
+            }
+        }
+    }
+
+    [LibraryImport("libc", SetLastError = true)]
+    private static unsafe partial nint sendmsg(SafeHandle socket, nint* message, int flags);
+
+    [LibraryImport("libc", SetLastError = true)]
+    internal static partial int shutdown(SafeHandle socket, int how);
+
+    [LibraryImport("libc", SetLastError = true)]
+    internal static partial int fcntl(SafeHandle file, int command, int argument);
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int socket(int family, int type, int protocol);
@@ -47,5 +80,15 @@ public static partial class LibC
         private readonly ushort _padding;
         private readonly uint _port = port;
         private readonly uint _groups = groups;
+    }
+
+    /// <summary><c>struct cmsghdr</c> with one file descriptor.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly struct DescriptorMessage(int descriptor)
+    {
+        private readonly nint _length = nint.Size + (3 * sizeof(int));
+        private readonly int _level = SOL_SOCKET;
+        private readonly int _type = SCM_RIGHTS;
+        private readonly int _descriptor = descriptor;
     }
 }
