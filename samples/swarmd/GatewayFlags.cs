@@ -5,12 +5,15 @@ using Microsoft.Extensions.DependencyInjection;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Gateway;
+using Swarm.Unix.Internal;
 
 namespace Swarmd;
 
 /// <summary>The options of swarmd for the gateway.</summary>
 internal static class GatewayFlags
 {
+    private static readonly TimeSpan DefaultStopTimeout = TimeSpan.FromSeconds(30);
+
     private static readonly Option<bool> Gateway = new("--gateway")
     {
         Description = "Publish services by their host names, with HTTPS. A worker also needs the label swarm.gateway=true",
@@ -55,20 +58,38 @@ internal static class GatewayFlags
         HelpName = "time",
     };
 
+    private static readonly Option<string?> StopTimeout = new("--gateway-stop-timeout")
+    {
+        Description = "Time for requests in progress when swarmd stops or restarts. The gateway serves new clients meanwhile. Default: 30s",
+        HelpName = "time",
+    };
+
     /// <summary>Gets all options.</summary>
-    public static Option[] All => [Gateway, Http, Https, TrustedProxies, AccessLog, MaxConnections, MaxHeaderSize, IdleTimeout];
+    public static Option[] All =>
+        [Gateway, Http, Https, TrustedProxies, AccessLog, MaxConnections, MaxHeaderSize, IdleTimeout, StopTimeout];
 
     /// <summary>Adds the gateway to the services of a node, if the options request it.</summary>
     /// <exception cref="SwarmException">An option is not valid.</exception>
     public static void Apply(ParseResult parsed, IServiceCollection services)
     {
+        IPEndPoint[] addresses = [];
         if (parsed.GetValue(Gateway))
         {
             services.AddSwarmGateway(options => Read(parsed, options));
+            var gateway = new SwarmGatewayOptions();
+            Read(parsed, gateway);
+            addresses = [IPEndPoint.Parse(gateway.Http), IPEndPoint.Parse(gateway.Https)];
+            services.Configure<HostOptions>(host => host.ShutdownTimeout += gateway.StopTimeout);
         }
         else if (Array.Find(All, option => option != Gateway && parsed.GetResult(option) is { Implicit: false }) is { } given)
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{given.Name} needs --gateway.");
+        }
+
+        // Without --gateway, this closes the ports of an earlier gateway.
+        if (OperatingSystem.IsLinux() && SystemdSocketStore.Open(addresses) is { } sockets)
+        {
+            services.AddSingleton<ISocketStore>(sockets);
         }
     }
 
@@ -83,17 +104,22 @@ internal static class GatewayFlags
             options.MaxHeaderSize = (int)Math.Clamp(SpecText.ParseBytes(size), 0, int.MaxValue);
         }
 
-        if (parsed.GetValue(IdleTimeout) is { } text)
-        {
-            options.IdleTimeout = GoDuration.TryParse(text, out TimeSpan time)
-                ? time
-                : throw Invalid(IdleTimeout, text, "a time, for example 10m");
-        }
-
+        options.IdleTimeout = ReadTime(parsed, IdleTimeout) ?? options.IdleTimeout;
+        options.StopTimeout = ReadTime(parsed, StopTimeout) ?? DefaultStopTimeout;
         foreach (string range in parsed.GetValue(TrustedProxies)?.Split(',', StringSplitOptions.TrimEntries) ?? [])
         {
             options.TrustedProxies.Add(IpRanges.Parse(range, TrustedProxies.Name).ToString());
         }
+    }
+
+    private static TimeSpan? ReadTime(ParseResult parsed, Option<string?> option)
+    {
+        if (parsed.GetValue(option) is not { } text)
+        {
+            return null;
+        }
+
+        return GoDuration.TryParse(text, out TimeSpan time) ? time : throw Invalid(option, text, "a time, for example 10m");
     }
 
     private static string? ReadAddress(ParseResult parsed, Option<string?> option)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting.Systemd;
+using Microsoft.Extensions.Options;
 using Swarm.Hosting;
 
 namespace Swarmd;
@@ -10,12 +11,18 @@ namespace Swarmd;
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="systemd">Receives the text.</param>
-internal sealed class SystemdStatus(SwarmNode node, ISystemdNotifier systemd) : BackgroundService
+/// <param name="lifetime">Reports the stop.</param>
+/// <param name="host">Has the timeout of the stop.</param>
+internal sealed class SystemdStatus(SwarmNode node, ISystemdNotifier systemd, IHostApplicationLifetime lifetime, IOptions<HostOptions> host)
+    : BackgroundService
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
+        // systemd would kill the process after 90 s, also while the gateway waits for its requests.
+        var extension = new ServiceState($"EXTEND_TIMEOUT_USEC={(ulong)host.Value.ShutdownTimeout.TotalMicroseconds}");
+        lifetime.ApplicationStopping.Register(() => systemd.Notify(extension));
         var check = new SwarmNodeHealthCheck(node);
         string last = "";
         using var timer = new PeriodicTimer(Interval);

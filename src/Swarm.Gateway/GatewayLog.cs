@@ -64,4 +64,32 @@ internal static partial class GatewayLog
             + "For more, raise --gateway-max-connections. The process must be allowed to open four times as many files"
     )]
     public static partial void LimitReached(ILogger logger, int max, string address);
+
+    [LoggerMessage(
+        EventId = 1110,
+        Level = LogLevel.Warning,
+        Message = "the gateway waits for a leader, because it cannot read {Path}: {Reason}"
+    )]
+    public static partial void StateNotRead(ILogger logger, string path, string reason);
+
+    [LoggerMessage(
+        EventId = 1111,
+        Level = LogLevel.Warning,
+        Message = "the gateway cannot save its routes and certificates in {Path}, and tries again each second: {Reason}"
+    )]
+    public static partial void StateNotSaved(ILogger logger, string path, string reason);
+
+    [LoggerMessage(
+        EventId = 1112,
+        Level = LogLevel.Warning,
+        Message = "{Address} will reject connections during the next restart: {Reason}"
+    )]
+    public static partial void PortNotKept(ILogger logger, string address, string reason);
+
+    [LoggerMessage(
+        EventId = 1113,
+        Level = LogLevel.Warning,
+        Message = "the gateway stops, and aborts {Count} requests in progress. To wait longer than {Timeout}, set --gateway-stop-timeout"
+    )]
+    public static partial void RequestsAborted(ILogger logger, int count, string timeout);
 }

@@ -46,6 +46,13 @@ public sealed class SwarmGatewayOptions
     /// <value>Default: 5 min. From 1 s to 1 day.</value>
     public TimeSpan IdleTimeout { get; set; } = TimeSpan.FromMinutes(5);
 
+    /// <summary>
+    /// Gets or sets how long a gateway that stops waits for its requests in progress. It serves new clients meanwhile. The node stops after
+    /// the gateway, so the <c>ShutdownTimeout</c> of the host must be long enough for both.
+    /// </summary>
+    /// <value>Default: 5 s. From 0 to 1 day.</value>
+    public TimeSpan StopTimeout { get; set; } = TimeSpan.FromSeconds(5);
+
     internal int PossibleConnections => Math.Min(MaxConnections, OpenFiles.ForGateway);
 
     internal IPEndPoint HttpEndPoint => ParseAddress(Http, nameof(Http));
@@ -71,6 +78,10 @@ public sealed class SwarmGatewayOptions
         LabelValues.Require(
             IdleTimeout >= TimeSpan.FromSeconds(1) && IdleTimeout <= TimeSpan.FromDays(1),
             $"--gateway-idle-timeout must be from 1s to 24h (in C#: SwarmGatewayOptions.{nameof(IdleTimeout)})"
+        );
+        LabelValues.Require(
+            StopTimeout >= TimeSpan.Zero && StopTimeout <= TimeSpan.FromDays(1),
+            $"--gateway-stop-timeout must be from 0s to 24h (in C#: SwarmGatewayOptions.{nameof(StopTimeout)})"
         );
     }
 

@@ -8,6 +8,7 @@ using Swarm.Core.Internal;
 using Swarm.Gateway;
 using Swarm.Gateway.Serving;
 using Swarm.ServiceDiscovery;
+using Swarm.Unix.Internal;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -44,6 +45,8 @@ public static class SwarmGatewayServiceCollectionExtensions
                     ),
                 s.GetService<ISwarmEndpoints>(),
                 s.GetRequiredService<GatewayTraffic>(),
+                s.GetService<ISocketStore>(),
+                s.GetService<Func<GatewayStorage?>>()?.Invoke(),
                 s.GetService<TimeProvider>() ?? TimeProvider.System,
                 s.GetRequiredService<ILoggerFactory>(),
                 s.GetService<IMeterFactory>()

@@ -70,6 +70,7 @@ public static class SwarmServiceCollectionExtensions
             ));
             services.AddSingleton(CreateNode);
             services.TryAddSingleton(s => s.GetRequiredService<SwarmNode>().Client);
+            services.TryAddSingleton<Func<GatewayStorage?>>(static s => () => FindGatewayStorage(s));
             services.AddSingleton(static s =>
                 ActivatorUtilities.CreateInstance<ServiceDeclarer>(s, s.GetRequiredService<IMailboxFactory>().Time)
             );
@@ -157,6 +158,15 @@ public static class SwarmServiceCollectionExtensions
         dependencies.Consensus.Validate();
         manager.ValidateLimits();
         return new SwarmNode(options, dependencies);
+    }
+
+    // A node with another store for its identity has no directory.
+    private static GatewayStorage? FindGatewayStorage(IServiceProvider services)
+    {
+        SwarmNode node = services.GetRequiredService<SwarmNode>();
+        return services.GetRequiredService<INodeIdentityStore>() is NodeStateDirectory directory
+            ? new GatewayStorage(directory.GatewayFile, () => node.Credentials.Current?.Pair.KeyPem)
+            : null;
     }
 
     private static SwarmManagerOptions CreateManagerOptions(IServiceProvider services)

@@ -25,6 +25,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<SavedRoute[]> _restored = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite }
     );
@@ -33,6 +34,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     private CancellationTokenSource _outdated = new();
     private volatile GatewayConfig _config;
     private volatile RouteTable<GatewayRoute> _routes = new([]);
+    private volatile SavedRoute[]? _saved;
 
     // Only the loop uses these fields.
     private SwarmServiceList? _services;
@@ -64,6 +66,12 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
 
     /// <summary>Gets or sets what the first request to the cluster waits for. Set it before YARP reads the configuration.</summary>
     public Task NotBefore { get; set; } = Task.CompletedTask;
+
+    /// <summary>Gets the published services for <see cref="Restore"/>, the oldest first. Null until they are known.</summary>
+    public SavedRoute[]? Saved => _saved;
+
+    /// <summary>Uses the routes of the previous process until the state of the cluster is known.</summary>
+    public void Restore(SavedRoute[] routes) => _restored.TrySetResult(routes);
 
     public IProxyConfig GetConfig()
     {
@@ -100,7 +108,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
             try
             {
                 _changes.Reader.TryRead(out _);
-                await NotBefore.WaitAsync(stop);
+                await WaitForClusterAsync(stop);
                 await UpdateAsync(stop);
                 _loaded.TrySetResult();
                 await _changes.Reader.ReadAsync(stop);
@@ -120,6 +128,33 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
             {
                 await Task.Delay(rest, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
+        }
+    }
+
+    private async Task WaitForClusterAsync(CancellationToken stop)
+    {
+        if (_services is not null)
+        {
+            return;
+        }
+
+        Task listed = ListAsync();
+        await Task.WhenAny(listed, _restored.Task);
+        if (_restored.Task.IsCompleted && !listed.IsCompletedSuccessfully)
+        {
+            SavedRoute[] saved = await _restored.Task;
+            await ApplyAsync([.. saved.Select(static r => YarpClusterFactory.Create(r.Service, r.Endpoints, r.IsBalanced))]);
+            _routes = new RouteTable<GatewayRoute>(saved.Select(static r => (r.Service, new GatewayRoute(r.Service))));
+            _saved = saved;
+            _loaded.TrySetResult();
+        }
+
+        await listed;
+
+        async Task ListAsync()
+        {
+            await NotBefore.WaitAsync(stop);
+            await _endpoints.ListServicesAsync(stop);
         }
     }
 
@@ -144,6 +179,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
         if (_mustApply)
         {
             await ApplyAsync([.. _publications.Values.Select(static p => p.Cluster!)]);
+            _saved = [.. _publications.Values.Select(static p => p.Save())];
             _routes = _nextRoutes;
             _mustApply = false;
             Applied?.Invoke();
@@ -206,6 +242,9 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     private void Observe(IChangeToken token) =>
         token.RegisterChangeCallback(static changes => ((ChannelWriter<bool>)changes!).TryWrite(true), _changes.Writer);
 }
+
+/// <summary>A published service with its endpoints, as a gateway saves it. Immutable.</summary>
+internal sealed record SavedRoute(PublishedService Service, IReadOnlyList<SwarmEndpoint> Endpoints, bool IsBalanced);
 
 /// <summary>The configuration of YARP at one time. Immutable.</summary>
 /// <param name="clusters">The published services with their addresses.</param>

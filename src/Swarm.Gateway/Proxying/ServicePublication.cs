@@ -17,6 +17,9 @@ internal sealed class ServicePublication(GatewayRoute route)
     /// <summary>Gets the configuration for YARP. Null before the first <see cref="RefreshAsync"/>.</summary>
     public ClusterConfig? Cluster { get; private set; }
 
+    /// <summary>Gets the service with its endpoints. Call it after <see cref="RefreshAsync"/>.</summary>
+    public SavedRoute Save() => new(route.Service, _found!.Endpoints, _found.IsBalanced);
+
     /// <summary>Finds the endpoints again if they have changed.</summary>
     /// <param name="endpoints">Finds the endpoints.</param>
     /// <param name="observe">Receives the token for the next change.</param>

@@ -38,6 +38,9 @@ internal static class YarpClusterFactory
     /// <summary>Gets the id of the cluster and of the route. Its prefix separates it from the ids of the program.</summary>
     public static string GetId(PublishedService service) => "swarm/" + service.Name;
 
+    /// <summary>Gets whether the addresses of a cluster are balancers of nodes. Only such a cluster has metadata.</summary>
+    public static bool IsBalanced(IReadOnlyDictionary<string, string>? metadata) => metadata is not null;
+
     /// <summary>Creates the configuration.</summary>
     /// <returns>The configuration.</returns>
     public static ClusterConfig Create(PublishedService service, IReadOnlyList<SwarmEndpoint> endpoints, bool isBalanced) =>

@@ -21,19 +21,40 @@ namespace Swarm.Gateway.Serving;
 internal sealed record ServedHost(HostStatus.Types.Source Source, ByteString Pem, SslStreamCertificateContext? Certificate);
 
 /// <summary>
-/// Follows the certificates of the cluster, and keeps them only in memory. It never judges them by the clock of this node. Thread-safe.
+/// Follows the certificates of the cluster. It never judges them by the clock of this node. Thread-safe.
 /// </summary>
 internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider time, ILogger logger)
 {
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _lock = new();
     private volatile Dictionary<string, ServedHost> _hosts = [];
     private volatile string _thumbprint = "";
+    private volatile byte[]? _saved;
+    private volatile bool _isDenied;
 
     /// <summary>Completes when the gateway knows which host names have a certificate.</summary>
     public Task Loaded => _loaded.Task;
 
     /// <summary>Gets the thumbprint of the cluster's account. Empty if there is no account.</summary>
     public string Thumbprint => _thumbprint;
+
+    /// <summary>Gets all host names with their private keys, for <see cref="Restore"/>. Null until they are known.</summary>
+    public byte[]? Saved => _saved;
+
+    /// <summary>Gets whether the leader has responded that this node may not have the keys.</summary>
+    public bool IsDenied => _isDenied;
+
+    /// <summary>Uses the certificates of the previous process, unless the leader has already responded.</summary>
+    public void Restore(byte[] saved)
+    {
+        lock (_lock)
+        {
+            if (_saved is null && !_isDenied)
+            {
+                Apply(HostChanges.Parser.ParseFrom(saved), []);
+            }
+        }
+    }
 
     /// <summary>Finds a host name, or else the nearest name with <c>*</c>, as the routes do.</summary>
     /// <param name="host">The name. .NET has decoded its Punycode.</param>
@@ -90,12 +111,17 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
                 {
                     hasResponded = true;
                     reported = "";
-                    Apply(changes, next);
+                    _isDenied = false;
+                    lock (_lock)
+                    {
+                        Apply(changes, next);
+                    }
                 }
             }
             catch (Exception e)
             {
                 string reason = e is RpcException rpc ? rpc.Status.Detail : e.Message;
+                _isDenied |= e is RpcException { StatusCode: StatusCode.PermissionDenied };
                 if (e is RpcException { StatusCode: StatusCode.Unimplemented })
                 {
                     reason = "a manager does not support HTTPS. Upgrade all managers";
@@ -131,17 +157,30 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
                 continue;
             }
 
-            next[host.Host] = new ServedHost(
-                host.Source,
-                host.Pem,
-                host.Pem == known?.Pem ? known.Certificate : Load(host) ?? known?.Certificate
-            );
+            SslStreamCertificateContext? certificate = host.Pem == known?.Pem ? known.Certificate : Load(host);
+            next[host.Host] =
+                certificate is null && known?.Certificate is not null
+                    ? known with
+                    {
+                        Source = host.Source,
+                    }
+                    : new ServedHost(host.Source, host.Pem, certificate);
         }
 
         if (changes.IsComplete)
         {
             _hosts = new Dictionary<string, ServedHost>(next, StringComparer.OrdinalIgnoreCase);
             _thumbprint = changes.AccountThumbprint;
+            var all = new HostChanges { IsComplete = true, AccountThumbprint = _thumbprint };
+            all.Changed.Add(
+                next.Select(static h => new GatewayHost
+                {
+                    Host = h.Key,
+                    Source = h.Value.Source,
+                    Pem = h.Value.Pem,
+                })
+            );
+            _saved = all.ToByteArray();
             _loaded.TrySetResult();
         }
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
 using System.Net;
-using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Microsoft.AspNetCore.Builder;
@@ -11,18 +10,17 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
-using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Client;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Gateway.Proxying;
 using Swarm.Gateway.Publishing;
 using Swarm.Rpc.Internal;
 using Swarm.ServiceDiscovery;
+using Swarm.Unix.Internal;
 using Yarp.ReverseProxy.Forwarder;
 using Yarp.ReverseProxy.Transforms;
 
@@ -34,6 +32,8 @@ internal sealed partial class GatewayServer(
     SwarmClient client,
     ISwarmEndpoints? endpoints,
     GatewayTraffic traffic,
+    ISocketStore? sockets,
+    GatewayStorage? storage,
     TimeProvider time,
     ILoggerFactory loggers,
     IMeterFactory? meters
@@ -48,9 +48,10 @@ internal sealed partial class GatewayServer(
 
     // A worker can wait long for its label. An empty list of services would cause the status 404.
     private static readonly TimeSpan StartTimeout = TimeSpan.FromDays(30);
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly GatewayCertificates _certificates = new(client.Invoker, time, loggers.CreateLogger<GatewayServer>());
+    private readonly GatewayPorts _ports = new(sockets, loggers.CreateLogger<GatewayServer>());
+    private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _nodeStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConditionalWeakTable<PublishedService, object> _reportedLoops = new();
@@ -61,6 +62,8 @@ internal sealed partial class GatewayServer(
     private readonly ConnectionQuota _requests = new(options.PossibleConnections);
     private long _limitLoggedAt;
     private Task _following = Task.CompletedTask;
+    private Task _accepting = Task.CompletedTask;
+    private Task _saving = Task.CompletedTask;
     private Task _routesLoaded = Task.CompletedTask;
     private WebApplication? _app;
 
@@ -68,8 +71,10 @@ internal sealed partial class GatewayServer(
     // The gateway must also have its ports before the node reserves the published ports of services.
     public Task StartingAsync(CancellationToken cancellationToken)
     {
-        RequireFreePorts();
+        _ports.Open((options.HttpEndPoint, "--gateway-http"), (options.HttpsEndPoint, "--gateway-https"));
         _app = Build();
+        _saving = KeepStateAsync(_app.Services.GetRequiredService<GatewayConfigProvider>(), _stop.Token);
+        _accepting = AcceptWhenReadyAsync(_stopping.Token);
 
         // If the host stops during its start, this is no error.
         return _app.StartAsync(CancellationToken.None);
@@ -87,11 +92,17 @@ internal sealed partial class GatewayServer(
 
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(StopTimeout);
+        await _stopping.CancelAsync();
+        await _accepting;
         if (_app is { } app)
         {
-            await app.StopAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await WaitForRequestsAsync(cancellationToken);
+            using var abort = new CancellationTokenSource();
+            Task stopped = app.StopAsync(abort.Token);
+            await stopped.WaitAsync(CloseTimeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            ReportAbortedRequests();
+            await abort.CancelAsync();
+            await stopped.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         await DisposeAsync();
@@ -103,35 +114,16 @@ internal sealed partial class GatewayServer(
 
     public async ValueTask DisposeAsync()
     {
+        await _stopping.CancelAsync();
         await _stop.CancelAsync();
-        await _following;
+        await Task.WhenAll(_following, _accepting, _saving);
         if (Interlocked.Exchange(ref _app, null) is { } app)
         {
             await app.DisposeAsync();
         }
 
+        _ports.Dispose();
         _recorder.Dispose();
-    }
-
-    private static TcpListener Reserve(IPEndPoint address, string option)
-    {
-        TcpListener listener = address.Address.Equals(IPAddress.IPv6Any) ? TcpListener.Create(address.Port) : new TcpListener(address);
-        try
-        {
-            listener.Start();
-            return listener;
-        }
-        catch (SocketException e)
-        {
-            listener.Dispose();
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"the gateway cannot listen at {address}: {e.Message}. "
-                    + (e.SocketErrorCode == SocketError.AccessDenied ? "Run as root" : "Stop the program that uses the port")
-                    + $", or set another address with {option} IP:PORT (in C#: SwarmGatewayOptions)",
-                e
-            );
-        }
     }
 
     // Request.Host throws for wrong Punycode. The transforms of YARP read it, too.
@@ -180,25 +172,6 @@ internal sealed partial class GatewayServer(
         }
     }
 
-    private static void Listen(KestrelServerOptions kestrel, IPEndPoint address, Action<ListenOptions> configure)
-    {
-        if (address.Address.Equals(IPAddress.IPv6Any))
-        {
-            kestrel.ListenAnyIP(address.Port, configure); // This also works without IPv6.
-        }
-        else
-        {
-            kestrel.Listen(address, configure);
-        }
-    }
-
-    // The errors of Kestrel do not say what to do.
-    private void RequireFreePorts()
-    {
-        using TcpListener first = Reserve(options.HttpEndPoint, "--gateway-http");
-        using TcpListener second = Reserve(options.HttpsEndPoint, "--gateway-https");
-    }
-
     private WebApplication Build()
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -231,16 +204,6 @@ internal sealed partial class GatewayServer(
             );
         services.AddSingleton<IForwarderHttpClientFactory>(new TaskClientFactory(time));
 
-        // Connections have the options of the socket that has accepted them.
-        services.Configure<SocketTransportOptions>(static sockets =>
-            sockets.CreateBoundListenSocket = static address =>
-            {
-                Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(address);
-                TaskClientFactory.UseKeepAlive(socket);
-                return socket;
-            }
-        );
-
         // YARP adds a service that writes unused keys to the home directory.
         services.RemoveAll<IHostedService>();
         builder
@@ -253,23 +216,25 @@ internal sealed partial class GatewayServer(
                 // Latin-1 has one character for each byte. So headers in any encoding pass unchanged.
                 kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;
                 kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
-                Listen(kestrel, options.HttpEndPoint, listen =>
+                kestrel.Listen(options.HttpEndPoint, listen =>
                 {
-                    listen.Use(LimitConnections);
+                    listen.Use(_ports.Track).Use(LimitConnections);
                     listen.Protocols = HttpProtocols.Http1;
                 });
-                Listen(kestrel, options.HttpsEndPoint, listen =>
+                kestrel.Listen(options.HttpsEndPoint, listen =>
                 {
-                    listen.Use(LimitConnections);
+                    listen.Use(_ports.Track).Use(LimitConnections);
                     listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = SelectCertificateAsync });
                 });
             });
+        services.RemoveAll<IConnectionListenerFactory>().AddSingleton<IConnectionListenerFactory>(_ports);
         WebApplication app = builder.Build();
         GatewayConfigProvider routes = app.Services.GetRequiredService<GatewayConfigProvider>();
         routes.NotBefore = _nodeStarted.Task;
         routes.Applied += traffic.Notify;
         _routesLoaded = routes.Loaded;
         ClientHeaders.UseTrustedProxies(app, options.ParseTrustedProxies());
+        app.Use(TrackRequestAsync);
         app.Use(_recorder.InvokeAsync);
         app.Use(RejectWrongRequestAsync);
         app.Use(ServeHttpAsync);
@@ -280,7 +245,7 @@ internal sealed partial class GatewayServer(
             proxy.Use(ClientHeaders.RemoveForgedAsync);
             proxy.Use(StopLoopAsync);
             proxy.Use(traffic.InvokeAsync);
-            proxy.UseSessionAffinity().UseLoadBalancing().UsePassiveHealthChecks();
+            proxy.UseSessionAffinity().UseLoadBalancing();
         });
         return app;
     }

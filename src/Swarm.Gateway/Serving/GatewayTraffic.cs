@@ -33,10 +33,16 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         """.ReplaceLineEndings("\n");
 
     private readonly Lock _lock = new();
+    private readonly ReachableTasks _reachable = new(time, new TaskConnector(time, TaskConnector.OpenAsync));
     private readonly Dictionary<string, Clients> _clients = new(StringComparer.Ordinal);
     private Dictionary<string, ScaledService> _scaled = [];
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile Action? _onClientWaiting;
+    private volatile string[] _scaledToZero = [];
+    private bool _hasMeasured;
+
+    /// <summary>Gets the ids of the services that can scale to zero, for <see cref="Restore"/>.</summary>
+    public string[] ScaledToZero => _scaledToZero;
 
     /// <summary>Responds that no task runs.</summary>
     public static Task WritePageAsync(HttpContext context)
@@ -47,6 +53,22 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         response.Headers.RetryAfter = "5";
         response.Headers.CacheControl = "no-store";
         return response.WriteAsync(Page);
+    }
+
+    /// <summary>Lets the requests of these services wait for a task, until the agent provides the current list.</summary>
+    public void Restore(string[] scaledToZero)
+    {
+        lock (_lock)
+        {
+            if (!_hasMeasured)
+            {
+                _scaledToZero = scaledToZero;
+                _scaled = scaledToZero.ToDictionary(
+                    static id => id,
+                    static id => new ScaledService { ServiceId = id, ScalesToZero = true }
+                );
+            }
+        }
     }
 
     public void WatchClients(Action onClientWaiting) => _onClientWaiting = onClientWaiting;
@@ -79,8 +101,10 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                 RemoveIfUnused(id, clients);
             }
 
+            _hasMeasured = true;
             if (hasChanged)
             {
+                _scaledToZero = [.. services.Where(static s => s.ScalesToZero).Select(static s => s.ServiceId)];
                 Notify();
             }
         }
@@ -150,7 +174,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
 
             IReadOnlyList<DestinationState> tasks = scaled is { IsClosed: true }
                 ? []
-                : proxy.Route.Cluster!.DestinationsState.AvailableDestinations;
+                : proxy.Route.Cluster!.DestinationsState.AllDestinations;
             if (tasks.Count == 0)
             {
                 if (
@@ -164,7 +188,10 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                 continue;
             }
 
-            proxy.AvailableDestinations = failed is null ? tasks : [.. tasks.Except(failed)];
+            bool isBalanced = YarpClusterFactory.IsBalanced(proxy.Route.Cluster!.Model.Config.Metadata);
+            proxy.AvailableDestinations = failed is null
+                ? _reachable.Select(tasks, isBalanced)
+                : await _reachable.FindAsync([.. tasks.Except(failed)], isBalanced);
             if (proxy.AvailableDestinations.Count == 0 || failed?.Count == MaxFailedTasks)
             {
                 if (!isStarting)
@@ -203,6 +230,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                 return true;
             }
 
+            _reachable.Exclude(used);
             (failed ??= []).Add(used);
             context.Features.Set<IForwarderErrorFeature>(null);
             context.Response.Clear();

@@ -12,9 +12,6 @@ internal sealed class TaskClientFactory(TimeProvider time) : ForwarderHttpClient
     private const int MaxResponseHeadersKiB = 1024;
     private const int KeepAliveSeconds = 30;
 
-    // After this time, the request goes to another task.
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
-
     // For automatic scaling, balancers count an idle connection of the gateway as a client.
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(2);
 
@@ -31,13 +28,17 @@ internal sealed class TaskClientFactory(TimeProvider time) : ForwarderHttpClient
 
     // YARP does not compare the metadata.
     protected override bool CanReuseOldClient(ForwarderHttpClientContext context) =>
-        base.CanReuseOldClient(context) && NeedsNewConnections(context.OldMetadata) == NeedsNewConnections(context.NewMetadata);
+        base.CanReuseOldClient(context)
+        && NeedsNewConnections(context.OldMetadata) == NeedsNewConnections(context.NewMetadata)
+        && YarpClusterFactory.IsBalanced(context.OldMetadata) == YarpClusterFactory.IsBalanced(context.NewMetadata);
 
     protected override void ConfigureHandler(ForwarderHttpClientContext context, SocketsHttpHandler handler)
     {
         base.ConfigureHandler(context, handler);
-        handler.ConnectTimeout = ConnectTimeout;
-        handler.ConnectCallback = ConnectAsync;
+        handler.ConnectTimeout = TaskConnector.Timeout;
+        var connector = new TaskConnector(time, TaskConnector.OpenAsync);
+        bool isBalanced = YarpClusterFactory.IsBalanced(context.NewMetadata);
+        handler.ConnectCallback = async (connection, stop) => await connector.ConnectAsync(connection.DnsEndPoint, isBalanced, stop);
 
 #pragma warning disable CA2262 // The value is in KiB.
         handler.MaxResponseHeadersLength = MaxResponseHeadersKiB;
@@ -54,20 +55,4 @@ internal sealed class TaskClientFactory(TimeProvider time) : ForwarderHttpClient
 
     private static bool NeedsNewConnections(IReadOnlyDictionary<string, string>? metadata) =>
         metadata?.ContainsKey(YarpClusterFactory.NeedsNewConnections) == true;
-
-    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
-    {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            UseKeepAlive(socket);
-            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
 }

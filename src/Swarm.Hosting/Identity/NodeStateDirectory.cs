@@ -10,8 +10,8 @@ namespace Swarm.Hosting;
 /// <summary>
 /// The state directory of a node. It contains <c>certificates/</c>, <c>managers</c> (one address on each line), <c>port</c> (if the node
 /// selected its port itself), <c>addresses</c> (if the node entered its cluster with other addresses than those in its options),
-/// <c>tasks.db</c> (the data of the agent) and the data of executors. This object locks the directory, so only one node can use it at a
-/// time. Not thread-safe.
+/// <c>tasks.db</c> (the data of the agent), <c>gateway</c> (the last routes and certificates of a gateway) and the data of executors. This
+/// object locks the directory, so only one node can use it at a time. Not thread-safe.
 /// </summary>
 /// <remarks>
 /// If this object created the directory and nothing was stored in it, <see cref="Dispose"/> deletes it. So a failed start leaves no
@@ -62,6 +62,8 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 
     /// <summary>Gets the absolute path of the directory.</summary>
     public string Path { get; }
+
+    internal string GatewayFile => File("gateway");
 
     /// <summary>Gets the path of a file in the directory.</summary>
     /// <param name="name">The name of the file.</param>
@@ -154,6 +156,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
             System.IO.File.Delete(File("managers"));
             System.IO.File.Delete(File("port"));
             System.IO.File.Delete(File("addresses"));
+            System.IO.File.Delete(GatewayFile);
 
             return true;
         });

@@ -196,9 +196,13 @@ public sealed class GatewayServerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Request_SomeTasksAcceptNoConnection_ReachesAnotherTaskWithItsBody()
+    public async Task Request_MostTasksAcceptNoConnection_ReachesAnotherTaskWithItsBody()
     {
-        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], Dead(), Dead(), await _gateway.AddServerAsync(EchoBodyAsync));
+        _gateway.Cluster.Put(
+            "shop",
+            [(GatewayLabels.Host, Host)],
+            [.. Enumerable.Range(0, 20).Select(_ => Dead()), await _gateway.AddServerAsync(EchoBodyAsync)]
+        );
         _gateway.SendHost(Host);
         await _gateway.StartAsync();
 

@@ -24,12 +24,22 @@ namespace Swarm.Gateway.Tests.Support;
 /// <summary>A host with <c>AddSwarmGateway</c>, and the web servers behind it. The test acts as the manager. All names lead to the gateway.</summary>
 internal sealed class HttpsGateway : IAsyncDisposable
 {
-    private readonly TestAuthority _authority = new();
+    private readonly TestAuthority _authority;
+    private readonly bool _ownsAuthority;
     private readonly Manager _manager = new();
     private readonly List<IHost> _hosts = [];
 
-    public HttpsGateway(Action<SwarmGatewayOptions>? configure = null)
+    /// <summary>Creates a gateway. After a restart, it has the ports and the authority of the previous one.</summary>
+    public HttpsGateway(
+        Action<SwarmGatewayOptions>? configure = null,
+        Action<IServiceCollection>? add = null,
+        HttpsGateway? previous = null
+    )
     {
+        _authority = previous?._authority ?? new();
+        _ownsAuthority = previous is null;
+        HttpPort = previous?.HttpPort ?? TestPorts.Take();
+        HttpsPort = previous?.HttpsPort ?? TestPorts.Take();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddProvider(Log);
         builder.Services.AddSingleton<ISwarmEndpoints>(Cluster).AddSingleton(new SwarmClient(_manager));
@@ -39,13 +49,14 @@ internal sealed class HttpsGateway : IAsyncDisposable
             options.Https = $"127.0.0.1:{HttpsPort}";
             configure?.Invoke(options);
         });
+        add?.Invoke(builder.Services);
         _hosts.Add(builder.Build());
         Http = CreateClient();
     }
 
-    public int HttpPort { get; } = TestPorts.Take();
+    public int HttpPort { get; }
 
-    public int HttpsPort { get; } = TestPorts.Take();
+    public int HttpsPort { get; }
 
     public RecordedLog Log { get; } = new();
 
@@ -72,6 +83,9 @@ internal sealed class HttpsGateway : IAsyncDisposable
         _hosts[0].Services.GetServices<IHostedService>().OfType<IHostedLifecycleService>().Single().StartingAsync(default);
 
     public Task ListenAsync() => _hosts[0].StartAsync();
+
+    /// <summary>Stops the gateway. The web servers behind it continue.</summary>
+    public Task StopAsync() => _hosts[0].StopAsync();
 
     public async Task<HttpStatusCode> GetStatusAsync(string url)
     {
@@ -131,6 +145,9 @@ internal sealed class HttpsGateway : IAsyncDisposable
     /// <summary>Ends the stream of certificates, and rejects all further calls.</summary>
     public void LoseManager() => _manager.Messages.Writer.Complete(new RpcException(new Status(StatusCode.Unavailable, "no leader")));
 
+    /// <summary>Rejects all calls, as the leader does for a worker without the label.</summary>
+    public void LoseLabel() => _manager.Messages.Writer.Complete(new RpcException(new Status(StatusCode.PermissionDenied, "no label")));
+
     public async Task<SwarmEndpoint> AddServerAsync(RequestDelegate handle, HttpProtocols protocols = HttpProtocols.Http1, int port = 0)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
@@ -158,7 +175,10 @@ internal sealed class HttpsGateway : IAsyncDisposable
 
         Cluster.Dispose();
         Log.Dispose();
-        _authority.Dispose();
+        if (_ownsAuthority)
+        {
+            _authority.Dispose();
+        }
     }
 
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)

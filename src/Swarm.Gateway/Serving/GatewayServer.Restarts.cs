@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using Google.Protobuf;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Gateway.Proxying;
+
+namespace Swarm.Gateway.Serving;
+
+/// <summary>Stops without failed requests, and starts with the last routes and certificates.</summary>
+internal sealed partial class GatewayServer
+{
+    // In this time, an accepted connection can send its request, and short requests end.
+    private static readonly TimeSpan PauseTime = TimeSpan.FromSeconds(2);
+
+    // The time for the last requests, after the gateway has stopped to accept connections.
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(3);
+
+    // A gateway that gets no state, for example on a locked manager, responds with its error page after this time.
+    private static readonly TimeSpan MaxStartPause = TimeSpan.FromSeconds(30);
+
+    // After a long stop, the port of a saved task can belong to another service. So the leader gets this time to send the current tasks.
+    private static readonly TimeSpan LeaderTime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<Task, bool> _running = new();
+
+    private async Task TrackRequestAsync(HttpContext context, RequestDelegate next)
+    {
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _running[ended.Task] = true;
+        try
+        {
+            if (_ports.IsPaused)
+            {
+                // The response announces the end of the connection. So the client does not send a request while it closes.
+                context.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+            }
+
+            await next(context);
+        }
+        finally
+        {
+            _running.TryRemove(ended.Task, out _);
+            ended.SetResult();
+        }
+    }
+
+    // The next process starts only after this one. So this one serves new clients as long as it waits for a slow request.
+    private async Task WaitForRequestsAsync(CancellationToken cancellationToken)
+    {
+        using var timeout = new CancellationTokenSource(options.StopTimeout, time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        while (true)
+        {
+            await Task.WhenAll(_running.Keys).WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!_ports.AreKept)
+            {
+                return;
+            }
+
+            await _ports.PauseAsync().WaitAsync(PauseTime, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (_running.IsEmpty || limit.IsCancellationRequested)
+            {
+                return;
+            }
+
+            _ports.Resume();
+        }
+    }
+
+    private void ReportAbortedRequests()
+    {
+        if (_running.Count is > 0 and var count)
+        {
+            GatewayLog.RequestsAborted(loggers.CreateLogger<GatewayServer>(), count, GoDuration.Format(options.StopTimeout));
+        }
+    }
+
+    // The clients that have waited during a restart must not get the error page.
+    private async Task AcceptWhenReadyAsync(CancellationToken stopping)
+    {
+        if (_ports.AreInherited)
+        {
+            await WaitForStateAsync(MaxStartPause, stopping);
+        }
+
+        if (!stopping.IsCancellationRequested)
+        {
+            _ports.Resume();
+        }
+    }
+
+    private async Task WaitForStateAsync(TimeSpan limit, CancellationToken stop) =>
+        await Task.WhenAll(_certificates.Loaded, _routesLoaded)
+            .WaitAsync(limit, time, stop)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private async Task KeepStateAsync(GatewayConfigProvider routes, CancellationToken stop)
+    {
+        if (storage is null || await WaitForKeyAsync(storage, stop) is not { } key)
+        {
+            return;
+        }
+
+        var file = new GatewayStateFile(storage, loggers.CreateLogger<GatewayServer>());
+        if (file.Read(key) is { } saved)
+        {
+            await WaitForStateAsync(_ports.AreInherited ? TimeSpan.Zero : LeaderTime, stop);
+            traffic.Restore(saved.ScaledToZero);
+            _certificates.Restore(saved.Certificates);
+            routes.Restore(saved.Routes);
+        }
+
+        bool isLast = false;
+        while (!isLast)
+        {
+            await Task.Delay(SaveInterval, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            isLast = stop.IsCancellationRequested;
+            if (_certificates.IsDenied)
+            {
+                file.Write(null);
+            }
+            else if (_certificates.Saved is { } certificates && routes.Saved is { } published)
+            {
+                file.Write(new GatewayState(certificates, published, traffic.ScaledToZero));
+            }
+        }
+    }
+
+    // The node has its key long before its start ends.
+    private async Task<ByteString?> WaitForKeyAsync(GatewayStorage node, CancellationToken stop)
+    {
+        var delay = new ExponentialBackoff(time, TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(200));
+        while (node.GetNodeKey() is null && !stop.IsCancellationRequested)
+        {
+            await Task.Delay(delay.Next(), time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return node.GetNodeKey();
+    }
+}
