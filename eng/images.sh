@@ -1,12 +1,18 @@
 #!/usr/bin/env bash
 # Makes the images nginx, redis and postgres from Debian's packages, and loads them into Docker Engines. Use it where no registry is reachable. The images
 # accept the same settings as the official images: /etc/nginx/conf.d, the arguments of redis-server, and POSTGRES_PASSWORD or POSTGRES_PASSWORD_FILE.
-# usage: eng/images.sh ENDPOINT...      for example unix:///var/run/docker.sock
+# usage: eng/images.sh [--only IMAGE] ENDPOINT...      for example unix:///var/run/docker.sock
 set -uo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 . "$root/eng/need.sh"
 . "$root/eng/docker.sh"
 help_if_requested "$@"
+only=
+if [ "${1:-}" = --only ]; then
+  only=${2:-}
+  [[ $only =~ ^(nginx|redis|postgres)$ ]] || { echo "Error: --only must be nginx, redis or postgres." >&2; exit 2; }
+  shift 2
+fi
 [ $# -gt 0 ] || { echo "Error: the endpoints of the engines are missing; see --help." >&2; exit 2; }
 command -v apt-get >/dev/null 2>&1 || { echo "Error: this machine has no apt-get, from which the images get their programs." >&2; exit 1; }
 need curl curl || exit 1
@@ -133,6 +139,7 @@ make_all() {
 load() {
   local endpoint=$1 name=$2 changes=() change
   shift 2
+  [ "${only:-$name}" = "$name" ] || return 0
   for change in "$@"; do changes+=(--url-query "changes=$change"); done
   engine_curl "$endpoint" "/images/create?fromSrc=-&repo=$name&tag=latest" "${changes[@]}" -X POST -H 'Content-Type: application/x-tar' -T "$cache/$name.tar" >/dev/null ||
     { echo "Error: the engine at $endpoint did not import the image $name." >&2; return 1; }

@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
-# The week of an operator: three managers and three workers, each with its own Docker Engine, run a shop of ten services under constant load. After each
-# step, all services run, all ports respond on all machines, and no task has restarted on a machine that the step did not touch. Needs root.
+# The week of an operator: three managers and three workers, each with its own Docker Engine, run a shop with PostgreSQL and HTTPS under constant load.
+# After each step, all services run, all ports and gateways respond, the database has all its rows, and no task has restarted on a machine that the step did
+# not touch. Needs root. Several weeks can run at the same time.
 #
 #   eng/week.sh             all steps
 #   eng/week.sh --short     some steps, in about five minutes; ./test.sh --all OperatorsWeek runs them
 #   eng/week.sh STEP...     only these steps; --list prints their names
 #   eng/week.sh normal_hour an hour of releases and drains, in which no alert may fire; this step is not part of the week
+#   eng/week.sh cut_off     a gateway loses all other nodes, and restarts; this step is not part of the week either
 #   --keep                  after an error, the cluster runs until you press Ctrl-C
 #   --no-compile            uses the programs of the last build
 #
@@ -14,8 +16,9 @@ set -uo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 cd "$root" || exit 1
 . "$root/eng/need.sh"
-week=(upgrade release bad_image drain restart kill slow_engine full_disk wrong_clock reboot lost_disk expired_certificate restore new_machines)
-short=(release drain slow_engine reboot lost_disk)
+week=(upgrade release canary bad_image bad_release_at_zero drain database_crash upgrade_gateways restart kill slow_engine full_disk wrong_clock reboot
+  lost_disk expired_certificate restore new_machines)
+short=(release canary drain upgrade_gateways slow_engine reboot lost_disk)
 steps=() machines=6 all=yes executor=docker keep=no compile=yes
 for argument in "$@"; do
   case "$argument" in
@@ -25,27 +28,36 @@ for argument in "$@"; do
     --keep) keep=yes ;;
     --no-compile) compile=no ;;
     *)
-      [[ " ${week[*]} normal_hour " == *" $argument "* ]] || { echo "Error: unknown step '$argument'. The steps are: ${week[*]}." >&2; exit 2; }
+      [[ " ${week[*]} normal_hour cut_off " == *" $argument "* ]] || { echo "Error: unknown step '$argument'. The steps are: ${week[*]}." >&2; exit 2; }
       steps+=("$argument") ;;
   esac
 done
 [ ${#steps[@]} -gt 0 ] || steps=("${week[@]}")
+[[ " ${steps[*]:1} " != *" upgrade "* ]] || { echo "Error: upgrade must be the first step." >&2; exit 2; }
 [ "$(id -u)" = 0 ] || { echo "Error: only root can create network namespaces. Run this script with sudo." >&2; exit 1; }
 . "$root/eng/docker.sh"
-need_engine && need nftables nft faketime faketime && need_prometheus || exit 1
+need_engine && need nftables nft faketime faketime openssl openssl python3 /usr/bin/python3 && need_prometheus || exit 1
 if [ -z "${SWARM_OWN_NETWORK:-}" ]; then
-  [ $compile = no ] || { ./run.sh --build && build_with_dotnet benchmarks/LoadClients; } || exit 1
-  [[ " ${steps[*]} " != *" upgrade "* ]] || "$root/eng/previous-build.sh" >/dev/null || exit 1
+  mkdir -p artifacts
+  exec 9>artifacts/week.lock
+  flock 9
+  {
+    [ $compile = no ] || { ./run.sh --build && build_with_dotnet benchmarks/LoadClients; } || exit 1
+    [ "${steps[0]}" != upgrade ] || "$root/eng/previous-build.sh" >/dev/null || exit 1
+    web_server "$root"
+  } 9>&-
+  exec 9>&-
 fi
-web_server "$root"
 own_network "$@"
 . "$root/eng/tour.sh"
 ports=(30000 30001 30002)
 grace=${SWARM_WEEK_GRACE:-20} # how long requests may fail after a machine died, in seconds
-clock=+0
+rate=${SWARM_WEEK_RATE:-20}   # requests per second to the published ports. The gateways get half as many
+gateways=(1 2 "$machines")
+clock=+0 services=10 rows=0 has_site=no loaders=()
 
 leave() {
-  [ -z "${loader:-}" ] || kill -TERM "$loader" "$prometheus" 2>/dev/null
+  kill -TERM "${loaders[@]}" ${prometheus:+"$prometheus"} 2>/dev/null
   stop_engines
 }
 
@@ -56,10 +68,20 @@ engine_folder() { local socket; socket=$(engine_of "$1"); dirname "${socket#unix
 # on_machine MACHINE COMMAND...: runs a command on a machine, with its processes, files in memory and network.
 on_machine() { nsenter --target "$(cat "$(engine_folder "$1")/holder.pid")" --mount --uts --ipc --net --pid "${@:2}"; }
 
+is_gateway() { [[ " ${gateways[*]} " == *" $1 "* ]]; }
+
+# load_postgres MACHINE...: the first call makes the image, for which it needs the network of this machine.
+load_postgres() {
+  local n endpoints=()
+  for n in "$@"; do endpoints+=("$(engine_of "$n")"); done
+  nsenter --net=/proc/self/fd/5 "$root/eng/images.sh" --only postgres "${endpoints[@]}" || die "the machines $* have no image of PostgreSQL"
+}
+
 # swarmd of another time or version: clock changes the time of new nodes, and program-MACHINE contains the path of another program.
 # start_swarmd MACHINE [ARGUMENT...]: starts the node of a machine with the options of its file, as the Debian package does.
 start_swarmd() {
   local program="$swarmd --keep-tasks"
+  ! is_gateway "$1" || program="$root/eng/fd-store.py $program --gateway"
   [ ! -e "$state/program-$1" ] || program=$(cat "$state/program-$1")
   [ "$clock" = +0 ] || program="faketime -m -f $clock $program"
   # shellcheck disable=SC2086 # The variable contains the program and its first arguments.
@@ -131,8 +153,45 @@ create_cluster() {
 
 now() { echo "${EPOCHREALTIME/,/.}"; }
 tasks() { ctl task ls | awk '$3 == "RUNNING" && $4 == "RUNNING" { print $1, $2, $NF }'; }
-all_run() { ctl service ls | awk 'NR > 2 { split($4, of, "/"); n++; if (of[1] != of[2]) missing++ } END { exit !(n == 10 && !missing) }'; }
+all_run() { # [EXCEPT]
+  ctl service ls | awk 'NR > 2 { split($4, of, "/"); n++; if (of[1] != of[2] && $2 != except) missing++ } END { exit !(n == want && !missing) }' want="$services" except="${1:-}"
+}
 responds_on() { curl -sf --max-time 10 -o /dev/null "http://$network.$1:$2/"; }
+machines_of() { tasks | awk -v service="$1." 'index($2, service) == 1 { print substr($3, 6) }'; }
+has_stopped() { ctl service ls | grep -E " $1 .* 0/[0-9]"; }
+
+# visit MACHINE URL [ARGUMENT...]: requests a page with HTTPS through the gateway of a machine.
+visit() { curl -sSf --max-time 70 -o /dev/null --noproxy '*' --cacert "$state/site.crt" --connect-to "::$network.$1:" "https://$2" "${@:3}"; }
+
+# in_database PROGRAM [ARGUMENT...]: runs a client of PostgreSQL in its container, on the machine that the last check has found.
+in_database() {
+  docker -H "$(engine_of "$database")" exec -i -e PGPASSWORD=secret "$(container_of "$database" shop_database)" "$1" -h 127.0.0.1 "${@:2}"
+}
+sql() { in_database psql -qAt -v ON_ERROR_STOP=1; }
+database_responds() { database=$(machines_of shop_database) && sql <<<'select 1'; }
+
+# count_rows: adds ten rows, and checks that the database has those of all earlier steps.
+count_rows() {
+  local found
+  eventually "the database responds after: $step" database_responds
+  found=$(sql <<<"insert into orders select generate_series($rows + 1, $rows + 10); select count(*) from orders")
+  [ "$found" = $((rows += 10)) ] || die "$step: the database on machine $database has ${found:-no} rows instead of $rows"
+}
+
+# check_requests: checks all periods in which no request may fail. A request that gets no response fails long after its step.
+check_requests() {
+  local bad
+  bad=$(awk 'NR == FNR { from[NR] = $1; to[NR] = $2; server[NR] = $3; sub(/^[^ ]* [^ ]* [^ ]* /, ""); title[NR] = $0; next }
+    { for (i in from) if ($1 > from[i] && $1 < to[i] && index($2, server[i]) == 1) print title[i] ": " $0 }' "$state/periods" "$state"/failures-*)
+  [ -z "$bad" ] || { head -n 20 <<<"$bad" >&2; die "$(wc -l <<<"$bad") requests failed"; }
+}
+
+# start_load NAME RATE IP:PORT...
+start_load() {
+  SWARM_MESH_LOG=$state/failures-$1 "$root/artifacts/bin/LoadClients/release/LoadClients" mesh "${@:2}" >"$state/load-$1" 2>&1 &
+  loaders+=($!)
+  eventually "the first request gets its page" grep -q running "$state/load-$1"
+}
 
 # begin TITLE: starts a step. It remembers the running tasks.
 begin() {
@@ -143,31 +202,35 @@ begin() {
 
 # check [MACHINE...] [SERVICE...]: checks everything at the end of a step. The arguments are the machines and services that the step touched.
 check() {
-  local n port touched=" $* " task node ready since bad
+  # The report stops by itself.
+  local n port touched=" $* site_report " task node ready since until
   eventually "all services run after: $step" all_run
   for n in $(seq "$machines"); do
     for port in "${ports[@]}"; do eventually "port $port responds on machine $n after: $step" responds_on "$n" "$port"; done
+    [ $has_site = no ] || ! is_gateway "$n" || eventually "the gateway of machine $n responds after: $step" visit "$n" www.shop.example --max-time 10
   done
   ready=$(now)
   tasks | sort >"$state/after"
   while read -r _ task node; do
     [[ $touched == *" ${node#node-} "* || $touched == *" ${task%%.*} "* ]] || die "$step: the task $task on $node has restarted. The step did not touch it"
   done < <(comm -23 "$state/before" "$state/after")
+  until=$(now)
+  count_rows
 
   # The machines that the step touched may reject requests until they are back.
   for n in $(seq "$machines"); do
     since=$began
     [ -z "$died" ] || since=$(awk -v died="$died" -v grace="$grace" 'BEGIN { printf "%.3f", died + grace }')
     [[ -z $died || $touched != *" $n "* ]] || since=$ready
-    bad=$(awk -v since="$since" -v server="$network.$n:" '$1 > since && index($2, server) == 1' "$state/failures")
-    [ -z "$bad" ] || { printf '%s\n' "$bad" | head -n 20 >&2; die "$step: $(wc -l <<<"$bad") requests to machine $n failed"; }
+    echo "$since $until $network.$n: $step" >>"$state/periods"
   done
+  check_requests
   # After a fault, an alert is correct. The number of elections is that of the last hour.
   [ -z "$died" ] || faults=yes
   [ -n "$died" ] || ! grep -o '"alertname":"[A-Za-z]*"[^}]*}[^}]*}[^}]*"firing"' <<<"$(curl -s http://127.0.0.1:9090/api/v1/alerts)" |
     { [ -z "${faults:-}" ] && cat || grep -v SwarmLeaderChangesOften; } || die "$step: there is an alert, although everything works"
-  printf '   %.0f s, %d failed requests\n' "$(awk -v a="$began" -v b="$ready" 'BEGIN { print b - a }')" \
-    "$(awk -v since="$began" '$1 > since' "$state/failures" | wc -l)"
+  printf '   %.0f s, %d failed requests, %d rows on machine %d\n' "$(awk -v a="$began" -v b="$ready" 'BEGIN { print b - a }')" \
+    "$(awk -v since="$began" '$1 > since' "$state"/failures-* | wc -l)" "$rows" "$database"
 }
 
 # ---- steps
@@ -181,6 +244,54 @@ is_renewed() { # MACHINE: its certificate is valid in 120 days
   [[ "${last##*valid until }" > "$(date -d +120days +%F)" ]]
 }
 is_ready() { ctl node ls | grep -E " node-$1 .* READY "; }
+is_down() { ctl node ls | grep -E " node-$1 .* DOWN "; }
+has_passed() { [ "$EPOCHSECONDS" -gt "$1" ]; }
+allow_gateway() { ctl node update "node-$machines" --label-add swarm.gateway=true || die "the label was not set"; }
+update() { attend service update "$@" --wait --wait-timeout "${limit}s"; }
+
+# The previous version has no gateways. So the site is a stack of its own, which follows the upgrade.
+publish_site() {
+  local n servers=()
+  say "Publish the site with HTTPS"
+  allow_gateway
+  # The certificate must be valid for all wrong clocks.
+  faketime -f -1d openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 999 -subj /CN=shop \
+    -addext 'subjectAltName=DNS:*.shop.example' -keyout "$state/site.pem" -out "$state/site.crt" 2>/dev/null &&
+    cat "$state/site.crt" >>"$state/site.pem" && ctl secret create site "$state/site.pem" || die "the site has no certificate"
+  cat >"$state/site.yml" <<'TEXT'
+x-page: &page
+  image: swarm-test:latest
+  command: web
+  environment: { STOP_DELAY: "2", CLIENT_PAGE: "yes" }
+  healthcheck: { test: "wget -q -O /dev/null http://127.0.0.1/", interval: 30s, timeout: 30s, start_period: 5m, start_interval: 1s }
+services:
+  www:
+    <<: *page
+    deploy:
+      replicas: 4
+      update_config: { order: start-first, parallelism: 2 }
+      rollback_config: { order: start-first }
+      labels: { swarm.gateway.host: www.shop.example, swarm.gateway.certificate: site }
+  report:
+    <<: *page
+    deploy:
+      update_config: { failure_action: rollback }
+      labels:
+        swarm.gateway.host: report.shop.example
+        swarm.gateway.certificate: site
+        swarm.scale.replicas: 0..1
+        swarm.scale.on: connections=10
+        swarm.scale.window: 5s
+TEXT
+  attend stack deploy --compose-file "$state/site.yml" --resolve-image never --wait --wait-timeout "${limit}s" site || die "the site was not deployed"
+  services=12 has_site=yes
+  for n in "${gateways[@]}"; do
+    eventually "the gateway of machine $n responds" visit "$n" www.shop.example
+    servers+=("$network.$n:443")
+  done
+  # While swarmd restarts, the requests wait.
+  SSL_CERT_FILE=$state/site.crt SWARM_MESH_HTTPS=www.shop.example SWARM_MESH_LIMIT=30 start_load https $((rate / 2)) "${servers[@]}"
+}
 
 step_upgrade() {
   local n
@@ -197,29 +308,123 @@ step_upgrade() {
     check
   done
   ctl cluster update default --heartbeatperiod 5s || die "the cluster was not updated"
+  publish_site
 }
 
 step_release() {
   begin "Release a new version of the page"
-  attend service update shop_web --env-add "VERSION=$((version += 1))" --wait --wait-timeout "${limit}s" || die "the release failed"
+  update shop_web --env-add "VERSION=$((version += 1))" || die "the release failed"
   check shop_web
 }
 
 step_bad_image() {
   begin "Release an image that does not exist"
-  ! attend service update shop_web --image localhost:1/missing:1 --no-resolve-image --wait --wait-timeout "${limit}s" ||
-    die "the release of a missing image succeeded"
+  ! update shop_web --image localhost:1/missing:1 --no-resolve-image || die "the release of a missing image succeeded"
   check shop_web
 }
 
+# has_new_containers COUNT: asks the engines how many containers of the site have the last version.
+has_new_containers() {
+  local n
+  [ "$(for n in $(seq "$machines"); do docker -H "$(engine_of "$n")" ps -q --filter "label=version=$version"; done | wc -l)" = "$1" ]
+}
+
+release_canary() {
+  begin "Release a canary of the site"
+  update site_www --update-canary 1 --container-label-add "version=$((version += 1))" || die "the canary failed"
+  check site_www
+  has_new_containers 1 || die "the update does not wait with exactly one canary"
+}
+
+step_canary() {
+  release_canary
+  begin "Roll the canary back"
+  attend service rollback site_www --wait --wait-timeout "${limit}s" || die "the rollback failed"
+  eventually "the canary has stopped" has_new_containers 0
+  check site_www
+  release_canary
+  begin "Promote the canary"
+  attend service promote site_www --wait || die "the promotion failed"
+  has_new_containers 4 || die "some replicas do not have the promoted version"
+  update site_www --update-canary 0 || die "the canaries were not switched off"
+  check site_www
+}
+
+is_at_zero() { ctl service ls | grep -E " site_report .* 0/0"; }
+
+step_bad_release_at_zero() {
+  begin "Release a report that cannot start, while it has no replicas"
+  eventually "the report has scaled to zero" is_at_zero
+  ! update site_report --command /bin/false || die "the bad release succeeded"
+  visit 1 report.shop.example || die "the first visitor after the bad release got no page"
+  check
+}
+
+drain() {
+  attend node drain "node-$1" --deadline "${limit}s" || die "node-$1 was not drained"
+  has_no_task "$1" || die "the drain has ended, but node-$1 still has tasks"
+}
+
 step_drain() {
-  local n=$((machines - 1)) # the database can run only on the last machine
+  local n
+  n=$(machines_of site_www | grep -vx "$database" | sort | tail -n 1)
   begin "Drain machine $n"
-  ctl node drain "node-$n" || die "node-$n was not drained"
-  eventually "node-$n has no task" has_no_task "$n"
+  drain "$n"
   check "$n"
   begin "Activate machine $n"
   ctl node activate "node-$n" || die "node-$n was not activated"
+  check "$n"
+
+  n=$database
+  begin "Drain and activate machine $n, which has the database"
+  drain "$n"
+  eventually "all other services run" all_run shop_database
+  has_stopped shop_database || die "the database has started without its data"
+  ctl node activate "node-$n" || die "node-$n was not activated"
+  check "$n"
+}
+
+step_database_crash() {
+  begin "The database crashes"
+  docker -H "$(engine_of "$database")" kill "$(container_of "$database" shop_database)" >/dev/null || die "the database was not killed"
+  eventually "the database responds again" database_responds
+  check shop_database
+}
+
+# The package only replaces the files, and restarts the service. The previous version has no gateway, so the program stays the same here.
+step_upgrade_gateways() {
+  local n upload
+  for n in "${gateways[@]}"; do
+    begin "Upgrade the gateway of machine $n during a slow upload"
+    { echo first; sleep 8; echo last; } | visit "$n" www.shop.example/cgi-bin/client -v -X POST -T - 2>"$state/upload-$n" &
+    upload=$!
+    eventually "the upload has begun" grep -q '^> POST' "$state/upload-$n"
+    stop_swarmd "$n"
+    start_swarmd "$n"
+    visit "$n" report.shop.example || die "a visitor during the restart did not start the report"
+    wait "$upload" || die "the upload failed: $(tail -n 1 "$state/upload-$n")"
+    back "$n"
+    check
+  done
+}
+
+step_cut_off() {
+  local n since
+  n=$(machines_of site_www | grep -Fx "$(printf '%s\n' "${gateways[@]}")" | sort | head -n 1)
+  [ -n "$n" ] || die "no machine with a gateway has a task of the site. Run this step first"
+  begin "The gateway of machine $n loses all other nodes, and restarts"
+  ask $((n % 3 + 1))
+  died=$(now)
+  on_host "$n" nft "table ip cut { chain in { type filter hook prerouting priority -400; iifname eth0 ip saddr != $network.254 drop; }; }" ||
+    die "machine $n was not cut off"
+  eventually "node-$n is down" is_down "$n"
+  since=$(now)
+  stop_swarmd "$n"
+  start_swarmd "$n"
+  for _ in $(seq 100); do visit "$n" www.shop.example || die "the gateway does not use the task on its own machine"; done
+  echo "$since $(now) $network.$n:443 $step" >>"$state/periods"
+  on_host "$n" nft delete table ip cut
+  back "$n"
   check "$n"
 }
 
@@ -240,6 +445,7 @@ step_normal_hour() {
 step_restart() {
   local n
   for n in $(seq "$machines"); do
+    ! is_gateway "$n" || [[ " ${steps[*]} " != *" upgrade_gateways "* ]] || continue
     begin "Restart swarmd on machine $n"
     stop_swarmd "$n"
     start_swarmd "$n"
@@ -251,11 +457,12 @@ step_restart() {
 step_kill() {
   local n
   for n in 1 "$machines"; do
-    begin "Kill swarmd on machine $n, and start it after a minute"
+    begin "Kill swarmd on machine $n, and start it when its node is down"
     died=$(now)
     stop_swarmd "$n" KILL
     ask $((n % 3 + 1))
-    sleep 60
+    eventually "node-$n is down" is_down "$n"
+    eventually "the other machines have served requests without it" has_passed $((${died%.*} + grace + 5))
     start_swarmd "$n"
     back "$n"
     check "$n"
@@ -281,7 +488,7 @@ step_full_disk() {
   start_swarmd "$machines"
   back "$machines"
   on_machine "$machines" sh -c "cat /dev/zero >'$state/disk-$machines/full' 2>/dev/null"
-  attend service update shop_cart --env-add "VERSION=$((version += 1))" --wait --wait-timeout "${limit}s" || die "the release failed"
+  update shop_cart --env-add "VERSION=$((version += 1))" || die "the release failed"
   on_machine "$machines" rm "$state/disk-$machines/full"
   back "$machines"
   check shop_cart
@@ -313,33 +520,32 @@ start_machine() {
   esac
 }
 
+# One manager and one worker start in each order.
 step_reboot() {
-  local n order last=3
-  for order in engine-first swarmd-first together; do
-    [ $all = no ] || last=$machines
-    for n in $(seq "$last"); do
-      # The short form restarts each machine in one order.
-      [ $all = yes ] || [ "$order" = "$(sed -n "${n}p" <<<$'engine-first\nswarmd-first\ntogether')" ] || continue
-      begin "Machine $n loses its power, and starts again ($order)"
-      ask $((n % 3 + 1))
-      died=$(now)
-      power_off "$n"
-      start_machine "$n" "$order"
-      back "$n"
-      check "$n"
-    done
+  local n orders=(together engine-first swarmd-first) last=3
+  [ $all = no ] || last=$machines
+  for n in $(seq "$last"); do
+    begin "Machine $n loses its power, and starts again (${orders[n % 3]})"
+    ask $((n % 3 + 1))
+    died=$(now)
+    power_off "$n"
+    start_machine "$n" "${orders[n % 3]}"
+    back "$n"
+    check "$n"
   done
 }
 
+# The database loses its disk only in new_machines.
 step_lost_disk() {
-  local n first=1
-  [ $all = yes ] || first=3
-  for n in $(seq $first 3); do
+  local n count=3
+  [ $all = yes ] || count=1
+  for n in $(seq 3 | grep -vx "$database" | tail -n $count); do
     begin "Machine $n loses its disk"
     ask $((n % 3 + 1))
     died=$(now)
     power_off "$n"
     replace_disk "$n"
+    load_postgres "$n"
     start_swarmd "$n"
     back "$n"
     check "$n"
@@ -374,26 +580,41 @@ restore_cluster() {
   for n in $(seq "$machines"); do "$1" "$n"; done
   create_cluster 2
   ctl restore "$state/backup" || die "the backup was not restored"
-  ctl node update "node-$machines" --label-add disk=fast || die "the label was not set"
-  check $(seq "$machines")
+  allow_gateway
 }
 
 delete_state() { stop_swarmd "$1" KILL; rm -rf "$state/disk-$1"; }
-new_machine() { power_off "$1"; replace_disk "$1"; }
-step_restore() { begin "Restore the cluster on the same machines"; restore_cluster delete_state; }
-step_new_machines() { begin "Restore the cluster on new machines"; restore_cluster new_machine; }
+new_machine() { power_off "$1"; replace_disk "$1"; load_postgres "$1"; }
+
+step_restore() {
+  begin "Restore the cluster on the same machines"
+  restore_cluster delete_state
+  check $(seq "$machines")
+}
+
+step_new_machines() {
+  begin "Restore the cluster and the database on new machines"
+  in_database pg_dump </dev/null >"$state/dump" || die "the database has no dump"
+  restore_cluster new_machine
+  eventually "all other services run" all_run shop_database
+  has_stopped shop_database || die "the database has started without its data"
+  ctl service forget-data shop_database </dev/null || die "the database still waits for its data"
+  eventually "the empty database responds" database_responds
+  sql <"$state/dump" >/dev/null || die "the dump was not loaded"
+  check $(seq "$machines")
+}
 
 # ---- the week
 
 say "Start $machines machines, each with its own Docker Engine"
 start_engines "$machines" --machine
-if [[ " ${steps[*]} " == *" upgrade "* ]]; then
+load_postgres $(seq "$machines")
+if [ "${steps[0]}" = upgrade ]; then
   previous=$("$root/eng/previous-build.sh") || die "the previous version does not build"
   for n in $(seq "$machines"); do echo "$previous" >"$state/program-$n"; done
 fi
 create_cluster 1
 ctl node ls
-ctl node update "node-$machines" --label-add disk=fast || die "the label was not set"
 
 say "Deploy the shop"
 version=0
@@ -402,7 +623,7 @@ x-page: &page
   image: swarm-test:latest
   command: web
   environment: { STOP_DELAY: "1" }
-  healthcheck: { test: "wget -q -O /dev/null http://127.0.0.1/", interval: 5s, timeout: 30s }
+  healthcheck: { test: "wget -q -O /dev/null http://127.0.0.1/", interval: 30s, timeout: 30s, start_period: 5m, start_interval: 1s }
 x-idle: &idle
   image: swarm-test:latest
   networks: [back]
@@ -428,9 +649,10 @@ services:
   payment: { <<: *idle, configs: [rates] }
   monitor: { <<: *idle, deploy: { mode: global } }
   database:
-    <<: *idle
-    volumes: ["orders:/data"]
-    deploy: { placement: { constraints: [node.labels.disk == fast] } }
+    image: postgres:latest
+    environment: { POSTGRES_PASSWORD: secret }
+    networks: [back]
+    volumes: ["orders:/var/lib/postgresql/data"]
 networks: { front: {}, back: {} }
 volumes: { orders: {} }
 secrets: { password: { file: ./password } }
@@ -440,8 +662,9 @@ echo secret >"$state/password"
 echo 1.95583 >"$state/rates"
 attend stack deploy --compose-file "$state/shop.yml" --resolve-image never --wait --wait-timeout "${limit}s" shop || die "the shop was not deployed"
 ctl service ls
+eventually "the database responds" database_responds
+sql <<<'create table orders (id integer primary key)' || die "the table was not created"
 
-: >"$state/failures"
 servers=()
 for port in "${ports[@]}"; do
   for n in $(seq "$machines"); do
@@ -449,9 +672,8 @@ for port in "${ports[@]}"; do
     servers+=("$network.$n:$port")
   done
 done
-SWARM_MESH_LIMIT=10 SWARM_MESH_LOG=$state/failures "$root/artifacts/bin/LoadClients/release/LoadClients" mesh "${SWARM_WEEK_RATE:-20}" "${servers[@]}" >"$state/load" 2>&1 &
-loader=$!
-eventually "the first request gets its page" grep -q running "$state/load"
+SWARM_MESH_LIMIT=10 start_load ports "$rate" "${servers[@]}"
+[ "${steps[0]}" = upgrade ] || publish_site
 
 # The alerts of docs/observability.md watch the shop.
 cat >"$state/prometheus.yml" <<TEXT
@@ -466,8 +688,9 @@ program=$(command -v prometheus || echo "$root/artifacts/tools/prometheus/usr/bi
 prometheus=$!
 
 for name in "${steps[@]}"; do "step_$name"; done
-kill -TERM "$loader" "$prometheus"
-wait "$loader" "$prometheus"
-loader=
-sed -n 's/^\([0-9]* requests.*\)/   \1/p' "$state/load"
-say "All steps succeeded. Stopping the cluster"
+kill -TERM "${loaders[@]}" "$prometheus" || die "the load or Prometheus has ended too early"
+wait "${loaders[@]}" "$prometheus"
+loaders=() prometheus=
+check_requests
+for name in ports https; do sed -n "s/^[0-9]* requests/   $name: &/p" "$state/load-$name"; done
+say "All steps succeeded in $((SECONDS / 60)) minutes. Stopping the cluster"

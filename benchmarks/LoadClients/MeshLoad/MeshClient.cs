@@ -11,7 +11,8 @@ namespace MeshLoad;
 /// a request. Each request must get a complete page within 2 s, or within SWARM_MESH_LIMIT seconds. Prints "running" after the first
 /// page, and the results at the end. The file SWARM_MESH_LOG receives a line for each failed request: seconds since 1970, IP:PORT,
 /// reason. Exit codes: 0 = all requests succeeded, 1 = a request failed, 2 = wrong arguments, 3 = this machine could not send enough
-/// requests. Each connection stays open for SWARM_MESH_HOLD seconds after its page (default: 0).
+/// requests. Each connection stays open for SWARM_MESH_HOLD seconds after its page (default: 0). With SWARM_MESH_HTTPS, it requests this
+/// host name with TLS.
 /// </summary>
 internal static class MeshClient
 {
@@ -35,6 +36,7 @@ internal static class MeshClient
 
         TimeSpan limit = GetTime("SWARM_MESH_LIMIT", 2),
             hold = GetTime("SWARM_MESH_HOLD", 0);
+        string? httpsHost = Environment.GetEnvironmentVariable("SWARM_MESH_HTTPS");
         using var end = new CancellationTokenSource();
         void Stop(PosixSignalContext context)
         {
@@ -58,7 +60,7 @@ internal static class MeshClient
                 long due = (long)(watch.Elapsed.TotalSeconds * rate);
                 for (; started < due && !end.IsCancellationRequested; started++)
                 {
-                    results.Add(PageRequest.SendAsync(servers[started % servers.Length], limit, hold));
+                    results.Add(PageRequest.SendAsync(servers[started % servers.Length], limit, hold, httpsHost));
                 }
 
                 await timer.WaitForNextTickAsync(CancellationToken.None);

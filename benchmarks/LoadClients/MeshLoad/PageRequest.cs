@@ -3,7 +3,9 @@ using System.Buffers;
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Text;
 
 namespace MeshLoad;
@@ -23,7 +25,8 @@ internal static class PageRequest
     /// <param name="server">The server.</param>
     /// <param name="maxTime">The time in which the page must be complete.</param>
     /// <param name="hold">How long the connection stays open after the page.</param>
-    public static async Task<PageResult> SendAsync(IPEndPoint server, TimeSpan maxTime, TimeSpan hold = default)
+    /// <param name="httpsHost">The host name for TLS. Null for HTTP.</param>
+    public static async Task<PageResult> SendAsync(IPEndPoint server, TimeSpan maxTime, TimeSpan hold = default, string? httpsHost = null)
     {
         long start = Stopwatch.GetTimestamp();
         string step = "connection";
@@ -33,13 +36,22 @@ internal static class PageRequest
             using var limit = new CancellationTokenSource(maxTime);
             using var socket = new Socket(server.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             await socket.ConnectAsync(server, limit.Token);
+            await using Stream stream = httpsHost is null ? new NetworkStream(socket) : new SslStream(new NetworkStream(socket));
+            byte[] request = Request;
+            if (stream is SslStream tls)
+            {
+                step = "handshake";
+                await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = httpsHost }, limit.Token);
+                request = Encoding.ASCII.GetBytes($"GET / HTTP/1.0\r\nHost: {httpsHost}\r\n\r\n");
+            }
+
             step = "request";
-            await socket.SendAsync(Request, limit.Token);
+            await stream.WriteAsync(request, limit.Token);
             step = "response";
             int length = 0;
             for (int read = 1; read > 0 && length < page.Length; length += read)
             {
-                read = await socket.ReceiveAsync(page.AsMemory(length), limit.Token);
+                read = await stream.ReadAsync(page.AsMemory(length), limit.Token);
             }
 
             var result = new PageResult(FindProblem(page.AsSpan(0, length), server), Stopwatch.GetElapsedTime(start));
@@ -50,9 +62,9 @@ internal static class PageRequest
         {
             return Failed($"no end within {maxTime.TotalSeconds:0.#} s");
         }
-        catch (SocketException e)
+        catch (Exception e) when (e is SocketException or IOException or AuthenticationException)
         {
-            return Failed(e.SocketErrorCode.ToString());
+            return Failed((e.GetBaseException() as SocketException)?.SocketErrorCode.ToString() ?? e.Message);
         }
         finally
         {
