@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
+using Swarm.Core.Internal;
 using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;
@@ -107,6 +108,43 @@ public class MountsTests
 
         bool has = Created(fake).TryGetProperty("StopTimeout", out JsonElement timeout) && timeout.ValueKind != JsonValueKind.Null;
         Assert.Equal(expected ? 8 : -1, has ? timeout.GetInt32() : -1);
+    }
+
+    [Fact]
+    public async Task Prepare_TheVolumeWithTheDataIsMissing_CreatesNoContainer()
+    {
+        await using FakeEngine fake = Engine("1.46", static call => call.JsonAsync("""{"Id":"c1"}""", 201));
+        await using var executor = new DockerExecutor(fake.Options());
+        await using ITaskController controller = OneContainer.ControllerOf(
+            executor,
+            DataLocationRecords.WithExpectedVolumes(OneContainer.Task(static _ => { }), ["rows"])
+        );
+
+        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync(Cancel));
+
+        Assert.StartsWith("the volume rows with the data of this task no longer exists", error.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain(fake.Calls, static call => call.Path == "/containers/create");
+    }
+
+    [Theory]
+    [InlineData(true, "~files rows")]
+    [InlineData(false, null)]
+    public async Task Describe_ReportsTheNamedVolumes_OrLeavesThemUnknown(bool lists, string? expected)
+    {
+        string volumes = $$"""{"Volumes":[{"Name":"rows"},{"Name":"{{new string('a', 64)}}"},{"Options":{"type":"nfs"},"Name":"files"}]}""";
+        await using var fake = new FakeEngine(call =>
+            call.Path switch
+            {
+                "/info" => call.JsonAsync("""{"ID":"e1","ServerVersion":"28"}"""),
+                "/volumes" when lists => call.JsonAsync(volumes),
+                _ => call.RejectAsync(500, "a plugin is broken"),
+            }
+        );
+        await using var executor = new DockerExecutor(fake.Options());
+
+        Api.EngineDescription engine = (await executor.DescribeAsync(Cancel)).Engine;
+
+        Assert.Equal(("e1", expected), (engine.Labels[NodeVolumes.EngineIdLabel], engine.Labels.GetValueOrDefault(NodeVolumes.Label)));
     }
 
     private static JsonElement Created(FakeEngine fake)
