@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Details;
@@ -43,5 +44,15 @@ public sealed class ObjectRowsTests
             ).Remarks
         );
 
-    private static ObjectRow RowOf(Volume volume) => Assert.Single(new ObjectRows([], []).Create([], [], [], [volume]).Volumes);
+    [Fact]
+    public void LocalVolume_WithoutATask_HasEachOfItsNodes()
+    {
+        LocalVolume[] copies = [new("rows", "n1", "node-1", ["db.1"]), new("rows", "n2", "node-2", [])];
+
+        ObjectRow row = Assert.Single(new ObjectRows([], []).Create([], [], [], [], copies).Volumes);
+
+        Assert.Equal(["node-1: db.1", "node-2: "], row.Copies!.Select(static c => $"{c.Node}: {string.Join(' ', c.Slots)}"));
+    }
+
+    private static ObjectRow RowOf(Volume volume) => Assert.Single(new ObjectRows([], []).Create([], [], [], [volume], []).Volumes);
 }

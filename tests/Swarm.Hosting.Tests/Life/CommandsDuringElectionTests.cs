@@ -135,6 +135,46 @@ public sealed class CommandsDuringElectionTests
         Assert.Equal(names, events.Where(static e => e is { Kind: ObjectKind.Service, Action: "create" }).Select(static e => e.Name));
     }
 
+    [Theory]
+    [MemberData(nameof(Faults))]
+    public void Promote_LeaderIsLostBeforeTheResponse_CompletesTheUpdate(Fault fault, bool callsLeader)
+    {
+        var world = new FailoverWorld(1, workers: 1);
+        world.Create(ServiceBuilder.From(TestWorkload.Service("a", 3)).Constraint("node.role==worker").Canary(1));
+        SwarmClient client = Connect(world, callsLeader);
+        world.End(world.Begin(() => client.Services.EditAsync("a", static s => s.Task.ForceUpdate++, Cancellation)));
+        world.Loop.RunFor(TimeSpan.FromSeconds(30));
+        Assert.Equal([0UL, 0UL, 1UL], GetRunning(world, "a").Select(static t => t.Spec.ForceUpdate).Order());
+        StoreWriter leader = world.Leader.Node.Manager!.Writer;
+        int before = CountReceipts(leader.Committed);
+
+        Task promote = world.Begin(() => client.Services.PromoteAsync("a", Cancellation));
+        world.Measure(() => CountReceipts(leader.Committed) > before);
+        Inject(world, fault);
+        world.End(promote);
+        world.Loop.RunFor(TimeSpan.FromSeconds(60));
+
+        Assert.Equal([1UL, 1UL, 1UL], GetRunning(world, "a").Select(static t => t.Spec.ForceUpdate));
+    }
+
+    [Theory]
+    [MemberData(nameof(Faults))]
+    public void Drain_LeaderIsLost_EndsWithAnEmptyNode(Fault fault, bool callsLeader)
+    {
+        var world = new FailoverWorld(1, workers: 2);
+        world.Create(ServiceBuilder.From(TestWorkload.Service("a", 4)).Constraint("node.role==worker"));
+        SwarmClient client = Connect(world, callsLeader);
+        string node = GetRunning(world, "a").First().NodeId;
+        world.End(world.Begin(() => client.Drains.StartAsync(node, cancellationToken: Cancellation)));
+
+        Task wait = world.Begin(() => client.Drains.WaitAsync(node, cancellationToken: Cancellation));
+        Inject(world, fault);
+        world.End(wait);
+
+        Assert.Equal(4, GetRunning(world, "a").Count());
+        Assert.DoesNotContain(GetRunning(world, "a"), t => t.NodeId == node);
+    }
+
     [Fact]
     public void Write_QuorumIsLostDuringIt_EndsWithAnUnknownOutcome()
     {
@@ -173,6 +213,9 @@ public sealed class CommandsDuringElectionTests
             items.Add(item);
         }
     }
+
+    private static IEnumerable<ClusterTask> GetRunning(FailoverWorld world, string service) =>
+        world.State.All<ClusterTask>().Where(t => t.ServiceAnnotations.Name == service && t.Status.State == TaskState.Running);
 
     private static int CountReceipts(StoreView state) => state.ResourcesByKind(Receipts.Kind).Count();
 
