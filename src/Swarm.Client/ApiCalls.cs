@@ -146,7 +146,8 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     // SwarmKit's managers report this error only in the message.
     internal static bool IsOutOfSequence(SwarmException e) =>
-        e.Code == SwarmErrorCode.OutOfSequence || e.Message.Contains("update out of sequence", StringComparison.Ordinal);
+        e.Code == SwarmErrorCode.OutOfSequence
+        || (e.Code != SwarmErrorCode.OutcomeUnknown && e.Message.Contains("update out of sequence", StringComparison.Ordinal));
 
     // The text says what an old manager cannot do. Without it, the user would see only the name of a method.
     private static SwarmException ToError(RpcException e, string? unimplemented)

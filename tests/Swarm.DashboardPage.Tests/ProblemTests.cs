@@ -27,7 +27,6 @@ public sealed class ProblemTests(LargeCluster cluster)
     {
         await using Tab tab = await cluster.OpenAsync(await cluster.FindServiceAsync("billing"));
         await tab.SeeAsync(".story li", "non-zero exit (3)");
-        await tab.SeeAsync(".advice a[href$='/logs']", "its logs");
         await tab.ClickAsync(".story a", "Output");
 
         await tab.SeeAsync(".log .stderr", "ERROR cannot connect to the database");

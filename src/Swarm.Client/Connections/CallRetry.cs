@@ -109,8 +109,10 @@ internal sealed class CallRetry(TimeProvider time, bool wasConnected = false)
         _attemptStart = time.GetTimestamp();
     }
 
-    private static bool IsUnavailable(SwarmException error) =>
-        error.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown;
+    /// <summary>Checks whether an error comes from a missing manager, leader or connection. A reset stream can have any code.</summary>
+    public static bool IsUnavailable(SwarmException error) =>
+        error.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown
+        || (error.InnerException is RpcException cause && RpcErrors.IsTransportError(cause));
 
     private static bool WasNotSent(SwarmException error) =>
         RpcErrors.WasNotSent(new RpcException(new Status(StatusCode.Unavailable, "", error)));

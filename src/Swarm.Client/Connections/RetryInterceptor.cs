@@ -77,7 +77,8 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
         bool isChanged = Internal.ApiCalls.IsOutOfSequence(error);
         if (
             mayBeApplied
-            && (isChanged || error.Code is SwarmErrorCode.AlreadyExists or SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader)
+            && error.Code != SwarmErrorCode.OutcomeUnknown
+            && (isChanged || error.Code == SwarmErrorCode.AlreadyExists || CallRetry.IsUnavailable(error))
         )
         {
             string text = $"{error.Message.TrimEnd('.')}. An interrupted attempt may have applied your change. Check before you try again";

@@ -155,7 +155,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
     [Fact]
     public async Task Restart_KeepsThePacketSize_AndTasksBesideABrokenNamespace()
     {
-        const int mtu = 1350;
+        const int mtu = 1230;
         using (LinkClient machine = _hosts.First.Machine.Run(static () => new LinkClient()))
         {
             machine.Apply(b => b.SetLink(machine.FindLink("net0")!.Index, new LinkSettings { Mtu = mtu + 50 }));

@@ -24,6 +24,20 @@ public sealed class BackupTests : IDisposable
     private string Path => System.IO.Path.Combine(_directory, "cluster.backup");
 
     [Fact]
+    public async Task SaveAndRestore_InterruptedOnce_StartAgain()
+    {
+        await using TestManager from = await OldClusterAsync(1);
+        await using TestManager to = await NewClusterAsync();
+        static SwarmClient Connect(TestManager manager) => new(manager.Invoker.Intercept(new InterruptingInterceptor(1, streams: 1)));
+
+        await Connect(from).Backups.SaveAsync(Path, cancellationToken: Cancellation);
+        RestoreSummary summary = await Connect(to).Backups.RestoreAsync(Path, cancellationToken: Cancellation);
+
+        Assert.Equal(RandomStore.Content(from.Writer.Committed).Count, (int)summary.Restored);
+        OnlyTheFile();
+    }
+
+    [Fact]
     public async Task Restore_ServiceThatWasRolledBack_HasNoFailedUpdate()
     {
         await using TestManager from = await OldClusterAsync(1);

@@ -7,8 +7,11 @@ namespace Swarm.Client.Tests.Backup;
 /// <summary>Interrupts a stream after some messages.</summary>
 /// <param name="messages">The number of messages before the interruption.</param>
 /// <param name="quietly">True if the stream seems to end normally. False if the connection is lost.</param>
-internal sealed class InterruptingInterceptor(int messages, bool quietly = false) : Interceptor
+/// <param name="streams">The number of streams to interrupt.</param>
+internal sealed class InterruptingInterceptor(int messages, bool quietly = false, int streams = int.MaxValue) : Interceptor
 {
+    private int _streams;
+
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
         TRequest request,
         ClientInterceptorContext<TRequest, TResponse> context,
@@ -17,7 +20,7 @@ internal sealed class InterruptingInterceptor(int messages, bool quietly = false
     {
         AsyncServerStreamingCall<TResponse> call = continuation(request, context);
         return new AsyncServerStreamingCall<TResponse>(
-            new CutReader<TResponse>(call.ResponseStream, messages, quietly),
+            new CutReader<TResponse>(call.ResponseStream, NextLimit(), quietly),
             call.ResponseHeadersAsync,
             call.GetStatus,
             call.GetTrailers,
@@ -31,13 +34,20 @@ internal sealed class InterruptingInterceptor(int messages, bool quietly = false
     )
     {
         AsyncClientStreamingCall<TRequest, TResponse> call = continuation(context);
+        if (_streams >= streams)
+        {
+            return call;
+        }
+
         var answer = new TaskCompletionSource<TResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
-        return new AsyncClientStreamingCall<TRequest, TResponse>(new CutWriter<TRequest>(call.RequestStream, messages, () =>
+        return new AsyncClientStreamingCall<TRequest, TResponse>(new CutWriter<TRequest>(call.RequestStream, NextLimit(), () =>
             {
                 call.Dispose();
                 answer.SetException(Lost());
             }), answer.Task, call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
     }
+
+    private int NextLimit() => _streams++ < streams ? messages : int.MaxValue;
 
     private static RpcException Lost() => new(new Status(StatusCode.Unavailable, "the connection was lost"));
 

@@ -14,6 +14,20 @@ public sealed class RetryTests
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
+    public async Task Clients_CreateAndRevoke_ReturnTheFirstResult()
+    {
+        await using ServedManagers managers = await ServedManagers.StartAsync(1);
+        await using SwarmClient local = managers.ConnectLocally();
+        var client = new SwarmClient(local.Invoker.Intercept(new FirstAttempt(static send => send())));
+
+        ClientFile file = await client.Clients.CreateAsync("alice", cancellationToken: Cancellation);
+
+        await using SwarmClient alice = SwarmClient.Connect(managers.Addresses, file.Credentials);
+        Assert.Empty(await alice.Configs.ListAsync(cancellationToken: Cancellation));
+        Assert.Equal("alice", (await client.Clients.RevokeAsync("alice", Cancellation)).Name);
+    }
+
+    [Fact]
     public async Task Edit_LeaderStoresNoReceipts_IsNotAppliedTwice()
     {
         await using TestManager manager = await TestManager.StartAsync();
@@ -63,7 +77,7 @@ public sealed class RetryTests
     }
 
     // The first attempt of each write runs the function, which can send the call. Then the connection breaks.
-    private sealed class FirstAttempt(Func<Func<Task>, Task> run) : Interceptor
+    internal sealed class FirstAttempt(Func<Func<Task>, Task> run) : Interceptor
     {
         private readonly HashSet<string> _keys = [];
 

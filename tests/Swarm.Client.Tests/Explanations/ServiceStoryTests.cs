@@ -367,8 +367,10 @@ public sealed class ServiceStoryTests
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [.. failed, next], [CreateNode("n1", GiB)], _now).Slots);
 
         Assert.Equal((SlotCondition.Starting, "starts on host-n1"), (slot.Condition, slot.Summary));
-        Assert.Equal(new SlotAttempt("c", "failed on host-n1: exit 3", _now, 3), Assert.Single(slot.Attempts));
-        Assert.Contains("swarmctl task logs c", slot.Advice, StringComparison.Ordinal);
+        Assert.Equal(new SlotAttempt("c", "failed on host-n1: exit 3", _now, 3) { HasFailed = true }, Assert.Single(slot.Attempts));
+
+        // The dashboard replaces these words with a link.
+        Assert.Contains("with \"swarmctl task logs c\"", slot.Advice, StringComparison.Ordinal);
     }
 
     [Fact]

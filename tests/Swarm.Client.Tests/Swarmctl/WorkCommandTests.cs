@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
+using Grpc.Core.Interceptors;
 using Swarm.Api.Ext;
+using Swarm.Client.Tests.Connections;
 using Swarm.Manager;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
@@ -10,6 +12,17 @@ namespace Swarm.Client.Tests.Swarmctl;
 /// <summary>Tests <c>swarmctl work</c> and <see cref="WorkOperations"/>. No controller runs, so only the commands change claims.</summary>
 public sealed class WorkCommandTests
 {
+    [Fact]
+    public async Task Delete_ResponseIsLost_Succeeds()
+    {
+        await using TestManager manager = await StartAsync();
+        var client = new SwarmClient(manager.Invoker.Intercept(new RetryTests.FirstAttempt(static send => send())), manager.Time);
+
+        await client.Work.DeleteAsync("mail", "b", TestContext.Current.CancellationToken);
+
+        Assert.DoesNotContain("b", (await manager.CtlAsync("work", "ps", "mail", "-q")).Succeeded().Output.Split('\n'));
+    }
+
     [Fact]
     public async Task WorkLs_AllKinds_ShowsHostsAndNumbers()
     {

@@ -34,9 +34,9 @@ public sealed class LogFeedTests
     }
 
     [Fact]
-    public async Task Interruption_ArrivesAfterTheLastLines()
+    public async Task FinalError_ArrivesAfterTheLastLines()
     {
-        (string[] lines, string? error) = await ReadAsync(["started"], StatusCode.Unavailable);
+        (string[] lines, string? error) = await ReadAsync(["started"], StatusCode.PermissionDenied);
 
         Assert.Equal("started", Assert.Single(lines));
         Assert.Contains(Interruption, error, StringComparison.Ordinal);

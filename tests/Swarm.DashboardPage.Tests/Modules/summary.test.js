@@ -2,6 +2,7 @@
 import { Cluster } from '/page/scripts/model/cluster.js';
 import { chartTime, findNotices, findStacks, healthOf, splitAtGaps, summarize } from '/page/scripts/model/summary.js';
 import { findRecentFailures, needsExplanation, nodeState, progressText, serviceState, taskState } from '/page/scripts/model/states.js';
+import { advice } from '/page/scripts/parts/stories.js';
 import { equal } from './equal.js';
 
 function create(nodes, services) {
@@ -19,6 +20,11 @@ function create(nodes, services) {
 const names = (cluster) => findNotices(cluster).map((notice) => `${notice.kind} ${notice.name}: ${notice.text}`);
 
 export default {
+  'links advice to the logs'() {
+    const shown = JSON.stringify(advice('Read the output of the task with "swarmctl task logs t1". Correct it'));
+    equal([true, false, true], ['#/tasks/t1/logs', 'swarmctl', 'Correct it'].map((text) => shown.includes(text)));
+  },
+
   'distinguishes a sleeping service from a stopped one'() {
     const cluster = create([], [{ isSleeping: true, stack: 'a' }, { stack: 'a' }, { desired: 1, running: 1, stack: 'a' }]);
     equal(['sleeping', 'no tasks', 'running'], [...cluster.services.values()].map((service) => serviceState(service).text));
