@@ -89,9 +89,18 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
 /// <param name="broker">Forwards the log lines from the nodes.</param>
 internal sealed class LogsService(LogBrokerService broker) : Logs.LogsBase
 {
-    public override Task SubscribeLogs(
+    public override async Task SubscribeLogs(
         SubscribeLogsRequest request,
         IServerStreamWriter<SubscribeLogsMessage> responseStream,
         ServerCallContext context
-    ) => broker.SubscribeAsync(request, responseStream, context.CancellationToken);
+    )
+    {
+        // Before its first message, a stream moves to the next leader unnoticed. A tail would then miss the lines during the election.
+        if (request.Options is { Follow: true, Tail: < 0 })
+        {
+            await responseStream.WriteAsync(new SubscribeLogsMessage(), CancellationToken.None);
+        }
+
+        await broker.SubscribeAsync(request, responseStream, context.CancellationToken);
+    }
 }

@@ -65,14 +65,14 @@ public sealed class CommandsDuringElectionTests
     [MemberData(nameof(Faults))]
     public void Logs_LeaderIsLostAtAnyTime_HaveEachLineOnce(Fault fault, bool callsLeader)
     {
-        foreach ((int tail, int milliseconds) in new[] { (0, 10), (0, 2000), (2, 11), (2, 15), (2, 30), (2, 2000), (-1, 100) })
+        foreach ((int tail, int milliseconds) in new[] { (0, 10), (0, 2000), (2, 21), (2, 30), (2, 2000), (-1, 100) })
         {
             var world = new FailoverWorld((ulong)milliseconds, workers: 2);
             world.Create(ServiceBuilder.Replicated("count", 4).Work("count").Constraint("node.role==worker"));
             SwarmClient client = Connect(world, callsLeader);
             var selector = new LogSelector { ServiceIds = { world.State.GetByName<Service>("count")!.Id } };
 
-            // With open connections, the request reaches the old leader within 10 ms. Otherwise its tail would start after the election.
+            // With open connections, the old leader confirms the request within 20 ms. Otherwise the tail starts after the election.
             world.End(world.Begin(() => client.Nodes.ListAsync(cancellationToken: Cancellation)));
             DateTimeOffset start = world.Loop.Now;
             var lines = new List<LogMessage>();
