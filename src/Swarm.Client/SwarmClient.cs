@@ -13,6 +13,7 @@ namespace Swarm.Client;
 /// </summary>
 /// <remarks>
 /// Most methods require ids. To find an object by a name or by at least the first 4 characters of its id, use the <c>ResolveAsync</c> methods.
+/// If an election interrupts an operation, the client retries it for about 30 seconds. The cluster applies each change once.
 /// </remarks>
 public partial class SwarmClient : IAsyncDisposable
 {
@@ -34,8 +35,13 @@ public partial class SwarmClient : IAsyncDisposable
     /// Streams (logs, backups) have no limit.
     /// </param>
     public SwarmClient(CallInvoker invoker, TimeProvider? time = null, TimeSpan? callTimeout = null)
+        : this(invoker, connection: null, time, callTimeout) { }
+
+    private SwarmClient(CallInvoker invoker, IRpcConnection? connection, TimeProvider? time, TimeSpan? callTimeout)
     {
         ArgumentNullException.ThrowIfNull(invoker);
+        _connection = connection;
+        invoker = invoker.Intercept(new RetryInterceptor(time ?? TimeProvider.System, waitsForRestart: connection is not null));
         if (callTimeout is { } limit)
         {
             ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(limit, TimeSpan.Zero, nameof(callTimeout));
@@ -45,7 +51,8 @@ public partial class SwarmClient : IAsyncDisposable
         Invoker = invoker;
         _time = time;
         var calls = new ApiCalls(invoker, time);
-        Nodes = new NodeOperations(calls);
+        var nodes = new NodeOperations(calls);
+        Nodes = nodes;
         var tasks = new TaskOperations(calls);
         var services = new ServiceOperations(calls, tasks, time ?? TimeProvider.System);
         Tasks = tasks;
@@ -59,6 +66,7 @@ public partial class SwarmClient : IAsyncDisposable
         Backups = new BackupOperations(calls);
         Clients = new ClientOperations(calls);
         Rebalancing = new RebalanceOperations(calls, services);
+        Drains = new DrainOperations(nodes, services, tasks, calls.Time);
         Events = new EventOperations(calls, this);
         Images = new ImageOperations(calls);
         Work = new WorkOperations(calls);
@@ -77,7 +85,7 @@ public partial class SwarmClient : IAsyncDisposable
 #pragma warning restore CS8618
 
     private SwarmClient(IRpcConnection connection, TimeProvider? time, TimeSpan callTimeout)
-        : this(connection.Invoker, time, callTimeout) => _connection = connection;
+        : this(connection.Invoker, connection, time, callTimeout) { }
 
     /// <summary>
     /// Gets the object that sends the calls. Use it with the generated clients of <c>Swarm.Api</c> for calls that have no method here. Its
@@ -120,6 +128,9 @@ public partial class SwarmClient : IAsyncDisposable
 
     /// <summary>Gets the operations that move running tasks to other nodes.</summary>
     public virtual RebalanceOperations Rebalancing { get; }
+
+    /// <summary>Gets the operations that move all tasks away from nodes.</summary>
+    public virtual DrainOperations Drains { get; }
 
     /// <summary>Gets the operations for the events of the cluster.</summary>
     public virtual EventOperations Events { get; }

@@ -123,25 +123,29 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     )
     {
         ArgumentNullException.ThrowIfNull(change);
-        return ReadModifyWriteAsync(async () =>
-        {
-            Service service = await ResolveAsync(id, cancellationToken);
-            ServiceSpec spec = await _references.ResolveAsync(change(service.Spec.Clone()), cancellationToken);
-            return await SendUpdateAsync(
-                new UpdateServiceRequest
-                {
-                    ServiceId = service.Id,
-                    ServiceVersion = service.Meta.Version,
-                    Spec = spec,
-                },
-                cancellationToken
-            );
-        });
+        return ReadModifyWriteAsync(
+            () => ResolveAsync(id, cancellationToken),
+            GetSettings,
+            async service =>
+            {
+                ServiceSpec spec = await _references.ResolveAsync(change(service.Spec.Clone()), cancellationToken);
+                return await SendUpdateAsync(
+                    new UpdateServiceRequest
+                    {
+                        ServiceId = service.Id,
+                        ServiceVersion = service.Meta.Version,
+                        Spec = spec,
+                    },
+                    cancellationToken
+                );
+            }
+        );
     }
 
     /// <summary>
     /// Changes a service, unless it already has the new spec. Managers store the spec before each update for a rollback. An update without a
     /// change would replace it. Jobs and paused updates are always updated: as in Docker, this starts them again.
+    /// After an automatic rollback, the same spec is written, too. This removes the status of the failed update.
     /// </summary>
     /// <param name="service">The service as stored.</param>
     /// <param name="change">Changes the spec in place, which a <see cref="ServiceBuilder"/> does not. It can be called more than once.</param>
@@ -160,7 +164,8 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         change(desired);
         bool isPaused =
             service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
-        if (desired.Equals(service.Spec) && !service.IsJob() && !isPaused)
+        bool isRolledBack = service is { PreviousSpec: null, UpdateStatus.State: UpdateStatus.Types.UpdateState.RollbackCompleted };
+        if (desired.Equals(service.Spec) && !service.IsJob() && !isPaused && !isRolledBack)
         {
             return false;
         }
@@ -175,31 +180,34 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <returns>A handle for the service with its previous spec.</returns>
     /// <exception cref="SwarmException">There is no previous spec, or the call failed.</exception>
     public virtual Task<ServiceHandle> RollBackAsync(string id, CancellationToken cancellationToken = default) =>
-        ReadModifyWriteAsync(async () =>
-        {
-            Service service = await ResolveAsync(id, cancellationToken);
-            if (service.PreviousSpec is null)
+        ReadModifyWriteAsync(
+            () => ResolveAsync(id, cancellationToken),
+            GetSettings,
+            async service =>
             {
-                // The error of the managers contains the id instead of the name, and does not say what to do.
-                string name = ObjectNaming.GetName(service);
-                throw new SwarmException(
-                    SwarmErrorCode.FailedPrecondition,
-                    $"service {name} does not have a previous spec: it never changed, or its last update was already rolled back. "
-                        + $"\"swarmctl service history {name}\" lists its revisions"
+                if (service.PreviousSpec is null)
+                {
+                    // The error of the managers contains the id instead of the name, and does not say what to do.
+                    string name = ObjectNaming.GetName(service);
+                    throw new SwarmException(
+                        SwarmErrorCode.FailedPrecondition,
+                        $"service {name} does not have a previous spec: it never changed, or its last update was already rolled back. "
+                            + $"\"swarmctl service history {name}\" lists its revisions"
+                    );
+                }
+
+                return await SendUpdateAsync(
+                    new UpdateServiceRequest
+                    {
+                        ServiceId = service.Id,
+                        ServiceVersion = service.Meta.Version,
+                        Spec = service.Spec,
+                        Rollback = UpdateServiceRequest.Types.Rollback.Previous,
+                    },
+                    cancellationToken
                 );
             }
-
-            return await SendUpdateAsync(
-                new UpdateServiceRequest
-                {
-                    ServiceId = service.Id,
-                    ServiceVersion = service.Meta.Version,
-                    Spec = service.Spec,
-                    Rollback = UpdateServiceRequest.Types.Rollback.Previous,
-                },
-                cancellationToken
-            );
-        });
+        );
 
     /// <summary>Restores an earlier spec of a service.</summary>
     /// <param name="id">The id or the name of the service.</param>
@@ -211,27 +219,96 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// failed.
     /// </exception>
     public virtual Task<ServiceHandle> RollBackAsync(string id, ulong revision, CancellationToken cancellationToken = default) =>
-        ReadModifyWriteAsync(async () =>
+        ReadModifyWriteAsync(
+            () => ResolveAsync(id, cancellationToken),
+            GetSettings,
+            async service =>
+            {
+                var request = new RollBackToRevisionRequest
+                {
+                    ServiceId = service.Id,
+                    ServiceVersion = service.Meta.Version.Index,
+                    Revision = revision,
+                };
+                try
+                {
+                    RollBackToRevisionResponse response = await CallAsync(
+                        Calls.Revisions.RollBackAsync(request, cancellationToken: cancellationToken)
+                    );
+                    return new ServiceHandle(this, response.Service);
+                }
+                catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
+                {
+                    return await UpdateToRevisionAsync(service, revision, cancellationToken);
+                }
+            }
+        );
+
+    /// <summary>Continues an update that has only replaced its canaries. See <see cref="ServiceBuilder.Canary"/>.</summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>A handle for the service. Use it to wait for the end of the update.</returns>
+    /// <exception cref="SwarmException">FailedPrecondition: the service has no canaries. Other codes: the call failed.</exception>
+    public virtual async Task<ServiceHandle> PromoteAsync(string id, CancellationToken cancellationToken = default)
+    {
+        Service service = await ResolveAsync(id, cancellationToken);
+        var request = new PromoteRequest { ServiceId = service.Id, SpecVersion = service.SpecVersion?.Index ?? 0 };
+        PromoteResponse response = await CallAsync(
+            Calls.Revisions.PromoteAsync(request, cancellationToken: cancellationToken),
+            "the leader has no canaries"
+        );
+        return new ServiceHandle(this, response.Service);
+    }
+
+    /// <summary>
+    /// Lets the tasks that wait for the node with their local volumes start on any node. They prefer a node that has a volume with the same
+    /// name, and otherwise get an empty volume. No data is deleted.
+    /// </summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="slot">The only slot to change. Default: all slots that wait.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Where the data was.</returns>
+    /// <exception cref="SwarmException">FailedPrecondition: no such task waits. Other codes: the call failed.</exception>
+    public virtual async Task<IReadOnlyList<DataLocation>> ForgetDataAsync(
+        string id,
+        ulong? slot = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        var request = new ForgetDataRequest { ServiceId = await FindIdAsync(id, cancellationToken) };
+        if (slot is not null)
         {
-            Service service = await ResolveAsync(id, cancellationToken);
-            var request = new RollBackToRevisionRequest
-            {
-                ServiceId = service.Id,
-                ServiceVersion = service.Meta.Version.Index,
-                Revision = revision,
-            };
-            try
-            {
-                RollBackToRevisionResponse response = await CallAsync(
-                    Calls.Revisions.RollBackAsync(request, cancellationToken: cancellationToken)
-                );
-                return new ServiceHandle(this, response.Service);
-            }
-            catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
-            {
-                return await UpdateToRevisionAsync(service, revision, cancellationToken);
-            }
-        });
+            request.Slots.Add(slot.Value);
+        }
+
+        ForgetDataResponse response = await CallAsync(
+            Calls.DataLocations.ForgetAsync(request, cancellationToken: cancellationToken),
+            "the leader keeps no task with its data"
+        );
+        return response.Locations;
+    }
+
+    /// <summary>Finds out whether a spec would separate tasks from their local volumes, or let them wait. Changes nothing.</summary>
+    /// <param name="spec">The new spec.</param>
+    /// <param name="stored">The current spec. Null for a new service.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <returns>One text for each risk, without the last full stop.</returns>
+    /// <exception cref="SwarmException">A call failed.</exception>
+    public virtual async Task<IReadOnlyList<string>> FindDataRisksAsync(
+        ServiceSpec spec,
+        ServiceSpec? stored,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(spec);
+        if (LocalVolumes.GetSources(spec.Task).Count == 0 && LocalVolumes.GetSources(stored?.Task).Count == 0)
+        {
+            return [];
+        }
+
+        IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
+        return [.. DataNotes.FindRisks(spec, stored, await ListLocationsAsync(spec, cancellationToken), nodes)];
+    }
 
     /// <summary>Gets the specs that a service has now and had before.</summary>
     /// <remarks>Managers keep the last 10 specs. They do not contain the credentials for registries.</remarks>
@@ -312,6 +389,11 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         IReadOnlyList<Service>? services =
             StartOrder.GetServices(service.Spec.Annotations).Count > 0 ? await ListAsync(cancellationToken: cancellationToken) : null;
         ServiceStory story = ServiceStory.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
+        if (LocalVolumes.GetSources(service.Spec.Task).Count > 0)
+        {
+            story = story with { Data = DataNotes.Describe(service.Spec, await ListLocationsAsync(service.Spec, cancellationToken)) };
+        }
+
         if (JobSchedule.Has(service.Spec))
         {
             return story.WithSchedule(service, (await ReadHistoryAsync(service, cancellationToken)).Schedule);
@@ -350,7 +432,10 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="options">The timeout and the interval between checks. Default: all default values.</param>
     /// <param name="progress"><c>Report</c> is called for each change. <c>WaitAsync</c> continues when <c>Report</c> returns.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The progress at the end of the wait, with the phase <see cref="ServicePhase.Converged"/>.</returns>
+    /// <returns>
+    /// The progress at the end of the wait. Its phase is <see cref="ServicePhase.Converged"/>, or <see cref="ServicePhase.Canary"/> if a user
+    /// must promote the update. The time until an automatic promotion does not count for the timeout.
+    /// </returns>
     /// <exception cref="SwarmException">
     /// FailedPrecondition: the update is paused. DeadlineExceeded: the timeout has passed. The message contains the last reason. Other
     /// codes: the service was removed, or a call failed.
@@ -383,6 +468,9 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         ObjectWatchOptions? options = null,
         CancellationToken cancellationToken = default
     ) => WatchByNameAsync(service, namePrefix, options, cancellationToken);
+
+    private Task<IReadOnlyList<DataLocation>> ListLocationsAsync(ServiceSpec spec, CancellationToken cancellationToken) =>
+        new VolumeOperations(Calls).ListLocationsAsync(spec.Annotations.Name, cancellationToken);
 
     private async Task<ServiceHistory> ReadHistoryAsync(Service service, CancellationToken cancellationToken)
     {
@@ -429,6 +517,9 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             cancellationToken
         );
     }
+
+    // An update with the same spec starts a job again.
+    private static object GetSettings(Service service) => (service.Spec, service.SpecVersion, service.JobStatus);
 
     // A name with 25 lower-case letters and digits looks like an id, and is not found here. For such a service, callers must pass the id.
     private async Task<string> FindIdAsync(string reference, CancellationToken cancellationToken) =>

@@ -22,6 +22,9 @@ internal sealed record ServiceDetails(
     /// <summary>Gets what does not work although the tasks run: published ports, and what their nodes report. Texts without the last full stop.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
+    /// <summary>Gets where the local volumes of the service are. Texts without the last full stop.</summary>
+    public IReadOnlyList<string> Data { get; init; } = [];
+
     /// <summary>Gets the last runs of a job in words, newest first. Texts without the last full stop.</summary>
     public IReadOnlyList<string> Runs { get; init; } = [];
 
@@ -109,4 +112,5 @@ internal sealed record Obstacle(string Node, string Name, string Text);
 /// <param name="Text">How the task ended, and where. Example: "failed on node-1: exit code 3".</param>
 /// <param name="At">The time when it ended. Null if it is unknown.</param>
 /// <param name="Count">The number of tasks.</param>
-internal sealed record Attempt(string Task, string Text, DateTimeOffset? At, int Count);
+/// <param name="HasFailed">True if the task failed, was rejected or was lost.</param>
+internal sealed record Attempt(string Task, string Text, DateTimeOffset? At, int Count, bool HasFailed);

@@ -34,6 +34,9 @@ internal sealed record NodeRow(string Id, string Name, string Role, string State
     /// <summary>Gets whether the other managers cannot reach this manager.</summary>
     public bool IsUnreachable { get; init; }
 
+    /// <summary>Gets the time at which a drain stops the remaining tasks. Null if no task waits for its replacement.</summary>
+    public DateTimeOffset? DrainDeadline { get; init; }
+
     /// <summary>Gets the address of the node. Null if it is unknown.</summary>
     public string? Address { get; init; }
 
@@ -63,7 +66,7 @@ internal sealed record NodeRow(string Id, string Name, string Role, string State
 /// <param name="Work">The image of the containers, the program of the processes, or the kind of other tasks.</param>
 /// <param name="Phase">
 /// The phase: <c>converging</c>, <c>converged</c>, <c>paused</c> (an update failed), <c>rolledBack</c> (an update failed, and the previous
-/// settings are restored) or <c>stopped</c> (tasks ended and are not restarted).
+/// settings are restored), <c>canary</c> (an update waits for its promotion) or <c>stopped</c> (tasks ended and are not restarted).
 /// </param>
 internal sealed record ServiceRow(string Id, string Name, string Mode, string Work, string Phase)
 {
@@ -98,6 +101,15 @@ internal sealed record ServiceRow(string Id, string Name, string Mode, string Wo
 
     /// <summary>Gets the published ports, for example <c>8080→80/tcp</c>. Null if there are none.</summary>
     public string? Ports { get; init; }
+
+    /// <summary>Gets the host names of the service in the gateway, separated by a comma and a space. Null if there are none.</summary>
+    public string? Hosts { get; init; }
+
+    /// <summary>Gets whether autoscaling has stopped all tasks, and starts one again on demand.</summary>
+    public bool IsSleeping { get; init; }
+
+    /// <summary>Gets whether a task cannot start, because the node with its local volume cannot run it.</summary>
+    public bool WaitsForData { get; init; }
 }
 
 /// <summary>
@@ -135,7 +147,7 @@ internal sealed record TaskRow(string Id, string State)
 }
 
 /// <summary>The event <c>usage</c> of the live stream. It contains all nodes and services whose use is known.</summary>
-/// <param name="Nodes">The use of each node by its tasks.</param>
+/// <param name="Nodes">The use of each node: of its complete machine if it measures this, otherwise of its tasks.</param>
 /// <param name="Services">The use of each service.</param>
 internal sealed record UsageState(IReadOnlyList<UsageRow> Nodes, IReadOnlyList<UsageRow> Services);
 

@@ -36,6 +36,7 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
             Advice = Texts.OrNull(story.Advice),
             Problems = [.. story.PortProblems, .. story.NodeProblems],
             Runs = story.Runs,
+            Data = story.Data,
             Scaling = await cluster.ReadScalingAsync([history.Service], ScalingRecords.MaxDecisions, cancellationToken) is [var scaling]
                 ? scaling
                 : null,
@@ -56,7 +57,7 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
             Texts.Of(slot.Condition),
             slot.Summary,
             [.. slot.Obstacles.Select(Create)],
-            [.. slot.Attempts.Select(static a => new Attempt(a.TaskId, a.Text, a.At, a.Count))]
+            [.. slot.Attempts.Select(static a => new Attempt(a.TaskId, a.Text, a.At, a.Count, a.HasFailed))]
         )
         {
             Since = slot.Since,

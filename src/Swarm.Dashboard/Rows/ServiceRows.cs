@@ -5,7 +5,9 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
+using Swarm.Scheduler;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Dashboard.Rows;
@@ -37,6 +39,13 @@ internal static class ServiceRows
                     ? Texts.OrNull(stack)
                     : null,
             Ports = Texts.OrNull(string.Join(", ", PortsOf(service).Select(Describe))),
+            Hosts = LabelReader.TryRead(service, out PublishedService? published, out _)
+                ? Texts.OrNull(string.Join(", ", published.GetHosts()))
+                : null,
+            WaitsForData = tasks.Any(static t =>
+                t.ObservedState() == TaskState.Pending && PendingReason.Has(t, PlacementReason.DataNotAvailable)
+            ),
+            IsSleeping = progress.Desired == 0 && ScaledReplicas.FindRange(service.Spec) is { Min: 0 },
         };
     }
 

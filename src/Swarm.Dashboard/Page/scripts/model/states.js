@@ -42,6 +42,14 @@ export const needsExplanation = (slot) => !calmConditions.has(slot.condition) &&
 const startsAsUsual = (slot) => (slot.condition === 'waiting' || slot.condition === 'starting')
   && slot.obstacles.length === 0 && !slot.advice && Date.now() - new Date(slot.since) < usualStartTime;
 
+const day = 24 * 3_600_000;
+
+/** Finds the failures of the last day in slots that work again, newest first. The explanations of the other slots contain their failures. */
+export const findRecentFailures = (slots) => slots.filter((slot) => !needsExplanation(slot))
+  .flatMap(({ name, attempts }) => attempts.map((attempt) => ({ ...attempt, name })))
+  .filter((attempt) => attempt.hasFailed && Date.now() - new Date(attempt.at) < day)
+  .sort((a, b) => new Date(b.at) - new Date(a.at));
+
 /** Returns whether a service is a job: its tasks end. */
 export const isJob = (service) => service.mode.endsWith('-job');
 
@@ -50,11 +58,14 @@ export function serviceState(service) {
   switch (service.phase) {
     case 'paused': return { kind: 'bad', text: 'update failed' };
     case 'rolledBack': return { kind: 'bad', text: 'rolled back' };
+    case 'canary': return { kind: 'busy', text: 'canary' };
     case 'stopped': return { kind: 'bad', text: 'stopped' };
     case 'converged':
       if (isJob(service)) return { kind: 'idle', text: 'completed' };
+      if (service.isSleeping) return { kind: 'good', text: 'sleeping' };
       return service.desired === 0 ? { kind: 'idle', text: 'no tasks' } : { kind: 'good', text: 'running' };
     default:
+      if (service.waitsForData) return { kind: 'bad', text: 'waits for its data' };
       if (service.isUpdating) return { kind: 'busy', text: 'updating' };
       if (isJob(service)) return { kind: 'busy', text: 'running' };
       return { kind: 'busy', text: service.running > service.desired ? 'stopping tasks' : 'starting tasks' };
@@ -71,6 +82,7 @@ export function findCrashLoop(tasks) {
 export function nodeState(node) {
   if (node.state !== 'ready') return { kind: node.state === 'unknown' ? 'busy' : 'bad', text: node.state };
   if (node.isUnreachable) return { kind: 'bad', text: 'not reachable' };
+  if (node.drainDeadline) return { kind: 'busy', text: 'draining' };
   if (node.availability === 'drain') return { kind: 'idle', text: 'drained' };
   if (node.availability === 'pause') return { kind: 'idle', text: 'paused' };
   return { kind: 'good', text: 'ready' };
@@ -78,6 +90,7 @@ export function nodeState(node) {
 
 /** Describes the progress of a service: "3 of 5 tasks are running". */
 export function progressText(service) {
+  if (service.isSleeping) return 'Scaled to zero. A task starts on demand';
   const tasks = service.desired === 1 ? 'task' : 'tasks';
   if (isJob(service)) return `${service.updated} of ${service.desired} ${tasks} completed`;
   return `${service.running} of ${service.desired} ${tasks} ${service.desired === 1 ? 'is' : 'are'} running`;

@@ -3,14 +3,14 @@ import { app } from '../app.js';
 import { polled } from '../details.js';
 import { h } from '../dom.js';
 import { count } from '../format.js';
-import { isJob, needsExplanation, progressText } from '../model/states.js';
+import { findRecentFailures, isJob, needsExplanation, progressText } from '../model/states.js';
 import { healthOf } from '../model/summary.js';
 import { openAction } from '../parts/action.js';
 import { badge, empty, facts, heading, panel, progressBar, stateOf, subtabs, when } from '../parts/basics.js';
 import { changeList, settingList, withoutRestart } from '../parts/changes.js';
 import { logPanel } from '../parts/log.js';
 import { hostList } from '../parts/overview.js';
-import { advice, obstacles, slotStories } from '../parts/stories.js';
+import { advice, attempts, obstacles, slotStories } from '../parts/stories.js';
 import { taskTable } from '../parts/tasks.js';
 import { usagePanel } from '../parts/usage.js';
 import { to } from '../router.js';
@@ -41,6 +41,7 @@ function actions(service) {
   const open = (kind, title, value) => () => openAction({ kind, id: service.id }, title, value);
   const button = (text, onclick, disabled = false) => h('button', { type: 'button', onclick, disabled }, text);
   return [
+    service.phase === 'canary' && button('Promote', open('promoteCanaries', `Promote the canaries of ${service.name}?`)),
     service.mode === 'replicated' && button('Scale', open('scale', `Scale ${service.name}?`, service.desired)),
     service.hasImage && button('Change image', open('image', `Change the image of ${service.name}?`, service.work)),
     button('Restart', open('restart', `Restart ${service.name}?`)),
@@ -53,6 +54,7 @@ function overview(service, { data, error }) {
   return [
     progress(service, data),
     problems(data, error),
+    failures(findRecentFailures(data?.slots ?? [])),
     data?.runs.length > 0 && h('section', { class: 'panel', key: 'runs' },
       h('header', null, h('h2', null, 'Last runs')),
       h('ul', { class: 'story' }, data.runs.map((text) => h('li', { key: text }, text)))),
@@ -61,6 +63,7 @@ function overview(service, { data, error }) {
         ['Runs', h('span', { class: 'mono' }, service.work)],
         ['Mode', service.mode.replace('-', ' ')],
         ['Ports', service.ports],
+        ['Data', data?.data.length > 0 && data.data.map((text) => h('p', null, text))],
         ['Client addresses', data?.clientAddresses.length > 0 && data.clientAddresses.map((text) => h('p', null, text))],
         ['Id', h('span', { class: 'mono' }, service.id)],
       ]), data && h('details', null, h('summary', null, 'All settings'), settingList(data.settings))),
@@ -107,6 +110,9 @@ function problems(data, error) {
     h('ul', { class: 'story' }, slotStories(slots),
       data.missingNodes.length > 0 && h('li', { key: 'nodes' }, h('p', null, 'These nodes have no task of the service:'), obstacles(data.missingNodes))));
 }
+
+const failures = (list) => list.length > 0 && h('section', { class: 'panel', key: 'failures' },
+  h('header', null, h('h2', null, 'Failures in the last 24 hours')), h('div', { class: 'story' }, attempts(list)));
 
 function revisionChanges(revision, isOldest) {
   if (revision.changes.length === 0) return h('p', { class: 'muted' }, isOldest ? 'The oldest known settings.' : 'The differences are not known.');
