@@ -4,7 +4,7 @@
 # not touch. Needs root. Several weeks can run at the same time.
 #
 #   eng/week.sh             all steps
-#   eng/week.sh --short     some steps, in about five minutes; ./test.sh --all OperatorsWeek runs them
+#   eng/week.sh --short     some steps, on four machines; ./test.sh --all OperatorsWeek runs them
 #   eng/week.sh STEP...     only these steps; --list prints their names
 #   eng/week.sh normal_hour an hour of releases and drains, in which no alert may fire; this step is not part of the week
 #   eng/week.sh cut_off     a gateway loses all other nodes, and restarts; this step is not part of the week either
@@ -237,7 +237,7 @@ check() {
 
 # back MACHINE: waits until the node of a machine works again.
 back() { eventually "node-$1 is back" is_ready "$1"; }
-has_no_task() { ! ctl task ls | grep -w "node-$1"; }
+has_no_task() { ! tasks | grep " node-$1$"; }
 is_renewed() { # MACHINE: its certificate is valid in 120 days
   local last
   last=$(grep -o "renewed the certificate .*" "$state/node-$1.log" | tail -n 1)
