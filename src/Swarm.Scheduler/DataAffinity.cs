@@ -66,7 +66,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
 
     // The volume is older than the service, or another service uses it, or a user has copied it.
     private NodeInfo? FindExistingVolume(string source) =>
-        nodes.Nodes.FirstOrDefault(n => NodeVolumes.Has(n.Node, LocalVolumes.GetName(source, _task, n.Node)) == true && Accepts(n));
+        nodes.Nodes.FirstOrDefault(n => EngineVolumes.Has(n.Node, LocalVolumes.GetName(source, _task, n.Node)) == true && Accepts(n));
 
     private NodeInfo? FindNode(DataLocation location)
     {
@@ -78,7 +78,8 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
 
         NodeInfo[] later = [.. nodes.Nodes.Where(n => !IsDown(n) && DataLocationRecords.HasJoinedAgainAs(location, n.Node))];
         NodeInfo? sameName = Array.Find(later, n => n.Node.Description.Hostname == location.Hostname);
-        return sameName ?? (later.Length == 1 ? later[0] : former);
+        NodeInfo? only = later.Length == 1 ? later[0] : null;
+        return sameName ?? only ?? former;
     }
 
     private static bool IsDown(NodeInfo node) => node.Node.Status?.State == NodeStatus.Types.State.Down;

@@ -136,7 +136,7 @@ internal sealed class DrainPlanner
 
         string[] files =
         [
-            .. LocalVolumes.GetSources(tasks[0].Spec).Where(source => !NodeVolumes.IsRemote(node, source)),
+            .. LocalVolumes.GetSources(tasks[0].Spec).Where(source => !EngineVolumes.IsRemote(node, source)),
             .. (tasks[0].Spec?.Container?.Mounts ?? []).Where(IsWritableFolder).Select(static m => m.Source),
         ];
         if (files.Length > 0)

@@ -45,7 +45,7 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
         IEnumerable<(string Volume, string NodeId)> reported =
             from node in response.Nodes
             where !replaced.ContainsKey(node.Id)
-            from volume in NodeVolumes.GetNames(node)
+            from volume in EngineVolumes.GetNames(node)
             select (volume, node.Id);
         return
         [

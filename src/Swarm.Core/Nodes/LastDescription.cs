@@ -76,7 +76,7 @@ public static class LastDescription
 
     private static bool IsOfEngineOrNetworks(string label) =>
         !label.StartsWith("swarm.ext.v1.", StringComparison.Ordinal)
-        || label is DataPath.AddressLabel or DockerWorkers.GossipLabel or NodeVolumes.Label or NodeVolumes.EngineIdLabel;
+        || label is DataPath.AddressLabel or DockerWorkers.GossipLabel or EngineVolumes.Label or EngineVolumes.EngineIdLabel;
 
     private static string KindOf(GenericResource resource) => resource.NamedResourceSpec?.Kind ?? resource.DiscreteResourceSpec?.Kind ?? "";
 }

@@ -71,18 +71,18 @@ public static class DataLocationRecords
         if (location.EngineId.Length == 0)
         {
             // The former node had Docker's own agent.
-            return hasSameName && NodeVolumes.Has(node, location.Volume) == true;
+            return hasSameName && EngineVolumes.Has(node, location.Volume) == true;
         }
 
-        return location.EngineId == NodeVolumes.GetEngineId(node)
+        return location.EngineId == EngineVolumes.GetEngineId(node)
             && (hasSameName || !location.HasTwin)
-            && (NodeVolumes.Has(node, location.Volume) ?? hasSameName);
+            && (EngineVolumes.Has(node, location.Volume) ?? hasSameName);
     }
 
     /// <summary>Gets whether the node of a location has reported that the volume no longer exists.</summary>
     public static bool IsDeleted(DataLocation location, Node node)
     {
-        bool hasOtherEngine = location.EngineId.Length > 0 && location.EngineId != NodeVolumes.GetEngineId(node);
-        return NodeVolumes.Has(node, location.Volume) == false && (location.WasReported || hasOtherEngine);
+        bool hasOtherEngine = location.EngineId.Length > 0 && location.EngineId != EngineVolumes.GetEngineId(node);
+        return EngineVolumes.Has(node, location.Volume) == false && (location.WasReported || hasOtherEngine);
     }
 }

@@ -47,7 +47,7 @@ public static class LocalVolumes
         [
             .. from source in GetSources(task.Spec)
             let volume = GetName(source, task, node)
-            where MustStay(service, source) && !NodeVolumes.IsRemote(node, volume)
+            where MustStay(service, source) && !EngineVolumes.IsRemote(node, volume)
             select volume,
         ];
 

@@ -32,7 +32,7 @@ internal sealed class DataLocationController : IController
             case (ClusterTask, ClusterTask task):
                 Enqueue(task);
                 break;
-            case (Node old, Node node) when !NodeVolumes.AreEqual(old, node):
+            case (Node old, Node node) when !EngineVolumes.AreEqual(old, node):
                 _changedNodes.Add(node.Id);
                 break;
             case (Service old, _) when LocalVolumes.GetSources(old.Spec?.Task) is { Count: > 0 } sources:
@@ -89,7 +89,7 @@ internal sealed class DataLocationController : IController
             string volume = LocalVolumes.GetName(source, task, node);
             DataLocation? stored = DataLocationRecords.Read(head.Get<Resource>(id));
             bool isKnown = stored?.NodeId == node.Id && stored.ServiceId == service.Id && stored.Volume == volume;
-            if (isKnown || NodeVolumes.IsRemote(node, volume) || IsSuperseded(task, slot, head))
+            if (isKnown || EngineVolumes.IsRemote(node, volume) || IsSuperseded(task, slot, head))
             {
                 continue;
             }
@@ -124,16 +124,16 @@ internal sealed class DataLocationController : IController
 
     private static void Describe(DataLocation location, Node node, IStoreReader head)
     {
-        string engine = NodeVolumes.GetEngineId(node);
+        string engine = EngineVolumes.GetEngineId(node);
         if (engine.Length > 0 && engine != location.EngineId)
         {
             location.EngineId = engine;
             location.HasTwin = head.All<Node>()
-                .Any(n => n.Id != node.Id && n.Status?.State == NodeStatus.Types.State.Ready && NodeVolumes.GetEngineId(n) == engine);
+                .Any(n => n.Id != node.Id && n.Status?.State == NodeStatus.Types.State.Ready && EngineVolumes.GetEngineId(n) == engine);
         }
 
         location.Hostname = node.Description?.Hostname ?? node.Id;
-        location.WasReported |= NodeVolumes.Has(node, location.Volume) == true;
+        location.WasReported |= EngineVolumes.Has(node, location.Volume) == true;
     }
 
     private void EnqueueRecords(IStoreReader head)
@@ -179,8 +179,8 @@ internal sealed class DataLocationController : IController
         // the service waits and says so.
         bool isDeleted = DataLocationRecords.IsDeleted(stored, node);
         bool isGivenUp =
-            isDeleted && stored.EngineId == NodeVolumes.GetEngineId(node) && !IsUsed(stored, head.Get<Service>(stored.ServiceId));
-        if (isGivenUp || NodeVolumes.IsRemote(node, stored.Volume))
+            isDeleted && stored.EngineId == EngineVolumes.GetEngineId(node) && !IsUsed(stored, head.Get<Service>(stored.ServiceId));
+        if (isGivenUp || EngineVolumes.IsRemote(node, stored.Volume))
         {
             return context.TryUpdateOrSkip(record!, tx => tx.Remove<Resource>(id));
         }

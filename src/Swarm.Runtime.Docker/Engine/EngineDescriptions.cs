@@ -36,12 +36,12 @@ internal static class EngineDescriptions
 
         if (info.ID is { Length: > 0 } id)
         {
-            engine.Labels[NodeVolumes.EngineIdLabel] = id;
+            engine.Labels[EngineVolumes.EngineIdLabel] = id;
         }
 
         if (volumes is not null)
         {
-            engine.Labels[NodeVolumes.Label] = NodeVolumes.Format(
+            engine.Labels[EngineVolumes.Label] = EngineVolumes.Format(
                 volumes.Where(static v => !IsAnonymous(v.Name)).Select(static v => (v.Name, LocalVolumes.IsOnDisk(v.Options)))
             );
         }

@@ -31,7 +31,7 @@ public sealed class PlannedWorkCommandTests
         foreach (string name in (string[])["node-1", "node-2"])
         {
             Node node = TestObjects.Node(name, name);
-            node.Description.Engine = new EngineDescription { Labels = { [NodeVolumes.Label] = "rows" } };
+            node.Description.Engine = new EngineDescription { Labels = { [EngineVolumes.Label] = "rows" } };
             await manager.PutAsync(node);
         }
 

@@ -203,7 +203,7 @@ public sealed class LocalDataTests : IAsyncDisposable
                 DriverConfig = new() { Name = kind == "other driver" ? "ceph" : "", Options = { ["type"] = kind } },
             };
         });
-        Report("n1", "e1", NodeVolumes.Format([("rows", kind != "NFS outside the spec")]));
+        Report("n1", "e1", EngineVolumes.Format([("rows", kind != "NFS outside the spec")]));
         _world.TakeDown("n1");
         AssertRunsOn("n2");
     }
@@ -346,7 +346,7 @@ public sealed class LocalDataTests : IAsyncDisposable
         new()
         {
             EngineVersion = "1",
-            Labels = { [NodeVolumes.EngineIdLabel] = engine, [NodeVolumes.Label] = volumes },
+            Labels = { [EngineVolumes.EngineIdLabel] = engine, [EngineVolumes.Label] = volumes },
             Plugins =
             {
                 new PluginDescription { Type = "Volume", Name = "ceph" },

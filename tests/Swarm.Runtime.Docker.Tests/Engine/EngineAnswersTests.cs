@@ -27,7 +27,7 @@ public class EngineAnswersTests
         await using var executor = new DockerExecutor(options);
 
         Assert.Equal("host", (await executor.DescribeAsync(Cancel)).Hostname);
-        Assert.Equal([null, spoken], fake.Calls.Select(static call => call.Version));
+        Assert.Equal([null, spoken, spoken], fake.Calls.Select(static call => call.Version));
     }
 
     [Theory]

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Core.Internal;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;
 
@@ -33,7 +34,7 @@ public class EngineDescriptionsTests
         Assert.Equal((3_000_000_000, 4096), (node.Resources.NanoCpus, node.Resources.MemoryBytes));
         Assert.Equal("20.10.24", node.Engine.EngineVersion);
         Assert.Equal(
-            [("empty", ""), ("rack", "a=1"), ("ssd", "")],
+            [("empty", ""), ("rack", "a=1"), ("ssd", ""), (EngineVolumes.Label, "")],
             node.Engine.Labels.Select(static l => (l.Key, l.Value)).OrderBy(static l => l.Key, StringComparer.Ordinal)
         );
         Assert.Equal(
@@ -58,7 +59,7 @@ public class EngineDescriptionsTests
 
         Assert.Equal(new Platform { Os = "linux" }, node.Platform);
         Assert.Equal(new Resources(), node.Resources);
-        Assert.Empty(node.Engine.Labels);
+        Assert.Equal([EngineVolumes.Label], node.Engine.Labels.Keys);
         Assert.Equal("docker", Assert.Single(node.Engine.Plugins).Name);
     }
 

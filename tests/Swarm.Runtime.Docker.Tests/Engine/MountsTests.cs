@@ -144,7 +144,7 @@ public class MountsTests
 
         Api.EngineDescription engine = (await executor.DescribeAsync(Cancel)).Engine;
 
-        Assert.Equal(("e1", expected), (engine.Labels[NodeVolumes.EngineIdLabel], engine.Labels.GetValueOrDefault(NodeVolumes.Label)));
+        Assert.Equal(("e1", expected), (engine.Labels[EngineVolumes.EngineIdLabel], engine.Labels.GetValueOrDefault(EngineVolumes.Label)));
     }
 
     private static JsonElement Created(FakeEngine fake)

@@ -116,7 +116,7 @@ internal static class ContainerSteps
     private static bool IsKnown(HistoryCluster history, Node node, string volume) =>
         node.Status.State == NodeStatus.Types.State.Down
         || (
-            NodeVolumes.Has(node, volume) == true
+            EngineVolumes.Has(node, volume) == true
             && history
                 .State.TasksByNode(node.Id)
                 .Any(t => t.ObservedState() == TaskState.Running && SimulatedEngine.GetVolumes(t).Contains(volume))

@@ -33,8 +33,8 @@ internal sealed class SimulatedEngine(EngineDisk disk, TimeProvider time, Action
     {
         NodeDescription description = await base.DescribeAsync(cancellationToken);
         description.Engine.EngineVersion = "1";
-        description.Engine.Labels[NodeVolumes.EngineIdLabel] = disk.Id;
-        description.Engine.Labels[NodeVolumes.Label] = NodeVolumes.Format(disk.Volumes.Select(static name => (name, true)));
+        description.Engine.Labels[EngineVolumes.EngineIdLabel] = disk.Id;
+        description.Engine.Labels[EngineVolumes.Label] = EngineVolumes.Format(disk.Volumes.Select(static name => (name, true)));
         return description;
     }
 

@@ -156,7 +156,7 @@ internal sealed class SchedulingController : IController
             .. from source in LocalVolumes.GetSources(task.Spec)
             let location = DataLocationRecords.Read(state.Get<Resource>(DataLocationRecords.GetId(service, task, source)))
             where location?.ServiceId == task.ServiceId && LocalVolumes.MustStay(service, source)
-            where NodeVolumes.Has(node, location.Volume) == true
+            where EngineVolumes.Has(node, location.Volume) == true
             select location.Volume,
         ];
         return volumes.Length == 0 ? task : DataLocationRecords.WithExpectedVolumes(task, volumes);

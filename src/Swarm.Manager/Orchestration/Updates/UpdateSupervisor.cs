@@ -200,7 +200,8 @@ internal sealed class UpdateSupervisor(
         bool runs = slot.Runnable.Any(static t => t.ObservedState() == TaskState.Running);
         ClusterTask? moving = DrainedSlot.FindOldTask(service, slot, head);
         bool keepOld = rules.StartFirst && runs && moving is null;
-        ClusterTask? replaced = moving ?? (rules.StartFirst ? null : PullBeforeStop.FindOldTask(service, slot));
+        ClusterTask? runsDuringPull = rules.StartFirst ? null : PullBeforeStop.FindOldTask(service, slot);
+        ClusterTask? replaced = moving ?? runsDuringPull;
         TaskState desired = keepOld
             ? TaskState.Running
             : RestartSupervisor.GetInitialState(slot, service.Spec?.Task?.Restart, updated: true, head);

@@ -9,7 +9,7 @@ namespace Swarm.Core.Internal;
 /// <summary>The named volumes of the driver <c>local</c> that a node reports, and the id of its container engine. Thread-safe.</summary>
 /// <remarks>Both are engine labels, so the cluster still knows them while the node is DOWN. Docker's own agent reports neither.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public static class NodeVolumes
+public static class EngineVolumes
 {
     /// <summary>The engine label with the id of the engine.</summary>
     public const string EngineIdLabel = "swarm.ext.v1.engine-id";
