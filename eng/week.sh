@@ -182,7 +182,7 @@ count_rows() {
 check_requests() {
   local bad
   bad=$(awk 'NR == FNR { from[NR] = $1; to[NR] = $2; server[NR] = $3; sub(/^[^ ]* [^ ]* [^ ]* /, ""); title[NR] = $0; next }
-    { for (i in from) if ($1 > from[i] && $1 < to[i] && index($2, server[i]) == 1) print title[i] ": " $0 }' "$state/periods" "$state"/failures-*)
+    { for (i in from) if ($1 > from[i] && $1 < to[i] && $2 == server[i]) print title[i] ": " $0 }' "$state/periods" "$state"/failures-*)
   [ -z "$bad" ] || { head -n 20 <<<"$bad" >&2; die "$(wc -l <<<"$bad") requests failed"; }
 }
 
@@ -222,7 +222,10 @@ check() {
     since=$began
     [ -z "$died" ] || since=$(awk -v died="$died" -v grace="$grace" 'BEGIN { printf "%.3f", died + grace }')
     [[ -z $died || $touched != *" $n "* ]] || since=$ready
-    echo "$since $until $network.$n: $step" >>"$state/periods"
+    for port in "${ports[@]}" 443; do
+      # Under faketime, the start of swarmd can take a minute. The clients of its gateway do not wait so long.
+      [[ $port == 443 && $clock != +0 ]] || echo "$since $until $network.$n:$port $step" >>"$state/periods"
+    done
   done
   check_requests
   # After a fault, an alert is correct. The number of elections is that of the last hour.
