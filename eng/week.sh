@@ -83,7 +83,8 @@ start_swarmd() {
   local program="$swarmd --keep-tasks"
   ! is_gateway "$1" || program="$root/eng/fd-store.py $program --gateway"
   [ ! -e "$state/program-$1" ] || program=$(cat "$state/program-$1")
-  [ "$clock" = +0 ] || program="faketime -m -f $clock $program"
+  # Without the two variables, each timed wait ends at once, and the node uses all processors.
+  [ "$clock" = +0 ] || program="env FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0 faketime -m -f $clock $program"
   # shellcheck disable=SC2086 # The variable contains the program and its first arguments.
   on_machine "$1" $program "@$state/options-$1" "${@:2}" >>"$state/node-$1.log" 2>&1 &
   pids[$1 - 1]=$!
@@ -222,10 +223,7 @@ check() {
     since=$began
     [ -z "$died" ] || since=$(awk -v died="$died" -v grace="$grace" 'BEGIN { printf "%.3f", died + grace }')
     [[ -z $died || $touched != *" $n "* ]] || since=$ready
-    for port in "${ports[@]}" 443; do
-      # Under faketime, the start of swarmd can take a minute. The clients of its gateway do not wait so long.
-      [[ $port == 443 && $clock != +0 ]] || echo "$since $until $network.$n:$port $step" >>"$state/periods"
-    done
+    for port in "${ports[@]}" 443; do echo "$since $until $network.$n:$port $step" >>"$state/periods"; done
   done
   check_requests
   # After a fault, an alert is correct. The number of elections is that of the last hour.
