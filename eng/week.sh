@@ -410,7 +410,7 @@ step_upgrade_gateways() {
 }
 
 step_cut_off() {
-  local n since
+  local n
   n=$(machines_of site_www | grep -Fx "$(printf '%s\n' "${gateways[@]}")" | sort | head -n 1)
   [ -n "$n" ] || die "no machine with a gateway has a task of the site. Run this step first"
   begin "The gateway of machine $n loses all other nodes, and restarts"
@@ -419,11 +419,10 @@ step_cut_off() {
   on_host "$n" nft "table ip cut { chain in { type filter hook prerouting priority -400; iifname eth0 ip saddr != $network.254 drop; }; }" ||
     die "machine $n was not cut off"
   eventually "node-$n is down" is_down "$n"
-  since=$(now)
   stop_swarmd "$n"
   start_swarmd "$n"
   for _ in $(seq 100); do visit "$n" www.shop.example || die "the gateway does not use the task on its own machine"; done
-  echo "$since $(now) $network.$n:443 $step" >>"$state/periods"
+  echo "$began $(now) $network.$n:443 $step" >>"$state/periods"
   on_host "$n" nft delete table ip cut
   back "$n"
   check "$n"

@@ -81,7 +81,7 @@ internal static class StackDeployCommand
         {
             return await run.Client.DeployStackAsync(stack, options, run.Cancellation);
         }
-        catch (SwarmException) when (writer.HasCreated)
+        catch (SwarmException) when (writer.HasChanged)
         {
             await run.Cli.Error.WriteLineAsync($"Only a part of stack {stack.Name} is deployed. Solve the problem and repeat the command.");
             throw;
@@ -107,13 +107,17 @@ internal static class StackDeployCommand
     // Objects that do not change are not printed.
     private sealed class ChangeWriter(TextWriter output) : IProgress<StackChange>
     {
-        public bool HasCreated { get; private set; }
+        private bool _hasReported;
+
+        public bool HasChanged { get; private set; }
 
         public void Report(StackChange value)
         {
-            HasCreated |= value.Action == StackAction.Create;
             if (value.Action != StackAction.Keep)
             {
+                // The update of a service is reported before the managers accept it.
+                HasChanged |= _hasReported || value is not { Kind: ObjectKind.Service, Action: StackAction.Update };
+                _hasReported = true;
                 output.WriteLine(value);
             }
         }

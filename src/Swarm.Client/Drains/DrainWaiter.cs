@@ -89,7 +89,7 @@ internal sealed class DrainWaiter(NodeOperations nodes, TaskOperations tasks, Ti
             .Select(TaskReasons.Of)
             .LastOrDefault(static reason => reason.Length > 0);
         return problem is null
-            ? "runs, and waits for its replacement"
+            ? "runs while another node prepares its replacement"
             : $"runs, and its replacement does not start: {problem.TrimEnd('.')}";
     }
 }

@@ -201,8 +201,8 @@ public sealed record ServiceStory(
         return output
             + progress.Phase switch
             {
-                ServicePhase.Canary =>
-                    $"Continue with \"swarmctl service promote {name}\", or return with \"swarmctl service rollback {name}\"",
+                ServicePhase.Canary => $"Check {NameCanaries(service, tasks)}. "
+                    + $"Then continue with \"swarmctl service promote {name}\", or return with \"swarmctl service rollback {name}\"",
                 ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\", and correct it with "
                     + $"\"swarmctl service update {name}\"",
                 ServicePhase.Paused when service.PreviousSpec is not null =>
@@ -211,6 +211,20 @@ public sealed record ServiceStory(
                 ServicePhase.Paused => $"Correct the service with \"swarmctl service update {name}\"",
                 _ => "",
             };
+    }
+
+    private static string NameCanaries(Service service, IEnumerable<ClusterTask> tasks)
+    {
+        string[] names =
+        [
+            .. tasks.Where(t => t.MustRun() && ServiceProgress.IsCurrent(service, t)).OrderBy(static t => t.Slot).Select(NameText.Of),
+        ];
+        return names.Length switch
+        {
+            0 => "the canaries",
+            1 => $"the canary {names[0]}",
+            _ => $"the canaries {NameText.List(names)}",
+        };
     }
 
     private static string Summarize(Service service, ServiceProgress progress)

@@ -38,7 +38,20 @@ internal static class ServiceConverter
         }
 
         Publish(service, spec);
+        ResolveCertificate(spec.Annotations, names);
         return spec;
+    }
+
+    private static void ResolveCertificate(Annotations service, StackNames names)
+    {
+        if (
+            service.Labels.TryGetValue(GatewayLabels.Certificate, out string? key)
+            && key != GatewayLabels.NoCertificate
+            && names.TryFind("secret", key) is { } secret
+        )
+        {
+            service.Labels[GatewayLabels.Certificate] = names.GetName(key, secret);
+        }
     }
 
     // As in Docker, the order in the file does not matter. So another order does not restart the tasks.

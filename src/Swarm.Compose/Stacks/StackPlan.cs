@@ -33,11 +33,6 @@ public static class StackPlan
             && !stack.Services.Any(s => string.Equals(s.Annotations.Name, ObjectNaming.GetName(d), StringComparison.OrdinalIgnoreCase))
         );
         StackConflicts.RequireNone(stack, deployed, removed);
-        foreach (ServiceSpec service in stack.Services)
-        {
-            Service? stored = deployed.FindService(service.Annotations.Name);
-            Canaries.Check(Complete(service, stored?.Spec, deployed), stored);
-        }
 
         // New data becomes a new version, which the services then use.
         HashSet<string> changed =
@@ -46,6 +41,19 @@ public static class StackPlan
                 .Configs.Where(c => HasNewData(c, deployed.FindConfig(c.Annotations.Name)?.Spec))
                 .Select(static c => c.Annotations.Name),
         ];
+        foreach (ServiceSpec service in stack.Services)
+        {
+            Service? stored = deployed.FindService(service.Annotations.Name);
+            ServiceSpec next = Complete(service, stored?.Spec, deployed);
+            if (UsesAny(service.Task, changed))
+            {
+                // The new version has no id yet, but it will replace the tasks.
+                next.Task.ForceUpdate++;
+            }
+
+            Canaries.Check(next, stored);
+        }
+
         return
         [
             .. removed.Select(static s => new StackChange(StackAction.Remove, ObjectKind.Service, ObjectNaming.GetName(s), s.Id)),

@@ -16,6 +16,8 @@ namespace Swarm.Gateway.Serving;
 /// </summary>
 internal sealed class GatewayPorts(ISocketStore? store, ILogger logger) : IConnectionListenerFactory, IDisposable
 {
+    private const int KeepAliveSeconds = 30;
+
     private readonly Lock _lock = new();
     private readonly Dictionary<EndPoint, Listener> _listeners = [];
     private readonly SocketConnectionContextFactory _connections = new(new SocketConnectionFactoryOptions(), NullLogger.Instance);
@@ -126,8 +128,10 @@ internal sealed class GatewayPorts(ISocketStore? store, ILogger logger) : IConne
                 needsIPv4 ? new IPEndPoint(IPAddress.Any, address.Port) : address
             );
 
-            // Connections have the options of the socket that has accepted them.
-            TaskClientFactory.UseKeepAlive(socket);
+            // Connections have the options of the socket that has accepted them. Without these, a silent stream to a lost client never ends.
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveSeconds);
             socket.Listen();
             return socket;
         }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Net.Sockets;
 using System.Text;
 using Swarm.Gateway.Publishing;
 using Yarp.ReverseProxy.Forwarder;
@@ -10,21 +9,12 @@ namespace Swarm.Gateway.Serving;
 internal sealed class TaskClientFactory(TimeProvider time) : ForwarderHttpClientFactory
 {
     private const int MaxResponseHeadersKiB = 1024;
-    private const int KeepAliveSeconds = 30;
 
     // For automatic scaling, balancers count an idle connection of the gateway as a client.
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(2);
 
     // A balancer selects a task only for a new connection. Requests in progress continue after this time.
     private static readonly TimeSpan BalancedLifetime = TimeSpan.FromMilliseconds(100);
-
-    /// <summary>Lets the kernel find out whether the other machine still exists. Without a timeout, a silent stream would never end.</summary>
-    public static void UseKeepAlive(Socket socket)
-    {
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveSeconds);
-    }
 
     // YARP does not compare the metadata.
     protected override bool CanReuseOldClient(ForwarderHttpClientContext context) =>

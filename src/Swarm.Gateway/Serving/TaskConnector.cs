@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Gateway.Serving;
 
@@ -18,15 +19,17 @@ internal sealed class TaskConnector(TimeProvider time, Func<DnsEndPoint, Cancell
     private const int MaxAttempts = 20;
     private static readonly TimeSpan AttemptDelay = Timeout / MaxAttempts;
 
+    // An open connection can carry a long stream, so it survives a longer interruption than a new one.
+    private static readonly TimeSpan LostTimeout = TimeSpan.FromSeconds(10);
+
     /// <summary>Opens one TCP connection.</summary>
     public static async Task<Stream> OpenAsync(DnsEndPoint address, CancellationToken cancellationToken)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            TaskClientFactory.UseKeepAlive(socket);
             await socket.ConnectAsync(address, cancellationToken);
-            return new NetworkStream(socket, ownsSocket: true);
+            return new MonitoredTcpStream(socket, LostTimeout);
         }
         catch
         {

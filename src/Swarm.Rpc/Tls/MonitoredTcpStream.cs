@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net.Sockets;
 using Swarm.Unix.Internal;
 
-namespace Swarm.Rpc.Tls;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// A TCP connection that ends soon after the other machine becomes unreachable. After a network interruption, TCP repeats packets at
@@ -12,7 +13,8 @@ namespace Swarm.Rpc.Tls;
 /// The socket option TCP_USER_TIMEOUT is not suitable. It also closes connections to a program that reads nothing for this time. So this
 /// class reads the state of the connection from the kernel. Windows and macOS have an option that limits only retransmissions.
 /// </remarks>
-internal sealed class MonitoredTcpStream : NetworkStream
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class MonitoredTcpStream : NetworkStream
 {
     private const int TcpLevel = 6;
     private const int TcpInfo = 11;
@@ -42,6 +44,7 @@ internal sealed class MonitoredTcpStream : NetworkStream
         }
     }
 
+    /// <inheritdoc/>
     protected override void Dispose(bool disposing)
     {
         _timer?.Dispose();

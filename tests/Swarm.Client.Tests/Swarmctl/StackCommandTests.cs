@@ -248,6 +248,45 @@ public sealed class StackCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Deploy_NewConfigDuringACanary_ChangesNothing()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        const string File = """
+            services: { web: { image: nginx, configs: [site], deploy: { labels: { swarm.update.canary: 1 } } } }
+            configs: { site: { file: site.conf } }
+            """;
+        string[] deploy = ["stack", "deploy", "-c", Write("c.yml", File), "st"];
+        foreach (string release in (string[])["1", "2"])
+        {
+            Write("site.conf", release);
+            (await manager.CtlAsync(deploy)).Succeeded();
+        }
+
+        Write("site.conf", "3");
+
+        (await manager.CtlAsync([.. deploy, "--dry-run"])).FailedWith("not promoted yet");
+        (await manager.CtlAsync(deploy)).FailedWith("not promoted yet");
+        Assert.Equal(2, manager.Writer.Committed.All<Config>().Count());
+    }
+
+    [Theory]
+    [InlineData("office", "st_office")]
+    [InlineData("st_office", "st_office")]
+    [InlineData("none", "none")]
+    public void CertificateLabel_KeyOfASecret_BecomesItsName(string label, string name)
+    {
+        string file = $$"""
+            services:
+              web: { image: nginx, deploy: { labels: { swarm.gateway.host: a.example, swarm.gateway.certificate: {{label}} } } }
+            secrets: { office: { file: office.pem }, none: { file: none } }
+            """;
+
+        Stack stack = ComposeFile.Parse("st", file, new ComposeOptions { ReadFile = static _ => [1] });
+
+        Assert.Equal(name, stack.Services[0].Annotations.Labels[GatewayLabels.Certificate]);
+    }
+
+    [Fact]
     public async Task Deploy_BundleOfDocker112_CreatesItsServices()
     {
         await using TestManager manager = await TestManager.StartAsync();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
-using Swarm.Rpc.Tls;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Tests.Tls;
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Rpc.Tls;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Tests.Tls;
 

@@ -41,7 +41,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         Drain();
 
         Assert.Empty(_history.Disks["node-1"].Running);
-        Assert.Contains("web.1 runs, and waits for its replacement.", _lines);
+        Assert.Contains("web.1 runs while another node prepares its replacement.", _lines);
         Assert.Equal(["db.1 stops.", "db.1 has stopped on node-1.", "node-1 is drained: no task runs there."], _lines[^3..]);
     }
 
@@ -101,6 +101,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
 
         Call(() => ReleaseAsync(canaries: 1));
         Assert.True(Call(() => Client.Services.WaitAsync("web")) is { Phase: ServicePhase.Canary, Updated: 1, Running: 2 });
+        Assert.Matches(@"^Check the canary web\.\d\. ", Call(() => Client.Services.ExplainAsync("web")).Advice);
         AssertRejected("the canaries of service web are not promoted yet", () => ReleaseAsync(canaries: 1));
 
         Call(() => Client.Services.PromoteAsync("web"));
