@@ -25,7 +25,8 @@ internal static class DataNotes
 
     /// <summary>Gets advice for a task that waits for the node with its data.</summary>
     public static string Advise(string service) =>
-        "Make this node and its volume available to the task again. If the data is lost, or if you have copied it to another node, run "
+        "Make this node available again: start it, or run \"swarmctl node activate\" if it is drained or paused. "
+        + "If the data is lost, or if you have copied it to another node, run "
         + $"\"swarmctl service forget-data {service}\". Without a copy, the task then starts with an empty volume";
 
     /// <summary>Finds what a new spec does to the data of a service.</summary>

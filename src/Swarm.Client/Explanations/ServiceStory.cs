@@ -21,6 +21,7 @@ public sealed record ServiceStory(
 )
 {
     private const int MaxReasons = 3;
+    private const string StackLabel = "com.docker.stack.namespace";
 
     /// <summary>
     /// The published ports that do not work on some nodes, with the reason and a way to solve it. Texts without the last full stop. Default:
@@ -192,6 +193,9 @@ public sealed record ServiceStory(
     private static string GetAdvice(Service service, ServiceProgress progress, IReadOnlyCollection<ClusterTask> tasks)
     {
         string name = progress.Name;
+        string how = service.Spec.Annotations.Labels.ContainsKey(StackLabel)
+            ? "in the file of its stack"
+            : $"with \"swarmctl service update {name}\"";
         string output =
             progress.Phase is ServicePhase.RolledBack or ServicePhase.Paused
             && ServiceFailures.FindCause(service, tasks) is { } failed
@@ -203,12 +207,10 @@ public sealed record ServiceStory(
             {
                 ServicePhase.Canary => $"Check {NameCanaries(service, tasks)}. "
                     + $"Then continue with \"swarmctl service promote {name}\", or return with \"swarmctl service rollback {name}\"",
-                ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\", and correct it with "
-                    + $"\"swarmctl service update {name}\"",
-                ServicePhase.Paused when service.PreviousSpec is not null =>
-                    $"Correct the service with \"swarmctl service update {name}\", "
-                        + $"or restore its previous spec with \"swarmctl service rollback {name}\"",
-                ServicePhase.Paused => $"Correct the service with \"swarmctl service update {name}\"",
+                ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\", and correct it {how}",
+                ServicePhase.Paused when service.PreviousSpec is not null => $"Correct the service {how}, "
+                    + $"or restore its previous spec with \"swarmctl service rollback {name}\"",
+                ServicePhase.Paused => $"Correct the service {how}",
                 _ => "",
             };
     }

@@ -25,7 +25,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
         return Plan(
             $"Drain {_name}?",
             "Drain",
-            [.. plan.Effects, $"{_name} gets no new tasks until you activate it."],
+            [.. plan.Effects, $"{_name} gets no new tasks until you activate it. Tasks that have not moved after one hour stop."],
             plan.Warnings,
             _spec.WithAvailability(Availability.Drain),
             $"The tasks leave {_name}."

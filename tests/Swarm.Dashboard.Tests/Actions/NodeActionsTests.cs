@@ -36,7 +36,7 @@ public sealed class NodeActionsTests
                 "agent stops last on node-1. It is global, so it has no replacement.",
                 "database.1 will move to node-3. The old task stops first.",
                 "web.1 will move to node-3. The new task starts first.",
-                "node-1 gets no new tasks until you activate it.",
+                "node-1 gets no new tasks until you activate it. Tasks that have not moved after one hour stop.",
             ],
             plan.Preview.Effects
         );
@@ -50,7 +50,7 @@ public sealed class NodeActionsTests
     {
         ActionPreview preview = Plan(1, [Samples.Node(1)], Samples.Task(_web, 1), Samples.Task(_web, 2)).Drain().Preview;
 
-        Assert.Equal(["node-1 gets no new tasks until you activate it."], preview.Effects);
+        Assert.Equal(["node-1 gets no new tasks until you activate it. Tasks that have not moved after one hour stop."], preview.Effects);
         Assert.StartsWith("No other node is active, so web.1, web.2 cannot move.", preview.Warnings[0], StringComparison.Ordinal);
     }
 

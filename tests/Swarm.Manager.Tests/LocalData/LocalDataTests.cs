@@ -95,6 +95,19 @@ public sealed class LocalDataTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Forget_TheFormerNodeReturnsWhileTheTaskWaits_ItsOldTaskDoesNotContinue()
+    {
+        Start();
+        _world.TakeDown("n1");
+        Forget();
+        AssertRunsOn("n2");
+        _world.Drain("n2");
+        _world.Advance(20);
+        _world.BringBack("n1");
+        AssertWaits("its data is on n2 (volume rows), which is drained");
+    }
+
+    [Fact]
     public void Forget_TheUserHasCopiedTheVolume_TheTaskStartsAtTheCopy()
     {
         Start();

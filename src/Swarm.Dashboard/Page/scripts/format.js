@@ -27,6 +27,9 @@ export const processors = (value) => value < 10 ? String(Math.round(value * 100)
 /** Writes a part of 1 as a percentage: 0.256 is "26 %". */
 export const percent = (part) => `${Math.round(part * 100)} %`;
 
+/** Makes a sentence from a reason. A name at its start keeps its case. */
+export const sentence = (text) => text.replace(/^(the|its?|no) /, (word) => word[0].toUpperCase() + word.slice(1)).replace(/\.?$/, '.');
+
 /** Writes a time span: "5 s", "3 min", "2 h 5 min", "12 days". */
 export function span(milliseconds) {
   const seconds = Math.max(0, Math.round(milliseconds / 1000));

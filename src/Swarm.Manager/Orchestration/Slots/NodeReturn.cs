@@ -57,9 +57,18 @@ internal static class NodeReturn
     private static bool CanContinue(ClusterTask task, Service service, SlotTasks slot, IStoreReader head) =>
         task.ObservedState() == TaskState.Running
         && !NodeDrain.MustLeave(task, head)
+        && !HasOldData(task, service.Spec, head)
         && !TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId))
         && task.GetVolumes().All(v => head.Get<Volume>(v.Id) is not { Spec.Availability: VolumeSpec.Types.VolumeAvailability.Drain })
         && !Array.Exists(slot.Runnable, static t => t.ObservedState() is >= TaskState.Starting and <= TaskState.Running);
+
+    // Meanwhile, a later task has run on another node, and has the newest data.
+    private static bool HasOldData(ClusterTask task, ServiceSpec service, IStoreReader head) =>
+        LocalVolumes
+            .GetSources(task.Spec)
+            .Where(source => LocalVolumes.MustStay(service, source))
+            .Select(source => DataLocationRecords.Read(head.Get<Resource>(DataLocationRecords.GetId(service, task, source))))
+            .Any(location => location is not null && location.NodeId != task.NodeId);
 
     // A task that does not continue loses the mark. Its node now stops it, so it cannot continue later.
     private static Action<IStoreTransaction> Write(ClusterTask task, SlotTasks slot, bool continues) =>

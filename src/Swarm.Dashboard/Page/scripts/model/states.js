@@ -58,7 +58,7 @@ export function serviceState(service) {
   switch (service.phase) {
     case 'paused': return { kind: 'bad', text: 'update failed' };
     case 'rolledBack': return { kind: 'bad', text: 'rolled back' };
-    case 'canary': return { kind: 'busy', text: 'canary' };
+    case 'canary': return { kind: 'busy', text: 'canary waits' };
     case 'stopped': return { kind: 'bad', text: 'stopped' };
     case 'converged':
       if (isJob(service)) return { kind: 'idle', text: 'completed' };

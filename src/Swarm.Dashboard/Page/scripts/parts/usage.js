@@ -3,6 +3,7 @@ import { h } from '../dom.js';
 import { bytes, percent, processors } from '../format.js';
 import { empty, panel } from './basics.js';
 
+const minCpus = 0.05; // otherwise, an idle task would fill its chart
 const width = 240;
 const height = 44;
 
@@ -12,13 +13,13 @@ export function usagePanel(cluster, id, node) {
   const now = history.at(-1);
   if (!now) return panel('CPU and memory', empty(cluster.hasUsage ? 'Nothing is in use.' : 'No node has reported its use yet.'));
   return panel('CPU and memory', h('div', { class: 'columns usage' },
-    chart('CPU', history.map((use) => use.cpus), node?.cpus, processors),
+    chart('CPU', history.map((use) => use.cpus), node?.cpus, processors, minCpus),
     chart('Memory', history.map((use) => use.memoryBytes), node?.memoryBytes, bytes)));
 }
 
-function chart(title, values, total, format) {
+function chart(title, values, total, format, minTop = 1) {
   const value = values.at(-1);
-  const top = total || Math.max(...values) * 1.25 || 1;
+  const top = total || Math.max(Math.max(...values) * 1.25, minTop);
   const step = width / Math.max(values.length - 1, 1);
   const points = values.map((v, i) => `${(i * step).toFixed(1)},${(height - Math.min(1, v / top) * (height - 3)).toFixed(1)}`);
   return h('figure', null,

@@ -2,7 +2,7 @@
 import { app } from '../app.js';
 import { polled } from '../details.js';
 import { h } from '../dom.js';
-import { count } from '../format.js';
+import { count, sentence } from '../format.js';
 import { findRecentFailures, isJob, needsExplanation, progressText } from '../model/states.js';
 import { healthOf } from '../model/summary.js';
 import { openAction } from '../parts/action.js';
@@ -94,10 +94,13 @@ function progress(service, data) {
     h('p', null, text, text.endsWith('.') ? '' : '.'),
     progressBar(service),
     service.isUpdating && !isJob(service) && h('p', { class: 'muted' }, `${service.updated} of ${service.desired} tasks have the new settings.`),
-    service.phase !== 'converged' && !isExplained && h('p', null, service.reason),
-    advice(data?.advice),
+    service.phase !== 'converged' && !isExplained && h('p', null, sentence(service.reason)),
+    advice(app.access.canChange ? withButtons(data?.advice) : data?.advice),
     data?.problems.map((text) => h('p', { key: text, class: 'advice' }, h('strong', null, 'Problem: '), text, '.')));
 }
+
+const withButtons = (text) => text
+  ?.replace(/"swarmctl service promote \S+?"/, 'the button Promote').replace(/"swarmctl service rollback \S+?"/, 'the button Roll back');
 
 const slotsWithProblems = (data) => data?.slots.filter(needsExplanation) ?? [];
 
