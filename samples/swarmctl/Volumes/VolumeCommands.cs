@@ -98,8 +98,13 @@ internal static class VolumeCommands
 
     private static bool IsLocal(Volume volume) => volume.Id.Length == 0;
 
-    private static string ListNodes(IEnumerable<LocalVolume> copies) =>
-        string.Join(", ", copies.Select(static c => c.Slots.Count == 0 ? c.Node : $"{c.Node} ({string.Join(' ', c.Slots)})"));
+    private static string ListNodes(IEnumerable<LocalVolume> copies) => string.Join(", ", copies.Select(DescribeCopy));
+
+    private static string DescribeCopy(LocalVolume copy)
+    {
+        string node = copy.IsNodeLost ? $"{copy.Node} DOWN" : copy.Node;
+        return copy.Slots.Count == 0 ? node : $"{node} ({string.Join(' ', copy.Slots)})";
+    }
 
     private static async Task<Volume> ResolveAsync(Invocation run, string reference)
     {

@@ -41,7 +41,7 @@ internal sealed class DrainPlanner
         }
     }
 
-    public DrainPlan Plan(IEnumerable<Service> services)
+    public DrainPlan Plan(IReadOnlyCollection<Service> services)
     {
         foreach (Service service in services.OrderBy(ObjectNaming.GetName, StringComparer.Ordinal))
         {
@@ -56,6 +56,15 @@ internal sealed class DrainPlanner
         if (_effects.Count == 0 && _warnings.Count == 0)
         {
             _effects.Add($"No task of a service runs on {NameText.List([.. _drained.Values.Select(NameText.Of)])}.");
+        }
+
+        if (services.Any(static s => s.Spec.Annotations.Labels.ContainsKey(GatewayLabels.Host)))
+        {
+            _effects.AddRange(
+                from node in _drained.Values
+                where node.Role == NodeRole.Manager || GatewayLabels.IsAllowedOn(node)
+                select $"A gateway on {NameText.Of(node)} continues. Remove its address from DNS or your balancer before you switch it off."
+            );
         }
 
         return new DrainPlan(_effects, _warnings);

@@ -34,7 +34,11 @@ internal static class AttemptExplainer
             else
             {
                 bool hasFailed = slot[i].ObservedState() is TaskState.Failed or TaskState.Rejected or TaskState.Orphaned;
-                attempts.Add(new SlotAttempt(slot[i].Id, text, slot[i].Status?.Timestamp.ToTime(), 1) { HasFailed = hasFailed });
+
+                // A task that has not reported its end still has the time of its start.
+                bool isReplaced = !slot[i].ObservedState().IsTerminal() && !slot[i].MustRun() && next is not null;
+                DateTimeOffset? at = (isReplaced ? next!.Meta?.CreatedAt : slot[i].Status?.Timestamp).ToTime();
+                attempts.Add(new SlotAttempt(slot[i].Id, text, at, 1) { HasFailed = hasFailed });
             }
         }
 

@@ -21,7 +21,6 @@ public sealed record ServiceStory(
 )
 {
     private const int MaxReasons = 3;
-    private const string StackLabel = "com.docker.stack.namespace";
 
     /// <summary>
     /// The published ports that do not work on some nodes, with the reason and a way to solve it. Texts without the last full stop. Default:
@@ -193,7 +192,7 @@ public sealed record ServiceStory(
     private static string GetAdvice(Service service, ServiceProgress progress, IReadOnlyCollection<ClusterTask> tasks)
     {
         string name = progress.Name;
-        string how = service.Spec.Annotations.Labels.ContainsKey(StackLabel)
+        string how = service.Spec.Annotations.Labels.ContainsKey(ObjectNaming.StackLabel)
             ? "in the file of its stack"
             : $"with \"swarmctl service update {name}\"";
         string output =

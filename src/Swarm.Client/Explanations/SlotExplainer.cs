@@ -217,12 +217,15 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     {
         string ready = $"is prepared on {node}";
         IReadOnlyList<string> services = StartOrder.GetServices(task.Annotations);
-        if (services.Count > 0 && slot.Count == 1)
+
+        // Nobody waits for a task on a lost node.
+        ClusterTask[] earlier = [.. slot.Where(t => t.Id != task.Id && nodes.Find(t.NodeId)?.HasLost(t) != true)];
+        if (services.Count > 0 && earlier.Length == 0)
         {
             return $"{ready}, and starts after {string.Join(" and ", services)}";
         }
 
-        if (slot.Exists(t => t.Id != task.Id && t.NodeId.Length > 0 && !t.ObservedState().IsTerminal()))
+        if (Array.Exists(earlier, static t => t.NodeId.Length > 0 && !t.ObservedState().IsTerminal()))
         {
             return $"{ready}, and starts when the previous task has stopped";
         }

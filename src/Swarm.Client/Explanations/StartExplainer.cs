@@ -50,6 +50,10 @@ internal sealed class StartExplainer(IReadOnlyCollection<Service>? services, IRe
                 $"service {name}, which has 0 replicas",
                 $"Start the service {name} with \"swarmctl service scale {name}=1\""
             ),
+            { IsJob: false, Running: 0, Reason.Length: > 0 } => (
+                $"service {name}, which has no running task",
+                $"Find the reason with \"swarmctl service why {name}\""
+            ),
             _ => null,
         };
     }

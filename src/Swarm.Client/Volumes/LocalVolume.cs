@@ -6,4 +6,8 @@ namespace Swarm.Client;
 /// <param name="NodeId">The id of the node. The node can have left the cluster.</param>
 /// <param name="Node">The name of the node.</param>
 /// <param name="Slots">The slots whose data is here, such as <c>db.1</c>, also if they have no task now. Can be empty.</param>
-public sealed record LocalVolume(string Name, string NodeId, string Node, IReadOnlyList<string> Slots);
+public sealed record LocalVolume(string Name, string NodeId, string Node, IReadOnlyList<string> Slots)
+{
+    /// <summary>Gets whether the node is DOWN, or has left the cluster.</summary>
+    public bool IsNodeLost { get; init; }
+}

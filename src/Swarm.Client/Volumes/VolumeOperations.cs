@@ -56,7 +56,10 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
                     key.NodeId,
                     ForeignText.Clean(nodes.TryGetValue(key.NodeId, out Node? node) ? NameText.Of(node) : used[key].First().Hostname),
                     [.. used[key].Select(static l => $"{l.Service}.{l.Slot}")]
-                ))
+                )
+                {
+                    IsNodeLost = node is null or { Status.State: NodeStatus.Types.State.Down },
+                })
                 .OrderBy(static v => v.Name, StringComparer.Ordinal)
                 .ThenBy(static v => v.Node, StringComparer.Ordinal),
         ];

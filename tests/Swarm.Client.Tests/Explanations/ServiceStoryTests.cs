@@ -473,6 +473,18 @@ public sealed class ServiceStoryTests
     }
 
     [Fact]
+    public void Of_WaitsForAServiceThatWaitsItself_NamesThisService()
+    {
+        Service database = new() { Id = "s2", Spec = TestObjects.Spec("database", replicas: 1) };
+        ClusterTask waiting = TestObjects.Task("d", database, 1, TaskState.Pending, err: "its data is on n2");
+
+        SlotStory slot = ExplainWaiting("database", [database], [waiting]);
+
+        Assert.EndsWith("it waits for service database, which has no running task", slot.Summary, StringComparison.Ordinal);
+        Assert.Equal("Find the reason with \"swarmctl service why database\"", slot.Advice);
+    }
+
+    [Fact]
     public void Of_UpdateWasRolledBack_DoesNotAdviseAnotherRollback()
     {
         Service service = TestObjects.Service(replicas: 1);

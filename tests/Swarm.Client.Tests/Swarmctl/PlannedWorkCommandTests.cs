@@ -25,6 +25,19 @@ public sealed class PlannedWorkCommandTests
     }
 
     [Fact]
+    public async Task Drain_OfAGateway_SaysThatVisitorsStillUseIt()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        (await manager.CtlAsync("node", "update", "node-1", "--label-add", "swarm.gateway=true")).Succeeded();
+        (await manager.CtlAsync("service", "create", "--name", "web", "--image", "nginx", "--host", "shop.example.com")).Succeeded();
+
+        string plan = (await manager.CtlAsync("node", "drain", "node-1", "--dry-run")).Succeeded().Output;
+
+        Assert.Contains("A gateway on node-1 continues", plan, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task LocalVolume_WithoutATask_IsListedWithEachNode()
     {
         await using TestManager manager = await TestManager.StartAsync();
@@ -32,10 +45,11 @@ public sealed class PlannedWorkCommandTests
         {
             Node node = TestObjects.Node(name, name);
             node.Description.Engine = new EngineDescription { Labels = { [EngineVolumes.Label] = "rows" } };
+            node.Status.State = name == "node-1" ? NodeStatus.Types.State.Ready : NodeStatus.Types.State.Down;
             await manager.PutAsync(node);
         }
 
-        Assert.Matches("rows +local .*node-1, node-2", (await manager.CtlAsync("volume", "ls")).Succeeded().Output);
+        Assert.Matches("rows +local .*node-1, node-2 DOWN", (await manager.CtlAsync("volume", "ls")).Succeeded().Output);
         Assert.Empty((await manager.CtlAsync("volume", "ls", "-q")).Succeeded().Output);
         (await manager.CtlAsync("volume", "rm", "rows")).FailedWith("rows is a local volume on node-1, node-2");
     }

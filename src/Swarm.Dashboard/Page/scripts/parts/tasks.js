@@ -18,6 +18,8 @@ import { table } from './table.js';
 export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
   if (tasks.length === 0) return empty('There are no tasks.');
   const nodeOf = (task) => app.cluster.nodes.get(task.node);
+  // Nobody knows whether a task on a lost node stops.
+  const shownState = (task) => taskState(task.isStopping && nodeOf(task)?.state === 'down' ? { state: 'orphaned' } : task);
   const columns = [
     {
       title: 'Task',
@@ -28,8 +30,8 @@ export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
     },
     {
       title: 'State',
-      sort: (task) => severityOf(taskState(task)),
-      cell: (task) => [stateOf(taskState(task)), task.reason && h('div', { class: 'muted small' }, task.reason)],
+      sort: (task) => severityOf(shownState(task)),
+      cell: (task) => [stateOf(shownState(task)), task.reason && h('div', { class: 'muted small' }, task.reason)],
     },
     hasNode && {
       title: 'Node',

@@ -13,7 +13,7 @@ const columns = [
   { title: 'Role', sort: (node) => node.role, cell: (node) => roleOf(node) },
   {
     title: 'Tasks', number: true, descending: true,
-    sort: (node) => app.cluster.tasksOn(node.id).length, cell: (node) => number(app.cluster.tasksOn(node.id).length),
+    sort: (node) => app.cluster.tasksOn(node.id).length, cell: (node) => node.state !== 'down' && number(app.cluster.tasksOn(node.id).length),
   },
   {
     title: 'CPU', descending: true,

@@ -29,7 +29,7 @@ export function serviceView([id, tab = '']) {
     content: [
       heading({
         path, title: service.name, actions: app.access.canChange && actions(service),
-        words: [stateOf(healthOf(app.cluster, service)), ' ', service.stack && ['in the stack ', h('a', { href: to('stacks', service.stack) }, service.stack)]],
+        words: [stateOf(healthOf(app.cluster, service)), ' ', service.stack && ['· stack ', h('a', { href: to('stacks', service.stack) }, service.stack)]],
       }),
       subtabs('Parts of the service', ['services', id], tab, [['', 'Tasks'], ['logs', 'Logs'], ['history', 'History']]),
       tab === 'logs' ? logPanel({ service: id }) : tab === 'history' ? history(service, known) : overview(service, known),
