@@ -4,6 +4,7 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using Claim = Swarm.Api.Ext.Claim;
@@ -147,7 +148,7 @@ internal static class NodeCommands
                 ("Name", Names.NodeName),
                 ("Membership", static n => Wire.Name(n.Spec?.Membership ?? default)),
                 ("Status", static n => Wire.Name(n.Status?.State ?? NodeStatus.Types.State.Unknown)),
-                ("Availability", static n => Wire.Name(n.Spec?.Availability ?? default)),
+                ("Availability", static n => n.IsDraining() ? "DRAINING" : Wire.Name(n.Spec?.Availability ?? default)),
                 ("Manager Status", static n => NodeFields.GetManagerStatus(n) + (n.ManagerStatus is { Leader: true } ? " *" : ""))
             )
             .AddColumn("Version", versions, isShown: versions.Where(static v => v.Length > 0).Distinct(StringComparer.Ordinal).Count() > 1)

@@ -2,6 +2,7 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Client.Internal;
 using Swarm.Compose;
 using Swarm.Core;
@@ -82,7 +83,7 @@ internal static class ServiceCommands
                     );
                 }
 
-                service = await run.Client.Services.RollBackAsync(service.Id, run.Cancellation);
+                await RollbackCommand.RollBackAsync(run, service, revision: null);
             }
             else
             {
@@ -143,13 +144,23 @@ internal static class ServiceCommands
         Argument<string> id = ObjectArguments.Id("service");
         Option<ulong?> slot = Flag.Number("--slot", "Only the task with this number (default: all tasks that wait)");
         var wait = new WaitFlags();
-        const string Description = "Let tasks that wait for the node with their data start elsewhere, with an empty volume";
+        const string Description = "Let tasks that wait for the node with their data start elsewhere, with your copy or an empty volume";
         return cli.CreateCommand("forget-data", Description, [id, slot, .. wait.Symbols], async run =>
         {
             Service service = await run.Client.Services.ResolveAsync(run.Get(id), run.Cancellation);
+            IReadOnlyList<LocalVolume> volumes = await run.Client.Volumes.ListLocalAsync(run.Cancellation);
             foreach (Api.Ext.DataLocation data in await run.Client.Services.ForgetDataAsync(service.Id, run.Get(slot), run.Cancellation))
             {
                 run.Output.WriteLine($"{data.Service}.{data.Slot} no longer waits for the volume {data.Volume} on {data.Hostname}.");
+                string[] copies =
+                [
+                    .. volumes.Where(v => v.Name == data.Volume && v.NodeId != data.NodeId && !v.IsNodeLost).Select(static v => v.Node),
+                ];
+                run.Output.WriteLine(
+                    copies.Length == 0
+                        ? "No other node has a volume with this name, so the task starts with an empty one."
+                        : $"A volume with this name is also on {string.Join(", ", copies)}. On another node, the task would get an empty one."
+                );
             }
 
             await wait.WaitAsync(run, service.Id);
@@ -278,7 +289,7 @@ internal static class ServiceCommands
     {
         if (Canaries.AreWaiting(service))
         {
-            return "canary waits for promotion";
+            return Canaries.GetPromoteAfter(service.Spec) is null ? "canary waits for promotion" : "canary waits for automatic promotion";
         }
 
         if (Canaries.AreActive(service))

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Client.Internal;
@@ -9,7 +10,7 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The table of <c>service ps</c> and <c>node ps</c>, with the columns of <c>docker service ps</c>.</summary>
 internal static class PsTable
 {
-    /// <summary>Sorts tasks as in the table: by service and slot. The newest task of a slot is first.</summary>
+    /// <summary>Sorts tasks as in the table: by service and slot. The current task of a slot is first, then the newest.</summary>
     /// <param name="tasks">The tasks.</param>
     /// <param name="names">The names of services and nodes.</param>
     /// <returns>The sorted tasks.</returns>
@@ -19,6 +20,7 @@ internal static class PsTable
                 .OrderBy(t => Names.SortKey(names.Service(t.ServiceId)), StringComparer.Ordinal)
                 .ThenBy(static t => t.Slot)
                 .ThenBy(t => names.HasSlotNumber(t) ? "" : Names.SortKey(names.Node(t.NodeId)), StringComparer.Ordinal)
+                .ThenByDescending(static t => t.DesiredState <= TaskState.Running)
                 .ThenByDescending(static t => t.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue)
                 .ThenBy(static t => t.DesiredState)
                 .ThenBy(static t => t.Id, StringComparer.Ordinal),

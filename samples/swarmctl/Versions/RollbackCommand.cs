@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
+using Swarm.Api;
 using Swarm.Api.Objects;
 
 namespace Swarm.Samples.Swarmctl;
@@ -18,11 +19,36 @@ internal static class RollbackCommand
         const string Description = "Restore the spec of a service from before its last update";
         return cli.CreateCommand("rollback", Description, [id, revision, .. wait.Symbols], async run =>
         {
-            Service service = run.Get(revision) is { } number
-                ? await run.Client.Services.RollBackAsync(run.Get(id), number, run.Cancellation)
-                : await run.Client.Services.RollBackAsync(run.Get(id), run.Cancellation);
+            Service service = await run.Client.Services.ResolveAsync(run.Get(id), run.Cancellation);
+            await RollBackAsync(run, service, run.Get(revision));
             run.Output.WriteLine(service.Id);
             await wait.WaitAsync(run, service.Id);
         });
+    }
+
+    /// <summary>Warns about the data of a service, and restores a revision. Null selects the previous spec.</summary>
+    public static async Task RollBackAsync(Invocation run, Service service, ulong? revision)
+    {
+        ServiceSpec? restored = service.PreviousSpec;
+        if (revision is not null)
+        {
+            restored = (await run.Client.Services.GetHistoryAsync(service.Id, run.Cancellation))
+                .Revisions.FirstOrDefault(r => r.Number == revision)
+                ?.Spec;
+        }
+
+        if (restored is not null)
+        {
+            await run.WarnAboutDataAsync(restored, service.Spec);
+        }
+
+        if (revision is { } number)
+        {
+            await run.Client.Services.RollBackAsync(service.Id, number, run.Cancellation);
+        }
+        else
+        {
+            await run.Client.Services.RollBackAsync(service.Id, run.Cancellation);
+        }
     }
 }

@@ -92,6 +92,11 @@ internal static class AttemptExplainer
             return $"is stopping{where}";
         }
 
+        if (task.NodeId.Length == 0 && task.ObservedState() == TaskState.Shutdown)
+        {
+            return "never had a node";
+        }
+
         bool isUpdate =
             task.ObservedState() == TaskState.Shutdown
             && next is not null

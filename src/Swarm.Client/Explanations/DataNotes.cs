@@ -67,7 +67,7 @@ internal static class DataNotes
 
         if (OverlapsOnVolume(spec) && (stored is null || !OverlapsOnVolume(stored)))
         {
-            yield return $"{name} has the update order start-first, so two tasks will write to {NameText.List(sources)} at the same time. "
+            yield return $"{name} has the order start-first for updates or rollbacks, so two tasks will write to {NameText.List(sources)} at the same time. "
                 + "A database needs stop-first";
         }
     }
@@ -79,8 +79,10 @@ internal static class DataNotes
         || !LocalVolumes.MustStay(spec, location.Source);
 
     private static bool OverlapsOnVolume(ServiceSpec spec) =>
-        spec.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
-        && LocalVolumes.GetSources(spec.Task).Any(source => LocalVolumes.MustStay(spec, source));
+        (
+            spec.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
+            || spec.Rollback?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
+        ) && LocalVolumes.GetSources(spec.Task).Any(source => LocalVolumes.MustStay(spec, source));
 
     private static bool CanUse(ServiceSpec spec, DataLocation location, Node node)
     {

@@ -85,7 +85,7 @@ public sealed record ServiceProgress(
 
         return new ServiceProgress(service.Id, service.Spec.Annotations?.Name ?? "", desired, running, updated, phase, reason)
         {
-            PromoteAfter = Canaries.GetPromoteAfter(service.Spec),
+            PromoteAfter = desired > 0 ? Canaries.GetPromoteAfter(service.Spec) : null,
         };
     }
 
@@ -109,6 +109,8 @@ public sealed record ServiceProgress(
                 return (ServicePhase.Converging, "rolling back, because the update failed" + ServiceFailures.OfUpdate(service, tasks));
             case State.RollbackCompleted when isAutomatic && all:
                 return (ServicePhase.RolledBack, "the update failed" + ServiceFailures.OfUpdate(service, tasks));
+            case State.Updating when Canaries.AreActive(service) && service.Spec.Replicated?.Replicas == 0:
+                return (ServicePhase.Canary, "the update waits, and its canaries start when the service has replicas again");
             case State.Updating when Canaries.AreWaiting(service):
                 return (ServicePhase.Canary, OfCanaries(service));
             case State.Updating or State.RollbackStarted:

@@ -204,6 +204,8 @@ public sealed record ServiceStory(
         return output
             + progress.Phase switch
             {
+                ServicePhase.Canary when progress.PromoteAfter is not null => $"Check {NameCanaries(service, tasks)}. "
+                    + $"If something is wrong, return with \"swarmctl service rollback {name}\"",
                 ServicePhase.Canary => $"Check {NameCanaries(service, tasks)}. "
                     + $"Then continue with \"swarmctl service promote {name}\", or return with \"swarmctl service rollback {name}\"",
                 ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\", and correct it {how}",

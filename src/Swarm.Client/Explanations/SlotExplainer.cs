@@ -39,7 +39,8 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             summary += string.Create(CultureInfo.InvariantCulture, $". It was restarted {restarts} times in a row");
         }
 
-        if (condition != SlotCondition.Starting && FindDrainingNode(slot, task) is { } draining)
+        Node? draining = condition == SlotCondition.Starting ? null : FindDrainingNode(slot, task);
+        if (draining is not null)
         {
             summary += $". The previous task still runs on {NameText.Of(draining)}, at most until the deadline of its drain";
         }
@@ -70,6 +71,11 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             advice +=
                 $"{(advice.Length > 0 ? ". Or stop" : "Stop")} the old task first with "
                 + $"\"swarmctl service update {service!.Spec.Annotations?.Name} --update-order stop-first\"";
+        }
+
+        if (draining is not null && advice.Length > 0)
+        {
+            advice += $". Or stop all tasks on the node now, with \"swarmctl node drain {NameText.Of(draining)} --deadline 0s\"";
         }
 
         // The status of a waiting task is written again with each new reason.

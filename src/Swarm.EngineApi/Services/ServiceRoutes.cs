@@ -95,7 +95,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
             return TaskReasons.Of(failed);
         }
 
-        if (service.UpdateStatus.State == UpdateState.Updating)
+        if (service.UpdateStatus.State == UpdateState.Updating && !Canaries.AreWaiting(service))
         {
             return ServiceProgress.Of(service, tasks).Reason;
         }

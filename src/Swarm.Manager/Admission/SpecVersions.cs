@@ -15,7 +15,7 @@ internal static class SpecVersions
         change.Cause switch
         {
             SpecCause.Create => Create(tx, change.Spec),
-            SpecCause.Update when ContinuesUpdate(change) => change.Service.WithSpec(change.Spec),
+            SpecCause.Update when ContinuesUpdate(change) => Continue(change.Service, change.Spec),
             SpecCause.Update => Update(tx, change.Service, change.Spec).WithJobStatus(GetJobStatus(tx, change)),
             SpecCause.Rollback => RollBack(tx, change).WithJobStatus(GetJobStatus(tx, change)),
             SpecCause.AutomaticRollback => RollBack(tx, change).WithPreviousSpec(null).WithPreviousSpecVersion(null),
@@ -102,10 +102,30 @@ internal static class SpecVersions
         (change.Service.TestsAllNewTasks() || change.Service.UpdateStatus?.Message == StatusMarkers.CanariesPromoted)
         && change.Spec.HasSameTasks(change.Service.Spec);
 
+    // Who scales a service during a canary needs this number of replicas also after a rollback.
+    private static Service Continue(Service stored, ServiceSpec spec)
+    {
+        Service updated = stored.WithSpec(spec);
+        bool isScaled = !Equals(spec.Replicated, stored.Spec.Replicated);
+        if (isScaled && stored.PreviousSpec is { } previous && ScaledReplicas.FindRange(previous) is null)
+        {
+            updated.PreviousSpec = previous.WithReplicated(spec.Replicated);
+        }
+
+        return updated;
+    }
+
     private static Service RollBack(IStoreTransaction tx, SpecRequest change)
     {
         // With the version of the earlier spec, the tasks that still use this spec are up to date.
         Service updated = Replace(change.Service, change.Spec, change.Version ?? new ObjectVersion { Index = tx.EntryIndex });
+        if (Canaries.AreActiveOrFailed(change.Service))
+        {
+            // Otherwise a second rollback would give the rejected spec to all tasks.
+            updated.PreviousSpec = updated.Spec;
+            updated.PreviousSpecVersion = updated.SpecVersion;
+        }
+
         var status = new UpdateStatus
         {
             State = UpdateStatus.Types.UpdateState.RollbackStarted,

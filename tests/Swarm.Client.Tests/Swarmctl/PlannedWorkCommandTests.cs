@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Client.Tests.Swarmctl;
@@ -52,6 +53,29 @@ public sealed class PlannedWorkCommandTests
         Assert.Matches("rows +local .*node-1, node-2 DOWN", (await manager.CtlAsync("volume", "ls")).Succeeded().Output);
         Assert.Empty((await manager.CtlAsync("volume", "ls", "-q")).Succeeded().Output);
         (await manager.CtlAsync("volume", "rm", "rows")).FailedWith("rows is a local volume on node-1, node-2");
+    }
+
+    [Fact]
+    public async Task Labels_AreReplaced_TheSettingsStay()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        await manager.Client.Services.CreateAsync(ServiceBuilder.From(TestObjects.Spec("web")).Canary(1).StayWithData(true));
+
+        (await manager.CtlAsync("service", "update", "web", "--label", "team=a")).Succeeded();
+
+        ServiceSpec spec = manager.Writer.Committed.GetByName<Service>("web")!.Spec;
+        Assert.Equal((1, "true"), (Canaries.GetCount(spec), spec.Annotations.Labels[LocalVolumes.StayLabel]));
+    }
+
+    [Fact]
+    public async Task Rollback_ToTwoWritersOnOneVolume_Warns()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        string[] create = ["service", "create", "--name", "db", "--image", "db", "--volume", "rows:/d", "--rollback-order", "start-first"];
+        Assert.Contains("two tasks will write", (await manager.CtlAsync(create)).Error, StringComparison.Ordinal);
+        (await manager.CtlAsync("service", "update", "db", "--rollback-order", "stop-first")).Succeeded();
+
+        Assert.Contains("two tasks will write", (await manager.CtlAsync("service", "rollback", "db")).Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -37,6 +37,11 @@ export default {
     equal(['crash'], findRecentFailures([{ condition: 'running', attempts }, { condition: 'crashLoop', attempts }]).map(({ task }) => task));
   },
 
+  'says when the next lost manager ends the quorum'() {
+    const cluster = create([{ role: 'manager' }, { role: 'manager' }, { role: 'manager', state: 'down', problem: 'heartbeat failure' }], []);
+    equal(['bad node-3: does not respond. If one more manager fails, the cluster accepts no changes'], names(cluster));
+  },
+
   'fits the chart to the age of the cluster'() {
     equal([10, 120, 1440], [3, 61, 1444].map((minutes) => chartTime([{ at: 0 }], minutes * 60_000) / 60_000));
   },

@@ -16,7 +16,10 @@ public sealed class CanaryTests : IAsyncDisposable
 {
     private const string Web = "svc-web";
 
-    private readonly World _world = new(new OrchestrationOptions { Admission = World.Admission }) { OnRun = static t => t.Spec.Container.Image == "bad" ? TaskState.Failed : TaskState.Running };
+    private readonly World _world = new(new OrchestrationOptions { Admission = World.Admission })
+    {
+        OnRun = static t => t.Spec.Container.Image == "bad" ? TaskState.Failed : TaskState.Running,
+    };
 
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 
@@ -41,6 +44,17 @@ public sealed class CanaryTests : IAsyncDisposable
         Release("new");
         _world.Edit(Web, static s => s.Replicated.Replicas = 6);
         AssertWaits("new old old old old old");
+        _world.RollBack(Web);
+        AssertEnds(State.RollbackCompleted, "old old old old old old");
+    }
+
+    [Fact]
+    public void Rollback_IsRepeated_DoesNotSpreadTheRejectedSpec()
+    {
+        Start(_world);
+        Release("new");
+        _world.RollBack(Web);
+        _world.Advance(20);
         _world.RollBack(Web);
         AssertEnds(State.RollbackCompleted, "old old old old");
     }

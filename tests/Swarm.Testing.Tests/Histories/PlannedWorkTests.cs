@@ -85,7 +85,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         AssertRisk("db stays with the volume rows on node-1, but", static s =>
             s.Task.Placement = new() { Constraints = { "node.role==worker" } }
         );
-        AssertRisk("db has the update order start-first", static s =>
+        AssertRisk("db has the order start-first", static s =>
             s.Update = new() { Order = UpdateConfig.Types.UpdateOrder.StartFirst }
         );
 
@@ -106,6 +106,15 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
 
         Call(() => Client.Services.PromoteAsync("web"));
         Assert.True(Call(() => Client.Services.WaitAsync("web")) is { Phase: ServicePhase.Converged, Updated: 2 });
+    }
+
+    [Fact]
+    public void Canary_TheServiceIsScaledToZero_TheWaitEnds()
+    {
+        Call(() => ReleaseAsync(canaries: 1));
+        Call(() => Client.Services.WaitAsync("web"));
+        Call(() => Client.Services.EditAsync("web", static s => s.Replicated.Replicas = 0));
+        Assert.Contains("has replicas again", Call(() => Client.Services.WaitAsync("web")).Reason, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -9,7 +9,7 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The flags of <c>service create</c> and <c>service update</c>.</summary>
 internal sealed class ServiceFlags
 {
-    public Option<string?> Name { get; } = Flag.Text("--name", "Service name", "name");
+    public Option<string?> Name { get; } = Flag.Text("--name", "Service name; it cannot change later", "name");
 
     public Option<string?> Mode { get; } =
         Flag.OneOf(

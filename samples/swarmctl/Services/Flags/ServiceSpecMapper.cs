@@ -14,7 +14,7 @@ namespace Swarm.Samples.Swarmctl;
 /// <param name="result">The parsed command line.</param>
 internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
 {
-    private const string SettingPrefix = "swarm.ext.v1.";
+    private const string SettingPrefix = "swarm.";
 
     /// <summary>Gets the ids of networks by their names, to change the networks of an existing service. Default: none.</summary>
     public IReadOnlyDictionary<string, string> NetworkIds { get; init; } = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -106,11 +106,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
     {
         KeyValuePair<string, string>[] settings =
         [
-            .. annotations.Labels.Where(static l =>
-                l.Key.StartsWith(SettingPrefix, StringComparison.Ordinal)
-                || l.Key.StartsWith(ScalingFlags.LabelPrefix, StringComparison.Ordinal)
-                || HostFlags.IsSetting(l.Key)
-            ),
+            .. annotations.Labels.Where(static l => l.Key.StartsWith(SettingPrefix, StringComparison.Ordinal)),
         ];
         flags.Label.Apply(result, annotations.Labels);
         foreach ((string key, string value) in result.IsSet(flags.Label.Replace) ? settings : [])

@@ -40,7 +40,7 @@ export function findNotices(cluster, work = {}) {
     const state = nodeState(node);
     // An operator has paused or drained an idle node.
     if (state.kind !== 'idle' && (state.kind !== 'good' || node.problem)) {
-      notices.push({ kind: state.kind === 'bad' ? 'bad' : 'busy', type: 'nodes', id: node.id, name: node.name, text: node.problem ?? state.text });
+      notices.push({ kind: state.kind === 'bad' ? 'bad' : 'busy', type: 'nodes', id: node.id, name: node.name, text: describe(cluster, node) });
     }
   }
 
@@ -59,6 +59,14 @@ export function findNotices(cluster, work = {}) {
   }
 
   return notices.sort((a, b) => (a.kind === b.kind ? byName(a.name, b.name) : a.kind === 'bad' ? -1 : 1));
+}
+
+function describe(cluster, node) {
+  const text = node.problem === 'heartbeat failure' ? 'does not respond' : node.problem ?? nodeState(node).text;
+  if (node.role !== 'manager' || node.state !== 'down') return text;
+  const managers = [...cluster.nodes.values()].filter(({ role }) => role === 'manager');
+  const isLast = managers.filter(({ state }) => state !== 'down').length === Math.floor(managers.length / 2) + 1;
+  return isLast ? `${text}. If one more manager fails, the cluster accepts no changes` : text;
 }
 
 const severities = { bad: 0, busy: 1, good: 2, idle: 3 };

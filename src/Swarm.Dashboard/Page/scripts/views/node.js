@@ -8,6 +8,7 @@ import { facts, heading, panel, stateOf, subtabs } from '../parts/basics.js';
 import { logPanel } from '../parts/log.js';
 import { taskTable } from '../parts/tasks.js';
 import { usagePanel } from '../parts/usage.js';
+import { to } from '../router.js';
 import { missing } from './missing.js';
 import { roleOf } from './nodes.js';
 
@@ -30,6 +31,7 @@ export function nodeView([id, tab = '']) {
           panel('Machine', facts([
             ['Role', roleOf(node)],
             ['Drain', node.drainDeadline && `The tasks run until their replacements are ready, at most until ${new Date(node.drainDeadline).toLocaleString()}.`],
+            ['Waits for', node.drainDeadline && obstacles(tasks)],
             ['Address', node.address],
             ['CPUs', node.cpus > 0 && processors(node.cpus)],
             ['Memory', node.memoryBytes > 0 && bytes(node.memoryBytes)],
@@ -44,6 +46,11 @@ export function nodeView([id, tab = '']) {
       ],
     ],
   };
+}
+
+function obstacles(tasks) {
+  const services = [...new Set(tasks.map((task) => app.cluster.services.get(task.service)))].filter((service) => service?.reason);
+  return services.length > 0 && services.map(({ id, name, reason }) => h('p', null, h('a', { href: to('services', id) }, name), `: ${reason}`));
 }
 
 function actions(node) {
