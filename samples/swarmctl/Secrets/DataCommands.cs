@@ -199,6 +199,10 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
         string[] users =
         [
             .. versions.SelectMany(v => GetUsers(services, v).Select(s => $"service {ObjectNaming.GetName(s)} uses {v.Name}")),
+            .. from service in services
+            let certificate = service.Spec.Annotations.Labels.GetValueOrDefault(GatewayLabels.Certificate)
+            where type == ResourceType.Secret && certificate is not null && DataVersion.HasNameOf(certificate, name)
+            select $"service {ObjectNaming.GetName(service)} uses it as its certificate",
         ];
         Cli.Require(
             users.Length == 0,

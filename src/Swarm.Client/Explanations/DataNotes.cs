@@ -72,6 +72,15 @@ internal static class DataNotes
         }
     }
 
+    /// <summary>Finds the other services that write to some volumes of a service.</summary>
+    public static IEnumerable<string> FindOtherWriters(ServiceSpec spec, string[] sources, IEnumerable<Service> services) =>
+        from other in services
+        where other.Spec.Annotations.Name != spec.Annotations.Name && other.Spec.Replicated?.Replicas != 0
+        from source in LocalVolumes.GetSources(other.Spec.Task).Intersect(sources)
+        where !source.Contains(".Service.", StringComparison.Ordinal)
+        select $"{spec.Annotations.Name} and {other.Spec.Annotations.Name} will both write to the volume {source}. "
+            + "Two databases would damage it: remove the old one first";
+
     // At zero, all locations can be needed again.
     private static bool IsNeeded(DataLocation location, ServiceSpec spec) =>
         spec.Replicated is not { Replicas: > 0 and var replicas }

@@ -75,7 +75,7 @@ public sealed record ServiceStory(
         return new ServiceStory(
             progress,
             Summarize(service, progress),
-            slots.Length == 0 && missing.Count > 0 ? explainer.GetAdvice(missing) : GetAdvice(service, progress, own),
+            slots.Length == 0 && missing.Count > 0 ? explainer.GetAdvice(missing) : GetAdvice(service, progress, own, slots),
             slots,
             missing
         )
@@ -189,7 +189,7 @@ public sealed record ServiceStory(
     }
 
     // An automatic rollback has already restored the previous spec. The service then has no previous spec, so another rollback would fail.
-    private static string GetAdvice(Service service, ServiceProgress progress, IReadOnlyCollection<ClusterTask> tasks)
+    private static string GetAdvice(Service service, ServiceProgress progress, IReadOnlyCollection<ClusterTask> tasks, SlotStory[] slots)
     {
         string name = progress.Name;
         string how = service.Spec.Annotations.Labels.ContainsKey(ObjectNaming.StackLabel)
@@ -204,9 +204,9 @@ public sealed record ServiceStory(
         return output
             + progress.Phase switch
             {
-                ServicePhase.Canary when progress.PromoteAfter is not null => $"Check {NameCanaries(service, tasks)}. "
+                ServicePhase.Canary when progress.PromoteAfter is not null => $"Check {NameCanaries(service, tasks, slots)}. "
                     + $"If something is wrong, return with \"swarmctl service rollback {name}\"",
-                ServicePhase.Canary => $"Check {NameCanaries(service, tasks)}. "
+                ServicePhase.Canary => $"Check {NameCanaries(service, tasks, slots)}. "
                     + $"Then continue with \"swarmctl service promote {name}\", or return with \"swarmctl service rollback {name}\"",
                 ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\", and correct it {how}",
                 ServicePhase.Paused when service.PreviousSpec is not null => $"Correct the service {how}, "
@@ -216,12 +216,10 @@ public sealed record ServiceStory(
             };
     }
 
-    private static string NameCanaries(Service service, IEnumerable<ClusterTask> tasks)
+    private static string NameCanaries(Service service, IEnumerable<ClusterTask> tasks, SlotStory[] slots)
     {
-        string[] names =
-        [
-            .. tasks.Where(t => t.MustRun() && ServiceProgress.IsCurrent(service, t)).OrderBy(static t => t.Slot).Select(NameText.Of),
-        ];
+        HashSet<string> updated = [.. tasks.Where(t => t.MustRun() && ServiceProgress.IsCurrent(service, t)).Select(static t => t.Id)];
+        string[] names = [.. slots.Where(s => updated.Contains(s.TaskId)).Select(static s => s.Name)];
         return names.Length switch
         {
             0 => "the canaries",

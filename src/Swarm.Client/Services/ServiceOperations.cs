@@ -307,7 +307,14 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         }
 
         IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
-        return [.. DataNotes.FindRisks(spec, stored, await ListLocationsAsync(spec, cancellationToken), nodes)];
+        List<string> risks = [.. DataNotes.FindRisks(spec, stored, await ListLocationsAsync(spec, cancellationToken), nodes)];
+        string[] added = [.. LocalVolumes.GetSources(spec.Task).Except(LocalVolumes.GetSources(stored?.Task))];
+        if (added.Length > 0)
+        {
+            risks.AddRange(DataNotes.FindOtherWriters(spec, added, await ListAsync(cancellationToken: cancellationToken)));
+        }
+
+        return risks;
     }
 
     /// <summary>Gets the specs that a service has now and had before.</summary>

@@ -82,6 +82,11 @@ internal static class SpecVersions
                 Canaries.GetCount(spec) > 0 ? StatusMarkers.CanariesStart : StatusMarkers.UpdateFromZero
             );
         }
+        else if (spec.Global is not null && Canaries.GetCount(spec) > 0 && !spec.HasSameTasks(stored.Spec))
+        {
+            // Otherwise new constraints would stop the old tasks before the orchestrator starts the update.
+            updated.UpdateStatus = StartUpdate(tx, StatusMarkers.CanariesStart);
+        }
 
         return updated;
     }

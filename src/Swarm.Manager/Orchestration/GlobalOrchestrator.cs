@@ -48,6 +48,13 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         }
 
         bool isAllowed = NodeFit.Allows(service.Spec?.Task, node);
+        if (!isAllowed && Canaries.AreActiveOrFailed(service) && service.PreviousSpec is { } previous)
+        {
+            // The new constraints apply to the other tasks only after the promotion.
+            isAllowed = NodeFit.Allows(previous.Task, node);
+            fits = FindModel(service, node, head) is not null;
+        }
+
         if (!isAllowed && !slot.Runnable.Any(task => NodeFit.WaitsForApplication(task, service.Spec?.Task, node)))
         {
             return End(slot.Runnable, TaskState.Shutdown);
@@ -68,9 +75,12 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         TaskState desired = slot.Newest is null
             ? TaskState.Running
             : RestartSupervisor.GetInitialState(slot, service.Spec?.Task?.Restart, updated: !failed, head);
-        ClusterTask? model = OldSpecs.ForNewSlot(service, head) is { } old && NodeFit.Matches(old.Spec, node) ? old : null;
+        ClusterTask? model = FindModel(service, node, head);
         return step with { Write = tx => tx.CreateTask(service.Id, key, desired, model: model) };
     }
+
+    private static ClusterTask? FindModel(Service service, Node node, IStoreReader head) =>
+        OldSpecs.ForNewSlot(service, head) is { } old && NodeFit.Matches(old.Spec, node) ? old : null;
 
     private static SlotDecision End(IReadOnlyList<ClusterTask> tasks, TaskState desired) =>
         tasks.Count == 0 ? SlotDecision.Nothing : SlotDecision.Nothing with { Write = tx => tx.SetDesiredState(tasks[0].Id, desired) };

@@ -62,7 +62,7 @@ internal static class TransactionExtensions
         );
         if (model is not null)
         {
-            task.Spec = model.Spec;
+            task.Spec = OldSpecs.GetSpec(model, service);
             task.SpecVersion = model.SpecVersion;
             task.LogDriver = model.LogDriver;
         }

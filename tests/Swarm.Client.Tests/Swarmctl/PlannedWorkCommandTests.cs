@@ -79,6 +79,16 @@ public sealed class PlannedWorkCommandTests
     }
 
     [Fact]
+    public async Task Create_WithTheVolumeOfAnotherService_Warns()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        string[] create = ["service", "create", "--image", "db", "--volume", "rows:/d", "--name"];
+        (await manager.CtlAsync([.. create, "a"])).Succeeded();
+
+        Assert.Contains("b and a will both write", (await manager.CtlAsync([.. create, "b"])).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Canary_Waits_IsListedUntilItsPromotion()
     {
         await using TestManager manager = await TestManager.StartAsync();

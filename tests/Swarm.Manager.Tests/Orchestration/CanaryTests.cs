@@ -186,6 +186,41 @@ public sealed class CanaryTests : IAsyncDisposable
         AssertWaits("new old old");
     }
 
+    [Fact]
+    public void GlobalService_GetsAConstraint_TheOtherTasksStopAfterThePromotion()
+    {
+        _world.AddNodes(3);
+        _world.CreateService(Global("web", static s => new ServiceBuilder(s).Canary(1)).WithImage("old"));
+        _world.Advance(1);
+        _world.Edit(Web, static s =>
+        {
+            s.Task.Container.Image = "new";
+            new ServiceBuilder(s).Constraint("node.id==n1");
+        });
+        AssertWaits("new old old");
+        _world.Report(_world.Running(Web).First(static t => t.NodeId == "n2").Id, TaskState.Failed);
+        AssertWaits("new old old");
+        Promote();
+        AssertEnds(State.Completed, "new");
+    }
+
+    [Fact]
+    public void OldTask_HasAConstraintThatWasRemoved_CanMove()
+    {
+        Start(_world, canaries: 0);
+        _world.Edit(Web, static s => new ServiceBuilder(s).Constraint("node.id==n1"));
+        _world.Advance(20);
+        _world.Edit(Web, static s =>
+        {
+            s.Task.Placement = null;
+            new ServiceBuilder(s).Canary(1);
+        });
+        Release("new");
+        _world.Drain("n1");
+        AssertWaits("new old old old");
+        Assert.All(_world.Running(Web), static t => Assert.Equal("n2", t.NodeId));
+    }
+
     [Theory]
     [InlineData(0, "bad", State.RollbackCompleted, "old")]
     [InlineData(1, "bad", State.RollbackCompleted, "old")]

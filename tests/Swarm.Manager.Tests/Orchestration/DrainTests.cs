@@ -48,6 +48,18 @@ public sealed class DrainTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Service_IsScaledToOneDuringTheDrain_KeepsItsLastReadyTask()
+    {
+        Start(_world, Replicated("web", 2));
+        _world.OnRun = static _ => TaskState.Starting;
+        _world.Drain("n1");
+        _world.Advance(5);
+        _world.Edit(Web, static s => s.Replicated.Replicas = 1);
+        _world.Advance(30);
+        Assert.Equal("n1", Assert.Single(_world.Running(Web)).NodeId);
+    }
+
+    [Fact]
     public void StopFirst_TheOldTaskStopsSlowly_TheyNeverRunTogether()
     {
         Start(_world, Replicated("web", 1));

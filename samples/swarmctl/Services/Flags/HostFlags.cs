@@ -22,11 +22,6 @@ internal sealed class HostFlags
             "host"
         );
 
-    /// <summary>Gets whether a label of a service is a setting for gateways.</summary>
-    /// <param name="label">The name of the label.</param>
-    /// <returns>True for the names in <see cref="GatewayLabels"/>.</returns>
-    public static bool IsSetting(string label) => label.StartsWith("swarm.gateway.", StringComparison.Ordinal);
-
     /// <summary>Changes a service as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
     /// <param name="spec">The spec of the service.</param>

@@ -37,9 +37,13 @@ internal static class DrainedSlot
     /// <summary>Decides the next change of a slot with such a task.</summary>
     public static SlotDecision Plan(Service service, SlotKey key, SlotTasks slot, ClusterTask old, IStoreReader head, ControllerTime time)
     {
-        bool startsFirst = DrainRules.GetOrder(service.Spec, old, head.Get<Node>(old.NodeId)!) == DrainOrder.StartFirst;
         ClusterTask[] others = Array.FindAll(slot.Runnable, t => t.Id != old.Id);
         ClusterTask? successor = Array.FindLast(others, t => IsReady(t, head)) ?? others.LastOrDefault();
+
+        // A move that has started first continues so, also if the service now has only one replica.
+        bool startsFirst =
+            successor?.DesiredState == TaskState.Running
+            || DrainRules.GetOrder(service.Spec, old, head.Get<Node>(old.NodeId)!) == DrainOrder.StartFirst;
         var wait = new SlotDecision(new SlotInfo(SlotState.Active, old.NodeId, IsRunning: true), successor, null, null);
         if (!old.IsBeingReplaced())
         {

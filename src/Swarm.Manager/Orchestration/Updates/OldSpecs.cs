@@ -51,6 +51,10 @@ internal static class OldSpecs
         && Equals(task.Endpoint?.Spec ?? new(), service.Spec.Endpoint ?? new())
         && DataVersions.AllExist(head, task.Spec);
 
+    /// <summary>Gets the spec for a copy of a task. A change of the placement replaces no task, so the task can have an outdated one.</summary>
+    public static TaskSpec GetSpec(ClusterTask model, Service service) =>
+        service.PreviousSpec?.Task is { } previous && SpecForm.HasSameWork(model.Spec, previous) ? previous : model.Spec;
+
     // An update has no status until the orchestrator has checked all slots.
     private static bool HasCanaries(Service service) =>
         Canaries.AreActiveOrFailed(service) || (service.UpdateStatus is null && Canaries.GetCount(service.Spec) > 0);
