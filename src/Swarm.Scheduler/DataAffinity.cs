@@ -97,6 +97,11 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
             return Wait($"{data}, which is not in the cluster");
         }
 
+        if (IsDown(node) && nodes.Nodes.Any(n => IsEmptySuccessor(n, location)))
+        {
+            return Wait($"its data was on {name}, which has joined again without the volume {location.Volume}");
+        }
+
         if (!node.IsReady)
         {
             return Wait($"{data}, which is {DescribeState(node.Node)}");
@@ -128,6 +133,9 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
         FailureCount cause = plugins.Explain(context, rejections).Counts[0];
         return new PlacementFailure([.. Wait($"{data}, which cannot run it").Counts, cause], NodeChangeKinds.All);
     }
+
+    private static bool IsEmptySuccessor(NodeInfo node, DataLocation location) =>
+        !IsDown(node) && node.Node.Description?.Hostname == location.Hostname && EngineVolumes.Has(node.Node, location.Volume) == false;
 
     private bool IsStoppingPredecessor(ClusterTask other) =>
         other.DesiredState > TaskState.Complete && other.Slot == _task.Slot && other.ServiceAnnotations?.Name == _service;

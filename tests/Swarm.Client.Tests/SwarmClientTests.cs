@@ -46,7 +46,7 @@ public sealed class SwarmClientTests
         await AssertRejectedAsync(SwarmErrorCode.NotFound, "node nothere not found", () =>
             manager.Client.Nodes.ResolveAsync("nothere", Cancellation)
         );
-        await AssertRejectedAsync(SwarmErrorCode.InvalidArgument, "node same is ambiguous (2 matches found)", () =>
+        await AssertRejectedAsync(SwarmErrorCode.InvalidArgument, "node same is ambiguous (2 matches found): use the complete id", () =>
             manager.Client.Nodes.ResolveAsync("same", Cancellation)
         );
         await AssertRejectedAsync(SwarmErrorCode.NotFound, "node n not found", () => manager.Client.Nodes.ResolveAsync("n", Cancellation));

@@ -28,7 +28,7 @@ internal static class ServiceCommands
             "Service management",
             Create(cli),
             HistoryCommands.Difference(cli),
-            ForgetData(cli),
+            ForgetDataCommand.Build(cli),
             HistoryCommands.History(cli),
             Inspect(cli),
             CreateList(cli, "ls", "List services", stack: null),
@@ -135,34 +135,6 @@ internal static class ServiceCommands
         {
             Service service = await run.Client.Services.PromoteAsync(run.Get(id), run.Cancellation);
             run.Output.WriteLine(service.Id);
-            await wait.WaitAsync(run, service.Id);
-        });
-    }
-
-    private static Command ForgetData(Cli cli)
-    {
-        Argument<string> id = ObjectArguments.Id("service");
-        Option<ulong?> slot = Flag.Number("--slot", "Only the task with this number (default: all tasks that wait)");
-        var wait = new WaitFlags();
-        const string Description = "Let tasks that wait for the node with their data start elsewhere, with your copy or an empty volume";
-        return cli.CreateCommand("forget-data", Description, [id, slot, .. wait.Symbols], async run =>
-        {
-            Service service = await run.Client.Services.ResolveAsync(run.Get(id), run.Cancellation);
-            IReadOnlyList<LocalVolume> volumes = await run.Client.Volumes.ListLocalAsync(run.Cancellation);
-            foreach (Api.Ext.DataLocation data in await run.Client.Services.ForgetDataAsync(service.Id, run.Get(slot), run.Cancellation))
-            {
-                run.Output.WriteLine($"{data.Service}.{data.Slot} no longer waits for the volume {data.Volume} on {data.Hostname}.");
-                string[] copies =
-                [
-                    .. volumes.Where(v => v.Name == data.Volume && v.NodeId != data.NodeId && !v.IsNodeLost).Select(static v => v.Node),
-                ];
-                run.Output.WriteLine(
-                    copies.Length == 0
-                        ? "No other node has a volume with this name, so the task starts with an empty one."
-                        : $"A volume with this name is also on {string.Join(", ", copies)}. On another node, the task would get an empty one."
-                );
-            }
-
             await wait.WaitAsync(run, service.Id);
         });
     }

@@ -114,6 +114,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         }
 
         List<string>? warnings = await AddDigestAsync(request, spec);
+        warnings = await AddDataRisksAsync(request, spec, null, warnings);
         CreateServiceResponse created = await cluster.Control.CreateServiceAsync(
             new CreateServiceRequest { Spec = spec },
             cancellationToken: request.Aborted
@@ -155,6 +156,8 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
             "previous" => Rollback.Previous,
             var other => throw EngineApiException.ServerError($"unrecognized rollback option {other}"),
         };
+        ServiceSpec? next = rollback == Rollback.Previous ? stored.PreviousSpec : spec;
+        warnings = await AddDataRisksAsync(request, next ?? spec, stored.Spec, warnings);
         UpdateServiceResponse updated = await cluster.Control.UpdateServiceAsync(
             new UpdateServiceRequest
             {
@@ -255,6 +258,17 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         return story.MissingNodes is not [var first, ..] || story.MissingNodes.Count < nodes.Length
             ? warnings
             : [.. warnings ?? [], $"service {service.Spec.Annotations.Name} waits, because no node can run it. {first.Node}: {first.Text}"];
+    }
+
+    private async Task<List<string>?> AddDataRisksAsync(
+        EngineRequest request,
+        ServiceSpec spec,
+        ServiceSpec? stored,
+        List<string>? warnings
+    )
+    {
+        IReadOnlyList<string> risks = await cluster.Client.Services.FindDataRisksAsync(spec, stored, request.Aborted);
+        return risks.Count == 0 ? warnings : [.. warnings ?? [], .. risks];
     }
 
     private static string GetName(Mode? mode) =>

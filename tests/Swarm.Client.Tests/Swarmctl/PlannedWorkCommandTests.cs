@@ -89,6 +89,22 @@ public sealed class PlannedWorkCommandTests
     }
 
     [Fact]
+    public async Task ForgetData_NeverUsesOrMissesACopySilently()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        (await manager.CtlAsync("service", "create", "--name", "db", "--image", "db", "--volume", "rows:/d")).Succeeded();
+        Service service = manager.Writer.Committed.GetByName<Service>("db")!;
+        await manager.PutAsync(TestObjects.Task("t", service, 1, TaskState.Pending).WithNodeId(""));
+        (await manager.CtlAsync("service", "forget-data", "db", "--use-copy")).FailedWith("no other node has a copy");
+
+        Node node = TestObjects.Node("n2", "node-2");
+        node.Description.Engine = new EngineDescription { Labels = { [EngineVolumes.Label] = "rows" } };
+        await manager.PutAsync(node);
+
+        (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("rows on node-2. If this is your current copy");
+    }
+
+    [Fact]
     public async Task Canary_Waits_IsListedUntilItsPromotion()
     {
         await using TestManager manager = await TestManager.StartAsync();

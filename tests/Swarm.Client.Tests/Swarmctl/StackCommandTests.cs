@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Compose;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client.Tests.Swarmctl;
 
@@ -262,6 +263,8 @@ public sealed class StackCommandTests : IDisposable
             (await manager.CtlAsync(deploy)).Succeeded();
         }
 
+        var waits = new UpdateStatus { State = UpdateStatus.Types.UpdateState.Updating, Message = StatusMarkers.CanariesWait };
+        await manager.WriteAsync(tx => tx.Update(tx.GetByName<Service>("st_web")!.WithUpdateStatus(waits)));
         Write("site.conf", "3");
 
         (await manager.CtlAsync([.. deploy, "--dry-run"])).FailedWith("not promoted yet");

@@ -277,6 +277,17 @@ public sealed class ServiceRoutesTests : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public async Task Service_WithTwoWritersOnAVolume_HasAWarning()
+    {
+        const string Spec = """
+            {"Name":"db","TaskTemplate":{"ContainerSpec":{"Image":"a","Mounts":[{"Type":"volume","Source":"rows","Target":"/d"}]}},
+             "UpdateConfig":{"Order":"start-first"}}
+            """;
+
+        Assert.Contains("two tasks will write to rows", (await App.PostAsync("/services/create", Spec)).Body, StringComparison.Ordinal);
+    }
+
     private static string CreateSpec(string name, string image) =>
         $$"""{"Name":"{{name}}","TaskTemplate":{"ContainerSpec":{"Image":"{{image}}"} },"Mode":{"Replicated":{"Replicas":2} } }""";
 

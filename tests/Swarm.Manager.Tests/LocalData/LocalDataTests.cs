@@ -108,6 +108,15 @@ public sealed class LocalDataTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Machine_JoinsAgainWithANewDisk_TheReasonSaysSo()
+    {
+        Start();
+        _world.TakeDown("n1");
+        _world.AddNode("n3", static n => n.Description = n.Description.WithHostname("n1").WithEngine(Describe("e3", "")));
+        AssertWaits("its data was on n1, which has joined again without the volume rows");
+    }
+
+    [Fact]
     public void Forget_TheUserHasCopiedTheVolume_TheTaskStartsAtTheCopy()
     {
         Start();

@@ -2,6 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
@@ -41,9 +42,12 @@ internal sealed class ServiceEntry(Service service)
     /// <returns>True if all slots must be checked again, because the spec changed, or an update or the run of a job started.</returns>
     public bool Refresh(Service now)
     {
+        // The promotion stops the tasks of a global service whose nodes do not meet the new constraints.
+        bool isPromoted = now.Spec?.Global is not null && Canaries.AreActive(Service) && !Canaries.AreActive(now);
         Service = now;
         if (
             _isBuilt
+            && !isPromoted
             && ReferenceEquals(_spec, now.Spec)
             && Equals(_version, now.SpecVersion)
             && Equals(_updateStarted, now.UpdateStatus?.StartedAt)
