@@ -2,7 +2,6 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Client;
 using Swarm.Client.Internal;
 using Swarm.Compose;
 using Swarm.Core;

@@ -33,7 +33,7 @@ internal static class DataNotes
     public static IEnumerable<string> FindRisks(
         ServiceSpec spec,
         ServiceSpec? stored,
-        IEnumerable<DataLocation> locations,
+        IReadOnlyList<DataLocation> locations,
         IReadOnlyList<Node> nodes
     )
     {
@@ -62,6 +62,20 @@ internal static class DataNotes
             {
                 yield return $"{name} stays with the volume {away.Volume} on {ForeignText.Clean(away.Hostname)}, but a new task cannot start there. "
                     + $"Check this node and the constraints, or see \"swarmctl service why {name}\"";
+            }
+        }
+
+        IEnumerable<string> unknown = LocalVolumes.HasOneReplica(spec) ? sources.Except(locations.Select(static l => l.Source)) : [];
+        foreach (string source in unknown.Where(s => LocalVolumes.MustStay(spec, s)))
+        {
+            string[] copies =
+            [
+                .. nodes.Where(n => EngineVolumes.Has(n, source) == true).Select(NameText.Of).Distinct().Order(StringComparer.Ordinal),
+            ];
+            if (copies.Length > 1)
+            {
+                yield return $"{name} can get the volume {source} of any of these nodes: {NameText.List(copies)}. "
+                    + "Their data can differ. Select the node with a constraint, or delete the old copies";
             }
         }
 

@@ -53,6 +53,8 @@ public sealed class PlannedWorkCommandTests
         Assert.Matches("rows +local .*node-1, node-2 DOWN", (await manager.CtlAsync("volume", "ls")).Succeeded().Output);
         Assert.Empty((await manager.CtlAsync("volume", "ls", "-q")).Succeeded().Output);
         (await manager.CtlAsync("volume", "rm", "rows")).FailedWith("rows is a local volume on node-1, node-2");
+        CtlResult created = await manager.CtlAsync("service", "create", "--name", "db", "--image", "db", "--volume", "rows:/d");
+        Assert.Contains("db can get the volume rows of any of these nodes", created.Error, StringComparison.Ordinal);
     }
 
     [Fact]
