@@ -12,7 +12,8 @@ namespace Swarm.Agent.Tasks;
 /// Changes one task step by step until it has the desired state. <see cref="TaskStateMachine"/> contains the rules for task states. This
 /// class adds the rules of the agent:
 /// <list type="bullet">
-/// <item>Each state is on disk before the next operation starts, and before the state is reported. So a task is never started twice.</item>
+/// <item>Each state is on disk before the next operation starts, and before the state is reported. So a task is never started twice.
+/// Only RUNNING is also reported if the disk is full.</item>
 /// <item>A request to stop cancels the operation in progress.</item>
 /// <item>A task that is no longer assigned is stopped and removed. Only then is it deleted from the state store.</item>
 /// <item>Before a running task with networks is stopped, no node sends new connections to it. After its work has ended, its networks are

@@ -387,7 +387,10 @@ internal sealed partial class TaskSet
     {
         if (_runners.TryGetValue(taskId, out TaskRunner? runner) && !runner.Machine.IsUnassigned)
         {
-            StatusSaved?.Invoke(taskId, runner.Machine.SavedStatus.WithErr(NodeProblems.WaitingPrefix + _writer.Problem));
+            // Work that already runs cannot move to another node. As STARTING, it would get no requests, and block its update.
+            ClusterTaskStatus status =
+                runner.Machine.Status.State == TaskState.Running ? runner.Machine.Status : runner.Machine.SavedStatus;
+            StatusSaved?.Invoke(taskId, status.WithErr(NodeProblems.WaitingPrefix + _writer.Problem));
         }
     }
 

@@ -42,6 +42,21 @@ public sealed class FullDiskTests
         _world.Until(() => Problem() == "", "the end of the problem");
     }
 
+    // The managers move only tasks that have not started.
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    [InlineData(5)]
+    [InlineData(6)]
+    public void FullDisk_AtAnyWrite_LeavesNoTaskStarting(int write)
+    {
+        Disk.FailFrom(write);
+        _world.For(TimeSpan.FromMinutes(1));
+
+        Assert.NotEqual(TaskState.Starting, _manager.Sessions.SelectMany(static s => s.States("t1")).Last());
+    }
+
     [Fact]
     public void FullDisk_ForLong_IsReportedOnce()
     {
