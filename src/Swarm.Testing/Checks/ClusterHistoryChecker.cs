@@ -226,7 +226,8 @@ public sealed class ClusterHistoryChecker : IDisposable
 
         // If a node was DOWN and returns, its tasks can continue.
         bool continues =
-            before.DesiredState == TaskState.Shutdown && before.Annotations?.Labels.ContainsKey("swarm.ext.v1.stopped-while-down") == true;
+            before.DesiredState == TaskState.Shutdown
+            && before.Annotations?.Labels.GetValueOrDefault("swarm.ext.v1.stopped-while-down") is "";
         Require(
             continues || after.DesiredState >= before.DesiredState,
             $"{name}: the desired state went back from {before.DesiredState} to {after.DesiredState}"

@@ -93,6 +93,19 @@ public sealed class CanaryTests : IAsyncDisposable
         AssertEnds(State.Completed, "new new new new");
     }
 
+    [Fact]
+    public void NodeOfAReplacedCanary_ReturnsAndReportsItAsFailed_TheUpdateWaits()
+    {
+        Start(_world, onFailure: FailureAction.Rollback);
+        Release("new");
+        ClusterTask lost = _world.MustRunIn(Web, 1);
+        _world.TakeDown(lost.NodeId);
+        _world.Advance(20);
+        _world.BringBack(lost.NodeId);
+        _world.Report(lost.Id, TaskState.Failed);
+        AssertWaits("new old old old");
+    }
+
     // nomad#19643: the number of replicas did not return.
     [Fact]
     public void Canary_FailsLongAfterItsStart_TheUpdateRollsBack()

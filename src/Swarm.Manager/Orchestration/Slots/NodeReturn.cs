@@ -15,9 +15,10 @@ namespace Swarm.Manager;
 /// </summary>
 internal static class NodeReturn
 {
-    // Marks a task whose stop was requested while its node was DOWN. The value is "continued" if the task did not stop.
+    // Marks a task whose stop was requested while its node was DOWN. The value is empty until the node returns.
     private const string Label = "swarm.ext.v1.stopped-while-down";
     private const string Continued = "continued";
+    private const string Replaced = "replaced";
 
     /// <summary>Marks a task whose stop is requested while its node is DOWN.</summary>
     public static ClusterTask Mark(ClusterTask task) => WithMark(task, "");
@@ -27,6 +28,9 @@ internal static class NodeReturn
     /// attempt.
     /// </summary>
     public static bool HasContinued(ClusterTask task) => GetMark(task) == Continued;
+
+    /// <summary>Whether the node of a task was DOWN while the task had to run.</summary>
+    public static bool WasLost(ClusterTask task) => GetMark(task) is not null;
 
     /// <summary>Decides about a task whose node has returned.</summary>
     /// <returns>The next change of the slot. Null if there is no such task.</returns>
@@ -70,13 +74,13 @@ internal static class NodeReturn
             .Select(source => DataLocationRecords.Read(head.Get<Resource>(DataLocationRecords.GetId(service, task, source))))
             .Any(location => location is not null && location.NodeId != task.NodeId);
 
-    // A task that does not continue loses the mark. Its node now stops it, so it cannot continue later.
+    // The node now stops a task that does not continue, so it cannot continue later.
     private static Action<IStoreTransaction> Write(ClusterTask task, SlotTasks slot, bool continues) =>
         tx =>
         {
             if (!continues)
             {
-                tx.Update(WithMark(task, null));
+                tx.Update(WithMark(task, Replaced));
                 return;
             }
 
@@ -90,11 +94,10 @@ internal static class NodeReturn
     private static string? GetMark(ClusterTask task) =>
         task.Annotations is { } annotations && annotations.Labels.TryGetValue(Label, out string? mark) ? mark : null;
 
-    private static ClusterTask WithMark(ClusterTask task, string? mark)
+    private static ClusterTask WithMark(ClusterTask task, string mark)
     {
         Annotations before = task.Annotations ?? new Annotations();
         IEnumerable<KeyValuePair<string, string>> others = before.Labels.Where(static l => l.Key != Label);
-        Annotations after = before.WithLabels([.. mark is null ? others : others.Append(new(Label, mark))]);
-        return task.WithAnnotations(after.CalculateSize() == 0 ? null : after);
+        return task.WithAnnotations(before.WithLabels([.. others, new(Label, mark)]));
     }
 }

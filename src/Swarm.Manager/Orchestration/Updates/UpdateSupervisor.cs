@@ -316,7 +316,8 @@ internal sealed class UpdateSupervisor(
             return false;
         }
 
-        if (!RestartSupervisor.EndedByItself(task) || CompletedAsExpected(task))
+        // A machine that returns after a loss of power reports all its tasks as failed.
+        if (!RestartSupervisor.EndedByItself(task) || CompletedAsExpected(task) || NodeReturn.WasLost(task))
         {
             return false;
         }
