@@ -112,7 +112,7 @@ internal static class SpecVersions
     {
         Service updated = stored.WithSpec(spec);
         bool isScaled = !Equals(spec.Replicated, stored.Spec.Replicated);
-        if (isScaled && stored.PreviousSpec is { } previous && ScaledReplicas.FindRange(previous) is null)
+        if (isScaled && stored.PreviousSpec is { } previous)
         {
             updated.PreviousSpec = previous.WithReplicated(spec.Replicated);
         }

@@ -34,7 +34,7 @@ internal sealed class ScalingFeature : ManagerFeature
         {
             SpecCause.Create => DeployedReplicas.Deploy(change.Spec, stored: null),
             SpecCause.Update => DeployedReplicas.Update(change.Spec, change.Service.Spec, GetEarlierSpecs),
-            _ => change.Spec,
+            _ => WithoutEnteredNumber(change.Spec),
         };
         SpecRequest resolved = change with { Spec = ScaledReplicas.Resolve(requested, change.StoredSpec) };
         return change.Cause == SpecCause.Update ? WakeForTest(resolved) : resolved;
@@ -66,6 +66,10 @@ internal sealed class ScalingFeature : ManagerFeature
         manager.Parts.Add(service);
         manager.LeaderServices.Add(Api.Ext.Scaling.BindService(service));
     }
+
+    // During a canary, the previous spec follows the number of replicas. A rollback must not take this for a number that a person entered.
+    private static ServiceSpec WithoutEnteredNumber(ServiceSpec earlier) =>
+        ScaledReplicas.FindRange(earlier) is null ? earlier : ScaledReplicas.WithChosen(earlier, earlier.Replicated.Replicas);
 
     // Without a task, the next visitor would be the first to notice that the new spec fails.
     private static SpecRequest WakeForTest(SpecRequest change)

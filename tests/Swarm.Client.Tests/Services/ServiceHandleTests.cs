@@ -31,7 +31,7 @@ public sealed class ServiceHandleTests
         );
         Assert.Equal((web.Id, "nginx:1.27"), (updated.Id, updated.Spec.Task.Container.Image));
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => updated.WaitAsync(cancellationToken: Cancellation));
-        Assert.Equal("service web: 0/1 tasks are running after 300 s", error.Message);
+        Assert.Equal("service web: 0/1 tasks are running with the new spec after 300 s", error.Message);
     }
 
     [Fact]

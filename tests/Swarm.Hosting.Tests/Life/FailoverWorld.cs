@@ -58,7 +58,12 @@ internal sealed class FailoverWorld
 
     public SimulatedNode Leader => Nodes.Single(static n => !n.IsOff && n.Node.Manager is { Writer.IsLeading: true });
 
-    public StoreView State => Nodes[0].IsOff ? Leader.Node.Manager!.Writer.Committed : Nodes[0].Node.Manager!.Writer.Committed;
+    /// <summary>Gets the newest committed state. A manager that is cut off has an older one.</summary>
+    public StoreView State =>
+        Nodes
+            .Where(static n => n.Node?.Manager is not null && !n.IsOff)
+            .Select(static n => n.Node.Manager!.Writer.Committed)
+            .MaxBy(static s => s.Index)!;
 
     /// <summary>Gets how often the leader-only work has started.</summary>
     public int Terms { get; private set; }

@@ -49,6 +49,35 @@ public sealed class CanaryTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Rollback_AfterTheRangeWasChangedTwice_KeepsTheAutoscaling()
+    {
+        Start(_world);
+        SetRange("2..2");
+        Promote();
+        AssertEnds(State.Completed, "old old");
+        SetRange("1..4");
+        Release("new");
+        SetRange("5..8");
+        SetRange("1..4");
+        _world.Do(static tx =>
+        {
+            Service service = tx.Get<Service>(Web)!;
+            World.Admission.Write(tx, new SpecRequest(SpecCause.Scaling, service, ScaledReplicas.WithChosen(service.Spec, 3)));
+        });
+
+        _world.RollBack(Web);
+
+        Assert.Equal((1, 4), ScaledReplicas.FindRange(_world.View.Get<Service>(Web)!.Spec));
+        AssertEnds(State.RollbackCompleted, "old old old");
+
+        void SetRange(string range) => _world.Edit(Web, s =>
+            {
+                s.Annotations.Labels["swarm.scale.replicas"] = range;
+                s.Endpoint = new EndpointSpec { Ports = { new PortConfig { TargetPort = 80 } } };
+            });
+    }
+
+    [Fact]
     public void Rollback_IsRepeated_DoesNotSpreadTheRejectedSpec()
     {
         Start(_world);

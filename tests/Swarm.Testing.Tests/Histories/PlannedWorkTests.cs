@@ -85,9 +85,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         AssertRisk("db stays with the volume rows on node-1, but", static s =>
             s.Task.Placement = new() { Constraints = { "node.role==worker" } }
         );
-        AssertRisk("db has the order start-first", static s =>
-            s.Update = new() { Order = UpdateConfig.Types.UpdateOrder.StartFirst }
-        );
+        AssertRisk("db has the order start-first", static s => s.Update = new() { Order = UpdateConfig.Types.UpdateOrder.StartFirst });
 
         void AssertRisk(string start, Action<ServiceSpec> change) =>
             Assert.StartsWith(start, Assert.Single(FindRisks(change)), StringComparison.Ordinal);
