@@ -9,7 +9,7 @@
 #   --data-size SIZE              stores the data in memory, with at most SIZE (for example 64m)
 #   --storage-driver DRIVER       the storage driver (default: overlay, or copies if overlay does not work)
 #   --label KEY=VALUE             a label of the engine
-#   --machine                     the engine has its own /run, like a machine. Other programs of this machine start with `nsenter --all`
+#   --machine                     the engine has its own /run and /dev/shm, like a machine. Other programs of this machine start with `nsenter --all`
 #   --commanded                   reads the commands start, stop, kill, pause, resume and reset from standard input, one on each line. Responds to
 #                                 each with `ok` or `failed REASON`. The first line of the output is `root DIRECTORY`. Ends with its input.
 # The command reset does what the loss of power does: all processes end, and everything in memory disappears. Start the engine again after it.
@@ -128,7 +128,7 @@ inside() {
   # This directory contains the id of the engine. Without its own directory, all engines of this machine would have the same id.
   mkdir -p /etc/docker "$root/etc" && mount --bind "$root/etc" /etc/docker || { echo "failed to mount /etc/docker"; exit 1; }
   mount --bind "$root/own-exec" "$root/exec" || { echo "failed to mount the directory of the engine"; exit 1; }
-  [ $machine = no ] || mount -t tmpfs tmpfs /run || { echo "failed to mount /run"; exit 1; }
+  [ $machine = no ] || { mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /dev/shm; } || { echo "failed to mount /run or /dev/shm"; exit 1; }
   until [ -s "$root/holder.pid" ]; do sleep 0.02; done
   local command image=no
   while read -r command; do
