@@ -21,6 +21,9 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
     private const int MaxWaiting = 10_000;
     private const int MaxFailedTasks = 3;
 
+    // The saved routes can have tasks that have ended since. The leader usually corrects them within this time.
+    private static readonly TimeSpan _restoreTime = TimeSpan.FromSeconds(10);
+
     private static readonly string Page = """
         <!doctype html>
         <html lang="en">
@@ -40,6 +43,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
     private volatile Action? _onClientWaiting;
     private volatile string[] _scaledToZero = [];
     private bool _hasMeasured;
+    private long? _restoredAt;
 
     /// <summary>Gets the ids of the services that can scale to zero, for <see cref="Restore"/>.</summary>
     public string[] ScaledToZero => _scaledToZero;
@@ -60,6 +64,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
     {
         lock (_lock)
         {
+            _restoredAt = time.GetTimestamp();
             if (!_hasMeasured)
             {
                 _scaledToZero = scaledToZero;
@@ -169,7 +174,9 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
             lock (_lock)
             {
                 scaled = _scaled.GetValueOrDefault(id);
-                isStarting = clients.LastWait is { } last && time.GetElapsedTime(last) < MaxWait;
+                isStarting =
+                    (clients.LastWait is { } last && time.GetElapsedTime(last) < MaxWait)
+                    || (_restoredAt is { } restored && time.GetElapsedTime(restored) < _restoreTime);
             }
 
             IReadOnlyList<DestinationState> tasks = scaled is { IsClosed: true }
@@ -194,12 +201,12 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                 : await _reachable.FindAsync([.. tasks.Except(failed)], isBalanced);
             if (proxy.AvailableDestinations.Count == 0 || failed?.Count == MaxFailedTasks)
             {
-                if (!isStarting)
+                if (!isStarting && scaled is not { ScalesToZero: true })
                 {
                     return false;
                 }
 
-                // Without a health check, a task is RUNNING before it listens.
+                // Without a health check, a task is RUNNING before it listens. And the last task of a service can have just stopped.
                 failed = null;
                 delay = delay ?? new ExponentialBackoff(time, TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(1));
                 await Task.Delay(delay.Next(), time, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -25,7 +25,7 @@ public sealed class GatewayRestartTests : IAsyncDisposable, ISocketStore
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("swarm-gateway-");
     private readonly Dictionary<IPEndPoint, Socket> _sockets = [];
     private readonly List<HttpsGateway> _gateways = [];
-    private readonly FakeTimeProvider _time = new();
+    private readonly RetryClock _time = new();
     private readonly TaskCompletionSource _leader = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Channel<TaskCompletionSource> _slowRequests = Channel.CreateUnbounded<TaskCompletionSource>();
     private volatile ByteString? _nodeKey = ByteString.CopyFromUtf8("first key");
@@ -116,6 +116,34 @@ public sealed class GatewayRestartTests : IAsyncDisposable, ISocketStore
         next.Traffic.WatchClients(() => _leader.TrySetResult());
 
         Assert.Equal("page", await next.Http.GetStringAsync(Url));
+    }
+
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 20)]
+    public async Task Restart_TheSavedTaskHasEnded_TheClientWaitsForTheLeader(bool scalesToZero, int secondsLater)
+    {
+        using var ended = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        ended.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        HttpsGateway first = await StartFirstAsync(endedPort: ((IPEndPoint)ended.LocalEndPoint!).Port);
+        await first.Traffic.MeasureTrafficAsync([new ScaledService { ServiceId = "id-shop", ScalesToZero = scalesToZero }], default);
+        await AdvanceUntilAsync(first.StopAsync());
+        HttpsGateway next = await StartNextAsync();
+        await next.Http.GetStringAsync("http://shop.example/.well-known/acme-challenge/token");
+        _time.Advance(TimeSpan.FromSeconds(secondsLater));
+
+        Task retry = _time.WaitForRetryAsync();
+        Task<string> page = next.Http.GetStringAsync(Url);
+        await Task.WhenAny(page, retry);
+        next.Cluster.Put("shop", [(GatewayLabels.Host, Host)], _task);
+        _leader.SetResult();
+
+        await Eventually.TrueAsync("the request ends", () =>
+        {
+            _time.Advance(TimeSpan.FromMilliseconds(20));
+            return Task.FromResult(page.IsCompleted);
+        });
+        Assert.Equal("page", await page);
     }
 
     [Fact]
@@ -236,7 +264,7 @@ public sealed class GatewayRestartTests : IAsyncDisposable, ISocketStore
         return gateway;
     }
 
-    private async Task<HttpsGateway> StartFirstAsync(bool keepsSockets = true, bool hasTask = true)
+    private async Task<HttpsGateway> StartFirstAsync(bool keepsSockets = true, bool hasTask = true, int? endedPort = null)
     {
         HttpsGateway first = Create(keepsSockets);
         _task = await first.AddServerAsync(async context =>
@@ -250,7 +278,8 @@ public sealed class GatewayRestartTests : IAsyncDisposable, ISocketStore
 
             await context.Response.WriteAsync("page");
         });
-        first.Cluster.Put("shop", [(GatewayLabels.Host, Host)], hasTask ? [_task] : []);
+        SwarmEndpoint task = endedPort is { } port ? _task with { Port = port } : _task;
+        first.Cluster.Put("shop", [(GatewayLabels.Host, Host)], hasTask ? [task] : []);
         first.SendHost(Host);
         await first.StartAsync();
         return first;
@@ -275,4 +304,22 @@ public sealed class GatewayRestartTests : IAsyncDisposable, ISocketStore
             _time.Advance(TimeSpan.FromSeconds(seconds));
             return condition();
         });
+
+    /// <summary>Tells when a request waits for its second attempt. No other timer of a gateway without a leader is that short.</summary>
+    private sealed class RetryClock : FakeTimeProvider
+    {
+        private volatile TaskCompletionSource? _planned;
+
+        public Task WaitForRetryAsync() => (_planned = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            if (dueTime > TimeSpan.Zero && dueTime <= TimeSpan.FromMilliseconds(100))
+            {
+                _planned?.TrySetResult();
+            }
+
+            return base.CreateTimer(callback, state, dueTime, period);
+        }
+    }
 }
