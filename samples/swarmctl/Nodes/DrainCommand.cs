@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
+using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Client;
 
 namespace Swarm.Samples.Swarmctl;
@@ -22,9 +24,9 @@ internal static class DrainCommand
         const string Description = "Move the tasks of nodes to other nodes, and wait until no task runs there";
         return cli.CreateCommand("drain", Description, [nodes, deadline, onlyPlan, detach], async run =>
         {
-            var ids = new List<string>();
-            await run.ForEachAsync(nodes, async node => ids.Add((await NodeReference.ResolveAsync(run, node)).Id));
-            DrainPlan plan = await run.Client.Drains.PlanAsync(ids, run.Get(deadline), run.Cancellation);
+            var found = new List<Node>();
+            await run.ForEachAsync(nodes, async node => found.Add(await NodeReference.ResolveAsync(run, node)));
+            DrainPlan plan = await run.Client.Drains.PlanAsync([.. found.Select(static n => n.Id)], run.Get(deadline), run.Cancellation);
             foreach (string line in plan.Effects.Concat(plan.Warnings.Select(static w => "Warning: " + w)))
             {
                 run.Output.WriteLine(line);
@@ -35,26 +37,35 @@ internal static class DrainCommand
                 return;
             }
 
-            foreach (string id in ids)
+            // Otherwise, the tasks of the first node would move to the next one.
+            IEnumerable<Node> later = found.ExceptBy(plan.NodeIds.Take(1), static n => n.Id);
+            foreach (Node node in later.Where(static n => n.Spec.Availability == NodeSpec.Types.Availability.Active))
+            {
+                await run.Client.Nodes.UpdateAsync(
+                    node.Id,
+                    static s => s.Availability = NodeSpec.Types.Availability.Pause,
+                    run.Cancellation
+                );
+            }
+
+            foreach (string id in plan.NodeIds)
             {
                 await run.Client.Drains.StartAsync(id, run.Get(deadline), run.Cancellation);
             }
 
             if (!run.Get(detach))
             {
-                await WaitAsync(run, ids);
+                await WaitAsync(run, plan.NodeIds);
             }
         });
     }
 
-    private static async Task WaitAsync(Invocation run, List<string> ids)
+    private static async Task WaitAsync(Invocation run, IReadOnlyList<string> ids)
     {
+        var progress = new Reporter<string>(TextWriter.Synchronized(run.Output).WriteLine);
         try
         {
-            foreach (string id in ids)
-            {
-                await run.Client.Drains.WaitAsync(id, new Reporter<string>(run.Output.WriteLine), run.Cancellation);
-            }
+            await Task.WhenAll(ids.Select(id => run.Client.Drains.WaitAsync(id, progress, run.Cancellation)));
         }
         catch (OperationCanceledException)
         {

@@ -253,10 +253,10 @@ internal static class ServiceCommands
             )
             .AddColumn("Ports", services.Select(PortsOf), isShown: services.Any(static s => PortsOf(s).Length > 0));
         table = services.Any(static s => RangeOf(s).Length > 0) ? table.AddColumn("Scaling", services.Select(RangeOf)) : table;
-        return services.Any(Canaries.AreActiveOrFailed) ? table.AddColumn("Update", services.Select(CanariesOf)) : table;
+        return services.Any(static s => UpdateOf(s).Length > 0) ? table.AddColumn("Update", services.Select(UpdateOf)) : table;
     }
 
-    private static string CanariesOf(Service service)
+    private static string UpdateOf(Service service)
     {
         if (Canaries.AreWaiting(service))
         {
@@ -268,8 +268,18 @@ internal static class ServiceCommands
             return "canary starts";
         }
 
-        return Canaries.AreActiveOrFailed(service) ? "failed" : "";
+        return service.UpdateStatus?.State switch
+        {
+            UpdateStatus.Types.UpdateState.Paused => "failed",
+            UpdateStatus.Types.UpdateState.RollbackPaused => "rollback failed",
+            UpdateStatus.Types.UpdateState.RollbackCompleted when IsAutomatic(service) => "rolled back",
+            _ => "",
+        };
     }
+
+    // Only a rollback that a user has requested keeps a previous spec.
+    private static bool IsAutomatic(Service service) =>
+        service.PreviousSpec is null && service.UpdateStatus.Message != StatusMarkers.RolledBackBeforeBackup;
 
     private static string RangeOf(Service service) => ScalingFlags.FindRange(service.Spec) ?? "";
 

@@ -16,26 +16,28 @@ internal static class ForgetDataCommand
     {
         Argument<string> id = ObjectArguments.Id("service");
         Option<ulong?> slot = Flag.Number("--slot", "Only the task with this number (default: all tasks that wait)");
-        Option<bool> useCopy = new("--use-copy") { Description = "Accept that the task gets a volume with the same name on another node" };
+        Option<bool> useCopy = new("--use-copy") { Description = "Let the task stay with the volume of the same name on another node" };
+        Option<string?> node = new("--node") { Description = "With --use-copy: the node of the copy, if several nodes have one" };
         var wait = new WaitFlags();
         const string Description = "Let tasks that wait for the node with their data start elsewhere, with an empty volume or your copy";
-        return cli.CreateCommand("forget-data", Description, [id, slot, useCopy, .. wait.Symbols], async run =>
+        return cli.CreateCommand("forget-data", Description, [id, slot, useCopy, node, .. wait.Symbols], async run =>
         {
+            Cli.Require(run.Get(useCopy) || run.Get(node) is null, "--node selects a copy. Add --use-copy");
             Service service = await run.Client.Services.ResolveAsync(run.Get(id), run.Cancellation);
             LocalVolume[] copies = await FindCopiesAsync(run, service, run.Get(slot));
-            string list = string.Join(", ", copies.Select(static c => $"{c.Name} on {c.Node}"));
-            Cli.Require(
-                copies.Length == 0 || run.Get(useCopy),
-                $"the task would start with another volume of the same name: {list}. If this is your current copy, add --use-copy. "
-                    + "If its data is old, first delete it there with 'docker volume rm'"
-            );
-            Cli.Require(
-                copies.Length > 0 || !run.Get(useCopy),
-                "no other node has a copy of the volume. Wait until 'swarmctl volume ls' shows it"
-            );
-            foreach (DataLocation data in await run.Client.Services.ForgetDataAsync(service.Id, run.Get(slot), run.Cancellation))
+            if (run.Get(node) is { } reference)
             {
-                string next = copies.Any(c => c.Name == data.Volume) ? "It prefers a node with a copy" : "It starts with an empty volume";
+                string nodeId = (await NodeReference.ResolveAsync(run, reference)).Id;
+                copies = Array.FindAll(copies, c => c.NodeId == nodeId);
+            }
+
+            CheckCopies(copies, run.Get(useCopy), run.Get(node));
+            Dictionary<string, string> nodeIds = copies.ToDictionary(static c => c.Name, static c => c.NodeId);
+            foreach (DataLocation data in await run.Client.Services.ForgetDataAsync(service.Id, run.Get(slot), nodeIds, run.Cancellation))
+            {
+                string next = Array.Find(copies, c => c.Name == data.Volume) is { } copy
+                    ? $"It now stays with the copy on {copy.Node}"
+                    : "It gets an empty volume, because no other node reports one with this name";
                 run.Output.WriteLine(
                     $"{data.Service}.{data.Slot} no longer waits for the volume {data.Volume} on {data.Hostname}. {next}."
                 );
@@ -43,6 +45,24 @@ internal static class ForgetDataCommand
 
             await wait.WaitAsync(run, service.Id);
         });
+    }
+
+    private static void CheckCopies(LocalVolume[] copies, bool useCopy, string? node)
+    {
+        string list = string.Join(", ", copies.Select(static c => $"{c.Name} on {c.Node}"));
+        Cli.Require(
+            copies.Length == 0 || useCopy,
+            $"the task would start with another volume of the same name: {list}. If this is your current copy, add --use-copy. If its data "
+                + "is old, first delete it there: 'docker rm $(docker ps -aq --filter volume=NAME)', and then 'docker volume rm NAME'"
+        );
+        Cli.Require(
+            copies.Length > 0 || !useCopy,
+            $"{(node is null ? "no other node has a" : $"{node} has no")} copy of the volume. Wait until 'swarmctl volume ls' shows it"
+        );
+        Cli.Require(
+            copies.DistinctBy(static c => c.Name).Count() == copies.Length,
+            $"several nodes have a copy: {list}. Select the one with the current data with --node"
+        );
     }
 
     // The list of volumes has no original that was deleted, so the names come from the tasks.

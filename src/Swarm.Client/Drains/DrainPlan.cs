@@ -9,6 +9,9 @@ namespace Swarm.Client;
 /// <param name="Warnings">What is interrupted, what waits for its data, and what fits on no other node. Complete sentences.</param>
 public sealed record DrainPlan(IReadOnlyList<string> Effects, IReadOnlyList<string> Warnings)
 {
+    /// <summary>Gets the ids of the nodes in the order in which to drain them. Nodes without a task that moves are last.</summary>
+    public IReadOnlyList<string> NodeIds { get; init; } = [];
+
     /// <summary>Creates a plan from the state of the cluster. Pure.</summary>
     /// <param name="nodeIds">The ids of the nodes to drain.</param>
     /// <param name="deadline">See <see cref="DrainOperations.StartAsync"/>.</param>

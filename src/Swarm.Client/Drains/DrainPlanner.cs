@@ -13,6 +13,7 @@ internal sealed class DrainPlanner
     private readonly List<string> _effects = [];
     private readonly List<string> _warnings = [];
     private readonly List<string> _withoutNode = [];
+    private readonly HashSet<string> _withMoves = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Node> _drained;
     private readonly ILookup<string, ClusterTask> _leaving;
     private readonly HashSet<string> _runElsewhere;
@@ -63,11 +64,11 @@ internal sealed class DrainPlanner
             _effects.AddRange(
                 from node in _drained.Values
                 where node.Role == NodeRole.Manager || GatewayLabels.IsAllowedOn(node)
-                select $"A gateway on {NameText.Of(node)} continues. Remove its address from DNS or your balancer before you switch it off."
+                select $"If {NameText.Of(node)} runs a gateway, it continues. Remove its address from DNS or your balancer before you switch it off."
             );
         }
 
-        return new DrainPlan(_effects, _warnings);
+        return new DrainPlan(_effects, _warnings) { NodeIds = [.. _drained.Keys.OrderByDescending(_withMoves.Contains)] };
     }
 
     private void AddService(Service service, ClusterTask[] tasks)
@@ -83,6 +84,7 @@ internal sealed class DrainPlanner
             else
             {
                 moving.Add(task);
+                _withMoves.Add(node.Id);
             }
         }
 

@@ -16,6 +16,7 @@ internal sealed class DrainWaiter(NodeOperations nodes, TaskOperations tasks, Ti
 
     public async Task WaitAsync(string id, CancellationToken cancellationToken)
     {
+        DateTimeOffset? deadline = null;
         while (true)
         {
             Node node = await nodes.GetAsync(id, cancellationToken);
@@ -31,6 +32,13 @@ internal sealed class DrainWaiter(NodeOperations nodes, TaskOperations tasks, Ti
                 return;
             }
 
+            // Both times are from the clock of the leader.
+            if (!node.IsDraining() && node.Meta?.UpdatedAt?.ToDateTimeOffset() >= deadline)
+            {
+                progress?.Report($"The drain of {name} has reached its deadline. The remaining tasks stop now.");
+            }
+
+            deadline = DrainDeadline.FindStart(node.Spec) + DrainDeadline.Find(node.Spec);
             ClusterTask[] left = [.. (await tasks.ListAsync(new() { NodeIds = { id } }, cancellationToken)).Where(MayRun)];
             await ReportAsync(node, left, cancellationToken);
             if (left.Length == 0)

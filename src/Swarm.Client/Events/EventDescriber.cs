@@ -43,6 +43,10 @@ internal static class EventDescriber
         {
             (ObjectChangeKind.Created, Node) => [("create", "joined the cluster")],
             (ObjectChangeKind.Created, _) => [("create", "was created")],
+            (ObjectChangeKind.Removed, ClusterTask { DesiredState: < TaskState.Remove, Status.State: >= TaskState.Complete }) =>
+            [
+                ("remove", "had ended earlier, and was removed from the history"),
+            ],
             (ObjectChangeKind.Removed, _) => [("remove", "was removed")],
             (_, ClusterTask task) => OfTask((ClusterTask)change.Previous!, task, first.Node),
             (_, Service service) => OfService((Service)change.Previous!, service),

@@ -12,22 +12,28 @@ namespace Swarm.Client;
 internal static class DataNotes
 {
     /// <summary>Says for each volume where it is, and whether its tasks stay there.</summary>
-    public static string[] Describe(ServiceSpec spec, IEnumerable<DataLocation> locations) =>
+    public static string[] Describe(ServiceSpec spec, IEnumerable<DataLocation> locations, IReadOnlyList<Node> nodes) =>
         [
             .. from location in locations
             where LocalVolumes.GetSources(spec.Task).Contains(location.Source) && IsNeeded(location, spec)
-            group location by location.Source into volume
-            let rule = LocalVolumes.MustStay(spec, volume.Key)
+            let isDeleted = nodes.Any(n => n.Id == location.NodeId && DataLocationRecords.IsDeleted(location, n))
+            group location by (location.Source, IsDeleted: isDeleted) into volume
+            let place = volume.Key.IsDeleted ? "no longer exists on" : "is on"
+            let rule = LocalVolumes.MustStay(spec, volume.Key.Source)
                 ? "A task runs only on the node with its data"
                 : "A task prefers its node, but starts elsewhere without its data if necessary"
-            select $"the volume {volume.Key} is on {ListNodes(volume)}. {rule}",
+            select $"the volume {volume.Key.Source} {place} {ListNodes(volume)}. {rule}",
         ];
 
     /// <summary>Gets advice for a task that waits for the node with its data.</summary>
-    public static string Advise(string service) =>
-        "Make this node available again: start it, or run \"swarmctl node activate\" if it is drained or paused. "
-        + "If the data is lost, or if you have copied it to another node, run "
-        + $"\"swarmctl service forget-data {service}\". Without a copy, the task then starts with an empty volume";
+    public static string Advise(ClusterTask task)
+    {
+        string first = task.Status.Err.StartsWith("its data was on", StringComparison.Ordinal)
+            ? "Restore the volume on this node, or mount the disk that has it"
+            : "Make this node available again: start it, or run \"swarmctl node activate\" if it is drained or paused";
+        return $"{first}. If the data is lost, or if you have copied it to another node, run "
+            + $"\"swarmctl service forget-data {task.ServiceAnnotations?.Name ?? "SERVICE"}\". Without a copy, the task then starts with an empty volume";
+    }
 
     /// <summary>Finds what a new spec does to the data of a service.</summary>
     public static IEnumerable<string> FindRisks(

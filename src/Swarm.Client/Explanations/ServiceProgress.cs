@@ -40,6 +40,9 @@ public sealed record ServiceProgress(
     /// <summary>Gets the time without failures after which the leader promotes canaries. Null if only a user promotes them.</summary>
     public TimeSpan? PromoteAfter { get; init; }
 
+    /// <summary>Gets whether canaries wait, and the service has more replicas than before, which have not started yet.</summary>
+    internal bool IsGrowing { get; init; }
+
     /// <summary>Computes the progress of a service from its tasks. Pure.</summary>
     /// <param name="service">The service.</param>
     /// <param name="tasks">All tasks of the service.</param>
@@ -86,7 +89,18 @@ public sealed record ServiceProgress(
         return new ServiceProgress(service.Id, service.Spec.Annotations?.Name ?? "", desired, running, updated, phase, reason)
         {
             PromoteAfter = desired > 0 ? Canaries.GetPromoteAfter(service.Spec) : null,
+            IsGrowing = phase == ServicePhase.Canary && running < desired && HasNewSlots(service, tasks, desired),
         };
+    }
+
+    // Old tasks that fail do not count: the canaries can be their repair.
+    private static bool HasNewSlots(Service service, IReadOnlyCollection<ClusterTask> tasks, ulong desired)
+    {
+        List<ClusterTask>[] slots = [.. ServiceFailures.SlotsOf(service, tasks)];
+        return (ulong)slots.Length < desired
+            || Array.Exists(slots, static s =>
+                s is [{ } first] && first.ObservedState() < TaskState.Running && TaskReasons.Of(first).Length == 0
+            );
     }
 
     private static (ServicePhase Phase, string Reason) GetPhase(

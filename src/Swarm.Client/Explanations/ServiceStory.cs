@@ -204,9 +204,9 @@ public sealed record ServiceStory(
         return output
             + progress.Phase switch
             {
-                ServicePhase.Canary when progress.PromoteAfter is not null => $"Check {NameCanaries(service, tasks, slots)}. "
+                ServicePhase.Canary when progress.PromoteAfter is not null => $"{AdviseCheck(service, tasks, slots)}. "
                     + $"If something is wrong, return with \"swarmctl service rollback {name}\"",
-                ServicePhase.Canary => $"Check {NameCanaries(service, tasks, slots)}. "
+                ServicePhase.Canary => $"{AdviseCheck(service, tasks, slots)}. "
                     + $"Then continue with \"swarmctl service promote {name}\", or return with \"swarmctl service rollback {name}\"",
                 ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\", and correct it {how}",
                 ServicePhase.Paused when service.PreviousSpec is not null => $"Correct the service {how}, "
@@ -216,16 +216,17 @@ public sealed record ServiceStory(
             };
     }
 
-    private static string NameCanaries(Service service, IEnumerable<ClusterTask> tasks, SlotStory[] slots)
+    private static string AdviseCheck(Service service, IEnumerable<ClusterTask> tasks, SlotStory[] slots)
     {
         HashSet<string> updated = [.. tasks.Where(t => t.MustRun() && ServiceProgress.IsCurrent(service, t)).Select(static t => t.Id)];
-        string[] names = [.. slots.Where(s => updated.Contains(s.TaskId)).Select(static s => s.Name)];
-        return names.Length switch
+        SlotStory[] canaries = Array.FindAll(slots, s => updated.Contains(s.TaskId));
+        if (canaries is not [{ } first, ..])
         {
-            0 => "the canaries",
-            1 => $"the canary {names[0]}",
-            _ => $"the canaries {NameText.List(names)}",
-        };
+            return "Check the canaries";
+        }
+
+        return $"Check the {(canaries.Length == 1 ? "canary" : "canaries")} {NameText.List([.. canaries.Select(static s => s.Name)])}. "
+            + $"Read the output of {first.Name} with \"swarmctl task logs {first.TaskId}\"";
     }
 
     private static string Summarize(Service service, ServiceProgress progress)

@@ -51,7 +51,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         string advice = "";
         if (waitsForData)
         {
-            advice = DataNotes.Advise(task.ServiceAnnotations?.Name ?? "SERVICE");
+            advice = DataNotes.Advise(task);
         }
         else if (obstacles.Count > 0)
         {

@@ -266,16 +266,19 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// </summary>
     /// <param name="id">The id or the name of the service.</param>
     /// <param name="slot">The only slot to change. Default: all slots that wait.</param>
+    /// <param name="copies">For the name of a volume, the id of the node with its copy. The task then stays with this copy.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Where the data was.</returns>
-    /// <exception cref="SwarmException">FailedPrecondition: no such task waits. Other codes: the call failed.</exception>
+    /// <exception cref="SwarmException">FailedPrecondition: no such task waits, or a copy cannot be used. Other codes: the call failed.</exception>
     public virtual async Task<IReadOnlyList<DataLocation>> ForgetDataAsync(
         string id,
         ulong? slot = null,
+        IReadOnlyDictionary<string, string>? copies = null,
         CancellationToken cancellationToken = default
     )
     {
         var request = new ForgetDataRequest { ServiceId = await FindIdAsync(id, cancellationToken) };
+        request.Copies.Add(copies?.ToDictionary() ?? []);
         if (slot is not null)
         {
             request.Slots.Add(slot.Value);
@@ -398,7 +401,10 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         ServiceStory story = ServiceStory.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
         if (LocalVolumes.GetSources(service.Spec.Task).Count > 0)
         {
-            story = story with { Data = DataNotes.Describe(service.Spec, await ListLocationsAsync(service.Spec, cancellationToken)) };
+            story = story with
+            {
+                Data = DataNotes.Describe(service.Spec, await ListLocationsAsync(service.Spec, cancellationToken), nodes),
+            };
         }
 
         if (JobSchedule.Has(service.Spec))

@@ -69,7 +69,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
                 reported = seen;
             }
 
-            if (seen.Phase == ServicePhase.Canary)
+            if (seen is { Phase: ServicePhase.Canary, IsGrowing: false })
             {
                 if (seen.PromoteAfter is null)
                 {

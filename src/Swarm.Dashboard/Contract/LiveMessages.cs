@@ -131,6 +131,9 @@ internal sealed record TaskRow(string Id, string State)
     /// <summary>Gets the number of the slot, from 1. The name of the task is SERVICE.SLOT. Omitted for a global service.</summary>
     public ulong Slot { get; init; }
 
+    /// <summary>Gets whether the task has the new spec, while the update waits for its promotion.</summary>
+    public bool IsCanary { get; init; }
+
     /// <summary>Gets whether the task must stop.</summary>
     public bool IsStopping { get; init; }
 

@@ -31,7 +31,7 @@ internal static class ServiceRows
             Running = progress.Running,
             Updated = progress.Updated,
             IsUpdating = service.UpdateStatus?.State is State.Updating or State.RollbackStarted,
-            UpdateAt = service.UpdateStatus?.CompletedAt.ToTime() ?? service.UpdateStatus?.StartedAt.ToTime(),
+            UpdateAt = service.UpdateStatus?.CompletedAt.ToTime() ?? service.UpdateStatus?.StartedAt.ToTime() ?? FindLastChange(service),
             CanRollBack = service.PreviousSpec is not null,
             Reason = Texts.OrNull(progress.Reason),
             Stack =
@@ -50,6 +50,10 @@ internal static class ServiceRows
     }
 
     public static string NameOf(Service service) => service.Spec?.Annotations?.Name ?? service.Id;
+
+    // A change of the replicas removes the status of the last update.
+    private static DateTimeOffset? FindLastChange(Service service) =>
+        service.PreviousSpec is null ? null : service.Meta?.UpdatedAt.ToTime();
 
     private static string ModeOf(ServiceSpec? spec) =>
         spec?.ModeCase switch

@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Rows;
@@ -26,7 +27,10 @@ internal static class TaskRows
 
             foreach (ClusterTask task in current)
             {
-                yield return Create(task, slot);
+                yield return Create(task, slot) with
+                {
+                    IsCanary = IsCanary(task, service),
+                };
             }
         }
     }
@@ -53,6 +57,9 @@ internal static class TaskRows
 
         return (task.Slot, TaskNaming.HasSlotNumber(task, service) ? "" : task.NodeId);
     }
+
+    private static bool IsCanary(ClusterTask task, Service? service) =>
+        service is not null && Canaries.AreActive(service) && SpecForm.HasSameWork(task.Spec, service.Spec.Task);
 
     private static bool IsCurrent(ClusterTask task) => task.DesiredState <= TaskState.Complete || !task.ObservedState().IsTerminal();
 

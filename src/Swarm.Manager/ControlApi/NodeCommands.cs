@@ -60,7 +60,7 @@ internal static class NodeCommands
         }
 
         Node draining = stored.WithSpec(DrainDeadline.With(requested, deadline ?? DrainDeadline.Default, tx.Now.ToDateTimeOffset()));
-        return deadline != TimeSpan.Zero && draining.HasMovingTasks(tx) ? draining : plain;
+        return deadline != TimeSpan.Zero && (draining.HasMovingTasks(tx) || draining.WaitsForOtherDrains(tx)) ? draining : plain;
     }
 
     /// <summary>Removes a node and blocks its certificates.</summary>

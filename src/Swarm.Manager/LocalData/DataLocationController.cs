@@ -56,6 +56,17 @@ internal sealed class DataLocationController : IController
         return !_records.TryProcessAll(context, TryRefresh) || !_excess.TryProcessAll(context, TryRemoveUnused);
     }
 
+    /// <summary>Lets a location point to the copy of its volume on another node.</summary>
+    public static void Move(IStoreTransaction tx, string id, DataLocation location, Node node)
+    {
+        DataLocation moved = location.Clone();
+        moved.NodeId = node.Id;
+        moved.EngineId = "";
+        moved.HasTwin = false;
+        Describe(moved, node, tx);
+        Write(tx, id, moved);
+    }
+
     // A task that must stop can be a late report of a lost node, whose data a user has given up.
     private static bool HasStarted(ClusterTask task) =>
         task.DesiredState is TaskState.Running or TaskState.Complete

@@ -19,7 +19,13 @@ internal sealed class DataLocationService(StoreWriter writer) : DataLocations.Da
         "no {0} waits for the node with its data, so nothing has changed. To move a running task without its data, first drain its node"
     );
 
-    /// <summary>Removes the locations of the tasks that wait for their data. Tasks that run keep theirs.</summary>
+    public static readonly SpecRule CopyIsUsable = new(
+        "data-copy-usable",
+        SwarmErrorCode.FailedPrecondition,
+        "cannot use the copy of the volume {0}, so nothing has changed. Its node must report it, and exactly one waiting task must need it"
+    );
+
+    /// <summary>Removes the locations of the tasks that wait for their data, or moves them to copies. Tasks that run keep theirs.</summary>
     public static ForgetDataResponse Forget(IStoreTransaction tx, ForgetDataRequest request)
     {
         ServiceSpec spec = tx.Get<Service>(request.ServiceId)?.Spec
@@ -33,17 +39,34 @@ internal sealed class DataLocationService(StoreWriter writer) : DataLocations.Da
             select DataLocationRecords.GetId(spec, task, source),
         ];
         var response = new ForgetDataResponse();
-        foreach (string id in ids)
+        foreach (string id in ids.Distinct())
         {
             if (DataLocationRecords.Read(tx.Get<Resource>(id)) is { } location)
             {
                 response.Locations.Add(location);
-                tx.Remove<Resource>(id);
+                Node? node = request.Copies.TryGetValue(location.Volume, out string? nodeId) ? tx.Get<Node>(nodeId) : null;
+                CopyIsUsable.Require(
+                    nodeId is null || (node is not null && EngineVolumes.Has(node, location.Volume) == true),
+                    location.Volume
+                );
+                if (node is null)
+                {
+                    tx.Remove<Resource>(id);
+                }
+                else
+                {
+                    DataLocationController.Move(tx, id, location, node);
+                }
             }
         }
 
         string slots = request.Slots.Count == 0 ? "" : $" in slot {string.Join(" or ", request.Slots)}";
         TaskWaits.Require(response.Locations.Count > 0, $"task of service {spec.Annotations.Name}{slots}");
+        foreach (string volume in request.Copies.Keys)
+        {
+            CopyIsUsable.Require(response.Locations.Count(l => l.Volume == volume) == 1, volume);
+        }
+
         return response;
     }
 

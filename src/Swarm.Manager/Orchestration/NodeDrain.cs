@@ -9,10 +9,12 @@ namespace Swarm.Manager;
 /// <remarks>
 /// A drain has two phases. In the first, <see cref="DrainedSlot"/> moves the tasks that can move, and no other running task stops. This
 /// controller ends the phase when they have moved, or at the deadline. Then the orchestrators stop all tasks that are left.
+/// If no node is active, the phase ends on no node before the others, so that a database outlives its clients.
 /// </remarks>
 internal sealed class NodeDrain : IController
 {
     private readonly SortedSet<string> _draining = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _waitingForOthers = new(StringComparer.Ordinal);
     private readonly WorkQueue<string> _nodes = new();
 
     public string Name => "drain";
@@ -32,6 +34,11 @@ internal sealed class NodeDrain : IController
         {
             case Node node:
                 Track(node.Id, change.New as Node);
+                foreach (string id in _waitingForOthers)
+                {
+                    _nodes.Add(id);
+                }
+
                 break;
             case ClusterTask task when _draining.Contains(task.NodeId):
                 _nodes.Add(task.NodeId);
@@ -56,8 +63,9 @@ internal sealed class NodeDrain : IController
         return !_nodes.TryProcessAll(context, TryEnd);
     }
 
-    private static bool TryEnd(IControllerContext context, string id)
+    private bool TryEnd(IControllerContext context, string id)
     {
+        _waitingForOthers.Remove(id);
         if (context.Head.Get<Node>(id) is not { } node || !node.IsDraining())
         {
             context.CancelTimer(id);
@@ -68,6 +76,14 @@ internal sealed class NodeDrain : IController
         DateTimeOffset deadline = start.After(DrainDeadline.Find(node.Spec) ?? TimeSpan.Zero);
         if (deadline > context.Now && node.HasMovingTasks(context.Head))
         {
+            context.SetTimer(id, deadline);
+            return true;
+        }
+
+        // The end of another drain changes its node, so changes of nodes are enough to check this again.
+        if (deadline > context.Now && node.WaitsForOtherDrains(context.Head))
+        {
+            _waitingForOthers.Add(id);
             context.SetTimer(id, deadline);
             return true;
         }

@@ -27,6 +27,12 @@ internal static class TaskFacts
     public static bool HasMovingTasks(this Node node, IStoreReader state) =>
         state.TasksByNode(node.Id).Any(task => task.IsMoving(state.Get<Service>(task.ServiceId), node));
 
+    /// <summary>Gets whether the tasks of a draining node wait for others: no node is left for the tasks that must move first.</summary>
+    public static bool WaitsForOtherDrains(this Node node, IStoreReader state) =>
+        state.TasksByNode(node.Id).Any(node.KeepsWhileDraining)
+        && !state.All<Node>().Any(n => n.Id != node.Id && n.Spec?.Availability == NodeSpec.Types.Availability.Active && !n.MustBeEmpty())
+        && state.All<Node>().Any(n => n.IsDraining() && n.HasMovingTasks(state));
+
     /// <summary>Adds a duration to a time. If the sum is too large, returns the maximum time.</summary>
     public static DateTimeOffset After(this DateTimeOffset time, TimeSpan span) =>
         span > DateTimeOffset.MaxValue - time ? DateTimeOffset.MaxValue : time + span;

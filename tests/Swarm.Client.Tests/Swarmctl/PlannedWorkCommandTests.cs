@@ -35,7 +35,7 @@ public sealed class PlannedWorkCommandTests
 
         string plan = (await manager.CtlAsync("node", "drain", "node-1", "--dry-run")).Succeeded().Output;
 
-        Assert.Contains("A gateway on node-1 continues", plan, StringComparison.Ordinal);
+        Assert.Contains("If node-1 runs a gateway, it continues", plan, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -104,6 +104,25 @@ public sealed class PlannedWorkCommandTests
         await manager.PutAsync(node);
 
         (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("rows on node-2. If this is your current copy");
+
+        Node third = TestObjects.Node("n3", "node-3");
+        third.Description.Engine = node.Description.Engine;
+        await manager.PutAsync(third);
+        (await manager.CtlAsync("service", "forget-data", "db", "--use-copy")).FailedWith("several nodes have a copy");
+        (await manager.CtlAsync("service", "forget-data", "db", "--node", "node-3")).FailedWith("Add --use-copy");
+    }
+
+    [Theory]
+    [InlineData(UpdateStatus.Types.UpdateState.Paused, "failed")]
+    [InlineData(UpdateStatus.Types.UpdateState.RollbackPaused, "rollback failed")]
+    [InlineData(UpdateStatus.Types.UpdateState.RollbackCompleted, "rolled back")]
+    public async Task Update_HasFailed_IsListed(UpdateStatus.Types.UpdateState state, string text)
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        await manager.Client.Services.CreateAsync(TestObjects.Spec("web"));
+        await manager.WriteAsync(tx => tx.Update(tx.GetByName<Service>("web")!.WithUpdateStatus(new() { State = state })));
+
+        Assert.EndsWith(text, (await manager.CtlAsync("service", "ls")).Output.TrimEnd(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -31,6 +31,17 @@ public sealed class RowTests
     }
 
     [Fact]
+    public void Task_HasTheNewSpecDuringACanary_IsMarked()
+    {
+        Service next = _service.WithSpec(_service.Spec.WithTask(_service.Spec.Task.WithForceUpdate(1)));
+        ClusterTask[] tasks = [Samples.Task(next, 1).WithSpec(next.Spec.Task), Samples.Task(_service, 2).WithSpec(_service.Spec.Task)];
+        var waits = new UpdateStatus { State = UpdateStatus.Types.UpdateState.Updating, Message = StatusMarkers.CanariesWait };
+
+        Assert.Equal([true, false], TaskRows.Create(next.WithUpdateStatus(waits), tasks).Select(static r => r.IsCanary));
+        Assert.DoesNotContain(TaskRows.Create(next, tasks), static r => r.IsCanary);
+    }
+
+    [Fact]
     public void Task_WithAReplacement_HasNoRowAfterItsEnd()
     {
         ClusterTask failed = Samples.Task(_service, 1, state: TaskState.Failed, desired: TaskState.Shutdown, error: "exit code 3");

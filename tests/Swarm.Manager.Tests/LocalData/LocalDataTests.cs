@@ -127,6 +127,38 @@ public sealed class LocalDataTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Forget_TheSelectedCopyIsOnADrainedNode_TheTaskWaitsForIt()
+    {
+        Start();
+        Report("n2", "e2", "rows");
+        AddNode("n3", "e3", "rows");
+        _world.Drain("n3");
+        _world.TakeDown("n1");
+        _world.Advance(10);
+
+        _world.Do(static tx => DataLocationService.Forget(tx, new() { ServiceId = Db, Copies = { ["rows"] = "n3" } }));
+
+        _world.Advance(20);
+        Assert.Matches("^its data is on .*n3 .* which is drained", _world.MustRunIn(Db, 1).Status.Err);
+        _world.ChangeNode("n3", static n => n.WithSpec(n.Spec.WithAvailability(Availability.Active)));
+        AssertRunsOn("n3");
+    }
+
+    [Theory]
+    [InlineData("rows", "n2")]
+    [InlineData("rows", "removed")]
+    [InlineData("other", "n3")]
+    public void Forget_TheCopyIsMissingOrNotNeeded_IsRejected(string volume, string node)
+    {
+        Start();
+        AddNode("n3", "e3", "other");
+        _world.TakeDown("n1");
+        var request = new Api.Ext.ForgetDataRequest { ServiceId = Db, Copies = { [volume] = node } };
+        SpecRule rule = DataLocationService.CopyIsUsable;
+        _world.Do(tx => rule.Rejects(() => DataLocationService.Forget(tx, request)));
+    }
+
+    [Fact]
     public void Forget_TheTaskRuns_IsRejected()
     {
         Start();

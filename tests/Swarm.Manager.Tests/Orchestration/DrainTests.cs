@@ -90,6 +90,29 @@ public sealed class DrainTests : IAsyncDisposable
         Assert.Equal(0, CountRunning("n1"));
     }
 
+    [Theory]
+    [InlineData("deadline")]
+    [InlineData("new node")]
+    public void AllNodes_AreDrained_ADatabaseOnItsOwnNodeStopsLast(string end)
+    {
+        Start(_world, Replicated("db", 1, static s => s.MountVolume("rows")));
+        _world.CreateService(Replicated("web", 2, static s => s.Constrain("node.id!=n1")));
+        _world.RunAgents();
+        _world.Drain("n2", seconds: 100);
+        _world.Drain("n1");
+        _world.Advance(50);
+        _world.StartNewTerm();
+        Assert.Equal((1, 2), (CountRunning("n1"), CountRunning("n2")));
+
+        if (end == "new node")
+        {
+            _world.AddNode("n3");
+        }
+
+        _world.Advance(end == "deadline" ? 60 : 10);
+        Assert.Equal((0, 0), (CountRunning("n1"), CountRunning("n2")));
+    }
+
     [Fact]
     public void Deadline_IsShortenedToZero_TheTasksStopNow()
     {

@@ -42,6 +42,26 @@ public sealed class RestartBackoffTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Restart_WithAnotherSpec_CountsNoEarlierFailures()
+    {
+        string id = Start(maxDelay: null);
+        FailAndMeasure(id);
+        FailAndMeasure(id);
+        _world.Do(tx =>
+        {
+            Service service = tx.Get<Service>(id)!;
+            ServiceSpec next = service.Spec.WithTask(service.Spec.Task.WithForceUpdate(1));
+            var paused = new UpdateStatus { State = UpdateStatus.Types.UpdateState.RollbackPaused };
+            tx.Update(service.WithSpec(next).WithUpdateStatus(paused));
+        });
+
+        _world.Report(_world.MustRunIn(id, 1).Id, TaskState.Failed);
+
+        ClusterTask task = _world.MustRunIn(id, 1);
+        Assert.Equal((1UL, 0), (task.Spec.ForceUpdate, RestartBackoff.GetRestarts(task)));
+    }
+
+    [Fact]
     public void Restart_NoMaximum_DelayStaysTheSameAndTheCrashLoopIsVisible()
     {
         string id = Start(maxDelay: null);

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
@@ -38,6 +39,23 @@ public sealed class TaskReaperTests : IAsyncDisposable
         List<string> youngest = [.. _world.Tasks(id).TakeLast(2).Select(static t => t.Id)];
         SetLimit(2);
         Assert.Equal(youngest, _world.Tasks(id).Select(static t => t.Id));
+    }
+
+    [Fact]
+    public void Reaper_TaskHasFailedAnUpdate_KeepsItUntilTheNextUpdate()
+    {
+        string id = Start(static _ => { });
+        _world.OnRun = static t => t.Spec.ForceUpdate == 1 ? TaskState.Failed : TaskState.Running;
+        _world.Edit(id, static s => s.Task.ForceUpdate = 1);
+        _world.Advance(600);
+
+        UpdateStatus status = _world.Service(id).UpdateStatus;
+        ClusterTask cause = Assert.Single(_world.Tasks(id), t => StatusMarkers.NamesTask(status, t.Id));
+        Assert.Equal(6, _world.Tasks(id).Count);
+
+        _world.Edit(id, static s => s.Task.ForceUpdate = 2);
+        _world.Advance(60);
+        Assert.Null(_world.View.Get<ClusterTask>(cause.Id));
     }
 
     [Fact]

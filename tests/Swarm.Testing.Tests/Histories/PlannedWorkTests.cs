@@ -60,6 +60,27 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     }
 
     [Fact]
+    public void Drain_ReachesItsDeadline_SaysSoOnce()
+    {
+        Call(() => Client.Drains.StartAsync(_history.State.All<Node>().Single(n => n.Id != _node).Id));
+        Call(() => Client.Drains.StartAsync(_node, TimeSpan.FromSeconds(10)));
+        _history.Rules.Deadlines[_node] = DateTimeOffset.MinValue;
+
+        _history.Cluster.Call(() => Client.Drains.WaitAsync(_node, this));
+
+        Assert.Single(_lines, "The drain of node-1 has reached its deadline. The remaining tasks stop now.");
+    }
+
+    [Fact]
+    public void Canary_TheServiceGrows_TheWaitEndsWhenTheNewTasksRun()
+    {
+        Call(() => ReleaseAsync(canaries: 1));
+        Call(() => Client.Services.WaitAsync("web"));
+        Call(() => Client.Services.EditAsync("web", static s => s.Replicated.Replicas = 4));
+        Assert.True(Call(() => Client.Services.WaitAsync("web")) is { Phase: ServicePhase.Canary, Updated: 1, Running: 4 });
+    }
+
+    [Fact]
     public void Data_IsGivenUp_BothVolumesAreListed()
     {
         Drain();
@@ -99,7 +120,10 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
 
         Call(() => ReleaseAsync(canaries: 1));
         Assert.True(Call(() => Client.Services.WaitAsync("web")) is { Phase: ServicePhase.Canary, Updated: 1, Running: 2 });
-        Assert.Matches(@"^Check the canary web\.\d\. ", Call(() => Client.Services.ExplainAsync("web")).Advice);
+        Assert.Matches(
+            @"^Check the canary web\.\d\. Read the output of web\.\d with ""swarmctl task logs \w+""\. Then",
+            Call(() => Client.Services.ExplainAsync("web")).Advice
+        );
         AssertRejected("the canaries of service web are not promoted yet", () => ReleaseAsync(canaries: 1));
 
         Call(() => Client.Services.PromoteAsync("web"));

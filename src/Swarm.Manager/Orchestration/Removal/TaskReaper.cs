@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Store;
 
@@ -10,7 +11,8 @@ namespace Swarm.Manager;
 /// <summary>Deletes tasks that are no longer needed. Not thread-safe.</summary>
 /// <remarks>
 /// These are stopped tasks with the desired state REMOVE, orphaned tasks without a service, and the oldest tasks of each slot beyond the
-/// history limit of the cluster. A job also has a limit for its runs.
+/// history limit of the cluster. A job also has a limit for its runs. The task because of which an update has failed stays, so that users can
+/// read its logs.
 /// </remarks>
 internal sealed class TaskReaper : IController
 {
@@ -53,6 +55,10 @@ internal sealed class TaskReaper : IController
             )
             {
                 EnqueueAll(head.TasksByService(service.Id), head);
+            }
+            else if (HasFailedUpdate(before) && before.UpdateStatus.Message != service.UpdateStatus?.Message)
+            {
+                EnqueueAll(head.TasksByService(service.Id).Where(t => StatusMarkers.NamesTask(before.UpdateStatus, t.Id)), head);
             }
         }
         else if (change.New is Cluster)
@@ -106,6 +112,9 @@ internal sealed class TaskReaper : IController
             : state == TaskState.Orphaned && (task.ServiceId.Length == 0 || head.Get<Service>(task.ServiceId) is null);
     }
 
+    private static bool HasFailedUpdate(Service service) =>
+        service.UpdateStatus is { State: not (UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.Completed) };
+
     private static ulong MaxAttempts(Service service) => service.Spec?.Task?.Restart?.MaxAttempts ?? 0;
 
     private long LimitOf(IStoreReader head) =>
@@ -156,6 +165,12 @@ internal sealed class TaskReaper : IController
         long keep = attempts > 0 ? (long)Math.Min(attempts, long.MaxValue - 1) + 1 : Math.Max(limit, 1);
         SlotTasks slot = new(address.Key.GetTasks(service, head));
         long excess = slot.All.Length - keep;
-        return excess <= 0 ? [] : [.. slot.All.Where(t => t.Id != slot.Newest?.Id && ServiceCompletion.HasStopped(t)).Take((int)excess)];
+        if (excess <= 0)
+        {
+            return [];
+        }
+
+        IEnumerable<ClusterTask> oldest = slot.All.Where(t => t.Id != slot.Newest?.Id && ServiceCompletion.HasStopped(t)).Take((int)excess);
+        return [.. oldest.Where(t => !HasFailedUpdate(service) || !StatusMarkers.NamesTask(service.UpdateStatus, t.Id))];
     }
 }

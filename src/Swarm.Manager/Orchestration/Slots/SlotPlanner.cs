@@ -126,7 +126,11 @@ internal static class SlotPlanner
         void Replace(IStoreTransaction tx)
         {
             tx.SetDesiredState(main.Id, TaskState.Shutdown);
-            tx.CreateTask(service.Id, key, desired, restarts, model: OldSpecs.ForRestart(main, service, tx));
+            ClusterTask? model = OldSpecs.ForRestart(main, service, tx);
+
+            // The failures of one release say nothing about another one.
+            bool hasSameWork = model is not null || SpecForm.HasSameWork(main.Spec, service.Spec?.Task);
+            tx.CreateTask(service.Id, key, desired, hasSameWork ? restarts : 0, model: model);
         }
     }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The panels below the picture of the cluster: the load of the last day, updates, certificates, jobs, changes and scaling.
+// The panels below the picture of the cluster: the load of the last day, updates, certificates, jobs, changes, restarts and scaling.
 
 import { app } from '../app.js';
 import { polled } from '../details.js';
@@ -31,6 +31,7 @@ export function overview() {
       h('section', { class: 'panel' },
         h('header', null, h('h2', null, 'Last changes'), h('a', { class: 'small', href: to('changes') }, 'All changes')),
         loaded(polled(`changes?count=${maxItems}`), (changes) => items(changes, change, 'No change is known.'))),
+      restarts(),
       known.data?.scaling.length > 0 && panel('Automatic scaling', items(known.data.scaling.filter(exists), scaling))));
 }
 
@@ -84,6 +85,15 @@ function updates() {
       : h('span', { class: 'muted' }, service.isUpdating ? `${service.updated} of ${service.desired} updated` : ['updated ', when(service.updateAt)]),
     service.isUpdating && progressBar(service),
   ], 'No service was updated in the last 24 hours.');
+}
+
+// A task that has crashed once runs again within seconds, and needs nobody. But it must not stay unnoticed.
+function restarts() {
+  const recent = [...app.cluster.tasks.values()].filter((task) => task.restarts > 0 && exists(task) && Date.now() - new Date(task.since ?? 0) < day)
+    .sort((a, b) => new Date(b.since) - new Date(a.since));
+  return recent.length > 0 && panel('Restarts', items(recent, (task) => [
+    h('a', { href: to('tasks', task.id) }, app.cluster.nameOf(task)), h('span', { class: 'muted' }, 'restarted ', when(task.since)),
+  ]));
 }
 
 const owners = { root: () => 'root of the cluster', node: () => 'nodes', client: (name) => `client ${name}`, host: (name) => name };

@@ -26,6 +26,7 @@ export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
       sort: (task) => app.cluster.nameOf(task),
       cell: (task) => [
         h('a', { href: to('tasks', task.id) }, app.cluster.nameOf(task)), task.others > 0 && ` and ${count(task.others, 'other task')}`,
+        task.isCanary && h('span', { class: 'muted' }, ' (canary)'),
       ],
     },
     {
