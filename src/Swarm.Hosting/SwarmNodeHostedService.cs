@@ -32,7 +32,11 @@ internal sealed class SwarmNodeHostedService(
 
         // The web server stops first, and can need all the time that the platform gives to the host.
         lifetime.ApplicationStopping.Register(node.BeginHandover);
-        node.OnPromoted = () => node.Observe(RunUntilStopAsync(declarer.DeclareInBackgroundAsync));
+        node.OnPromoted = () =>
+        {
+            node.Observe(RunUntilStopAsync(declarer.DeclareInBackgroundAsync));
+            node.Observe(RunUntilStopAsync(declarer.FollowRollbacksAsync));
+        };
         _start = StartUnlessStoppedAsync(cancellationToken);
         bool hasWebServer = services.GetService<IServiceProviderIsService>()?.IsService(typeof(IServer)) == true;
         return hasWebServer ? Task.WhenAny(_start, node.NeedsOthers).Unwrap() : _start;

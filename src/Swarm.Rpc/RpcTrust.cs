@@ -26,10 +26,13 @@ public sealed class RpcTrust
     public NodeCredentialsSource? Credentials { get; }
 
     /// <summary>Gets the root certificates that are trusted now. Null if any server is accepted.</summary>
-    public ByteString? RootPem => FixedRootPem ?? Current?.RootPem;
+    public ByteString? RootPem => FixedRootPem ?? Pending?.Pem ?? Current?.RootPem;
 
     /// <summary>Gets whether the server's certificate is validated.</summary>
-    internal bool IsVerified => FixedRootPem is not null || Credentials is not null || _client is not null;
+    internal bool IsVerified => FixedRootPem is not null || Credentials is not null || _client is not null || Pending is not null;
+
+    /// <summary>Gets the root that a joining node learns after its handshake. Null for all other kinds of trust.</summary>
+    internal PendingRoot? Pending { get; private init; }
 
     /// <summary>Gets the credentials that new connections use now. Null if this side has no certificate.</summary>
     internal IPeerCredentials? Current => _client ?? (IPeerCredentials?)Credentials?.Current;
@@ -45,6 +48,9 @@ public sealed class RpcTrust
     /// <param name="rootPem">The root certificate.</param>
     /// <returns>The trust.</returns>
     public static RpcTrust RootOnly(ByteString rootPem) => new(rootPem, null);
+
+    /// <summary>Creates a trust for a joining node that does not have the root yet. It sends no certificate.</summary>
+    internal static RpcTrust Later(PendingRoot root) => new(null, null) { Pending = root };
 
     /// <summary>Creates a trust for a client, which is not a node. It uses mutual TLS.</summary>
     /// <param name="credentials">The certificate, the key and the root certificate of the client.</param>

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 
 namespace Swarm.Client.Internal;
 
@@ -43,7 +44,7 @@ public static class TaskWork
     {
         try
         {
-            return payload?.TryUnpack(out T message) == true ? message : null;
+            return payload?.TryRead(out T? message) == true ? message : null;
         }
         catch (InvalidProtocolBufferException)
         {

@@ -2,6 +2,7 @@
 using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
@@ -21,7 +22,7 @@ public static class HostRecords
     {
         try
         {
-            return resource is { Kind: Kind, Payload: { } payload } && payload.TryUnpack(out HostStatus status) ? status : null;
+            return resource is { Kind: Kind, Payload: { } payload } && payload.TryRead(out HostStatus? status) ? status : null;
         }
         catch (InvalidProtocolBufferException)
         {

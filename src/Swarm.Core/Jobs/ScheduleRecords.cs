@@ -4,6 +4,7 @@ using System.Globalization;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
@@ -62,7 +63,7 @@ public static class ScheduleRecords
     {
         try
         {
-            return resource?.Payload is { } payload && payload.TryUnpack(out ScheduleStatus status) ? status : new ScheduleStatus();
+            return resource?.Payload is { } payload && payload.TryRead(out ScheduleStatus? status) ? status : new ScheduleStatus();
         }
         catch (InvalidProtocolBufferException)
         {

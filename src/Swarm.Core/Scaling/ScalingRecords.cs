@@ -2,6 +2,7 @@
 using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
@@ -32,7 +33,7 @@ public static class ScalingRecords
     {
         try
         {
-            return resource?.Payload is { } payload && payload.TryUnpack(out ScalingStatus status) ? status : new ScalingStatus();
+            return resource?.Payload is { } payload && payload.TryRead(out ScalingStatus? status) ? status : new ScalingStatus();
         }
         catch (InvalidProtocolBufferException)
         {

@@ -2,6 +2,7 @@
 using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
@@ -46,7 +47,7 @@ public static class ChangeRecords
     {
         try
         {
-            return resource.Payload is { } payload && payload.TryUnpack(out ChangeRecord change) ? change : null;
+            return resource.Payload is { } payload && payload.TryRead(out ChangeRecord? change) ? change : null;
         }
         catch (InvalidProtocolBufferException)
         {

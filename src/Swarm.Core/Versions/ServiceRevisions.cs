@@ -3,6 +3,7 @@ using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
@@ -40,7 +41,7 @@ public static class ServiceRevisions
     {
         try
         {
-            return resource.Payload is { } payload && payload.TryUnpack(out ServiceRevision revision) && revision.Number > 0
+            return resource.Payload is { } payload && payload.TryRead(out ServiceRevision? revision) && revision.Number > 0
                 ? revision
                 : null;
         }

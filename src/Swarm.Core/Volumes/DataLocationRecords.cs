@@ -6,6 +6,7 @@ using System.Text;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
@@ -55,7 +56,7 @@ public static class DataLocationRecords
     {
         try
         {
-            return resource is { Kind: Kind, Payload: { } payload } && payload.TryUnpack(out DataLocation location) ? location : null;
+            return resource is { Kind: Kind, Payload: { } payload } && payload.TryRead(out DataLocation? location) ? location : null;
         }
         catch (InvalidProtocolBufferException)
         {

@@ -98,6 +98,7 @@ internal sealed partial class ClaimRunner
         };
         if (!_lease.IsHeld)
         {
+            request.IsFirst = _lease.IsFirst;
             request.MinFencingToken = MinFencingToken;
             request.Create = new HostLease
             {

@@ -8,7 +8,7 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Connects the application with the manager in the same process. The caller receives a copy of each response object.
+/// Connects the application and the agent with the manager in the same process. The caller receives a copy of each response object.
 /// Requests are serialized, except <see cref="DirectRequests"/>. Permissions, limits, deadlines and errors work as on every
 /// in-memory network.
 /// </summary>
@@ -16,6 +16,7 @@ internal sealed class LocalControl : IAsyncDisposable
 {
     private const string Address = "unix:///in-process";
     private readonly IAsyncDisposable _listener;
+    private readonly IRpcConnector _connector;
     private readonly IRpcConnection _connection;
 
     public LocalControl(SwarmManager manager, NodeCredentialsSource credentials, IMailboxFactory mailboxes)
@@ -29,10 +30,14 @@ internal sealed class LocalControl : IAsyncDisposable
             mailboxes.Create("in-process/control"),
             new InMemoryListenOptions { IsLocal = true }
         );
-        _connection = host.CreateConnector(RpcTrust.Unverified).Connect(Address, SwarmRoleNames.Manager);
+        _connector = host.CreateConnector(RpcTrust.Unverified);
+        _connection = Connect();
     }
 
     public CallInvoker Invoker => _connection.Invoker;
+
+    /// <summary>Opens a further connection, which has its own limit of open calls. Thread-safe.</summary>
+    public IRpcConnection Connect() => _connector.Connect(Address, SwarmRoleNames.Manager);
 
     public async ValueTask DisposeAsync()
     {

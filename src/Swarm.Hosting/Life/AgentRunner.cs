@@ -84,7 +84,7 @@ internal sealed class AgentRunner(
             CreateOptions(isManager),
             context.Dependencies.Executors,
             context.Dependencies.Tasks,
-            new OwnAddressConnector(context.CreateConnector(), address),
+            new AgentConnector(new OwnAddressConnector(context.CreateConnector(), address), address, managerPart),
             picker,
             context.Dependencies.Mailboxes,
             random.Fork(),
@@ -284,5 +284,14 @@ internal sealed class AgentRunner(
         PlacementPluginReport.AddTo(options.EngineLabels, context.Dependencies.Manager.PlacementPlugins);
 
         return options;
+    }
+
+    private sealed class AgentConnector(IRpcConnector network, ManagerAddress own, ManagerRunner managerPart) : IRpcConnector
+    {
+        public IRpcConnection Connect(string address, string serverName)
+        {
+            IRpcConnection? inProcess = own.IsOwn(address) ? managerPart.ConnectInProcess() : null;
+            return inProcess ?? network.Connect(address, serverName);
+        }
     }
 }

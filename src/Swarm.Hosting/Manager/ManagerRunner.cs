@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api;
@@ -72,6 +73,9 @@ internal sealed class ManagerRunner(
         && managers.Others.Count > 0;
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
+
+    /// <summary>Connects to the manager part without a network and without TLS. Null if it is not running. Thread-safe.</summary>
+    public IRpcConnection? ConnectInProcess() => _running?.Local.Connect();
 
     /// <summary>Starts the manager part, and waits until it has the cluster state.</summary>
     /// <param name="bootstrap">The data of the cluster if this node created it. Null on other managers.</param>
@@ -229,6 +233,13 @@ internal sealed class ManagerRunner(
         {
             RemoteAddress = address.Listen,
             RemoteAddressSetting = RemoteAddressSetting,
+
+            // Usually, nobody ever connects to an application that is alone on its machine.
+            StartsOnDemand =
+                context.Peers is null
+                && manager.Consensus.Members.All.Count == 1
+                && IPAddress.IsLoopback(RpcAddress.ParseListen(address.Listen).Address),
+            StartFailed = error => context.Mailbox.Observe(Task.FromException(error)),
             RemoteServices = context.Peers is { } peers
                 ? [.. manager.RemoteServices, peers.Serve(manager, () => IsDemoted)]
                 : manager.RemoteServices,

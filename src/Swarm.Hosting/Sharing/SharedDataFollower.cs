@@ -74,15 +74,14 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
         return _node.Status.Phase == SwarmNodePhase.Running ? StartedAsync(cancellationToken) : Task.CompletedTask;
     }
 
-    public Task StartedAsync(CancellationToken cancellationToken) =>
-        _startWait ??= WaitUntilAsync(() => Loaded.IsCompleted, cancellationToken);
+    public Task StartedAsync(CancellationToken cancellationToken) => _startWait ??= WaitForAsync(Loaded, cancellationToken);
 
     public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StopAsync(CancellationToken cancellationToken)
     {
         _mailbox.Post(() => _stop.Cancel());
-        return WaitUntilAsync(() => _following.IsCompleted, cancellationToken);
+        return WaitForAsync(_following, cancellationToken);
     }
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -144,6 +143,20 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
             return Task.CompletedTask;
         });
         return result!;
+    }
+
+    // Waits at most for Patience, and does not throw.
+    private async Task WaitForAsync(Task task, CancellationToken cancellationToken)
+    {
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using ITimer timer = Time.CreateTimer(_ => ended.TrySetResult(), null, Patience, Timeout.InfiniteTimeSpan);
+        using CancellationTokenRegistration cancellation = cancellationToken.Register(() => ended.TrySetResult());
+        _mailbox.Post(async () =>
+        {
+            await task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            ended.TrySetResult();
+        });
+        await ended.Task;
     }
 
     private async Task FollowAsync()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
 using Swarm.Api;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -157,7 +158,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
 
         foreach (Resource resource in leader.Writer.Committed.ResourcesByKind(ClaimIds.WorkResourceKind))
         {
-            if (resource.Payload is { } payload && payload.TryUnpack(out WorkStatus work) && !work.IsRemoved)
+            if (resource.Payload is { } payload && payload.TryRead(out WorkStatus? work) && !work.IsRemoved)
             {
                 yield return Measure(work.Work, "waiting", work.Waiting);
                 yield return Measure(work.Work, "running", work.Running);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -84,7 +85,7 @@ internal static class ClusterProblems
 
     private static IEnumerable<ClusterProblem> OfWork(Resource resource)
     {
-        if (resource.Payload is { } payload && payload.TryUnpack(out WorkStatus work) && work.Schedule is { Problem.Length: > 0 })
+        if (resource.Payload is { } payload && payload.TryRead(out WorkStatus? work) && work.Schedule is { Problem.Length: > 0 })
         {
             yield return new ClusterProblem("schedule", "", ClaimIds.GetName(work.Work));
         }

@@ -5,6 +5,8 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Manager;
+using Swarm.Store;
 using GoDuration = Swarm.Core.GoDuration;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 
@@ -28,6 +30,7 @@ internal sealed class ServiceDeclarer(
     private static readonly TimeSpan FoundersInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RollbackInterval = TimeSpan.FromSeconds(2);
 
+    private SwarmManager? _followed;
     private ApplicationStart _start = new(time.GetUtcNow(), IsNow: true, environment?.IsDevelopment() == true);
 
     /// <summary>Reports that the start of the program is over. From now on, it wins only against programs that started earlier.</summary>
@@ -129,23 +132,44 @@ internal sealed class ServiceDeclarer(
 
     /// <summary>
     /// While an ephemeral node leads, gives its own version to each service for whose version no host has the code. This happens after a
-    /// rollback of the platform. Ephemeral hosts do not return.
+    /// rollback of the platform. Ephemeral hosts do not return. Call it after each start of the manager part: it ends with this part.
     /// </summary>
     /// <exception cref="OperationCanceledException">The host stops.</exception>
     public async Task FollowRollbacksAsync(SwarmNode node, CancellationToken cancellationToken)
     {
-        while (node.IsEphemeral && declarations.Any())
+        if (
+            !node.IsEphemeral
+            || !declarations.Any()
+            || node.Manager is not { } manager
+            || Interlocked.Exchange(ref _followed, manager) == manager
+        )
         {
+            return;
+        }
+
+        // Each new leader commits an entry, so the feed also reports an election.
+        using FeedReader feed = manager.Writer.Feed.Subscribe(capacity: 1);
+        bool hasWorked = false;
+        while (hasWorked || await feed.WaitAsync(cancellationToken))
+        {
+            // A rollout has many changes. And a write that has failed needs another attempt.
             await Task.Delay(RollbackInterval, time, cancellationToken);
+            while (feed.TryRead(out _))
+            {
+                // Only the newest state matters.
+            }
+
+            hasWorked = false;
             foreach (ServiceDeclaration declaration in declarations)
             {
                 if (
-                    node.Manager?.Writer is { IsLeading: true, Committed: { } state }
+                    manager.Writer is { IsLeading: true, Committed: { } state }
                     && state.GetByName<Service>(declaration.Name) is { } stored
                     && declaration.GetStatus(stored.Spec) is DeclarationStatus.Outdated or DeclarationStatus.Newer
                     && !state.All<Node>().Any(other => declaration.MayHaveCodeOf(other, stored.Spec))
                 )
                 {
+                    hasWorked = true;
                     await TakeOverAsync(node.Client.Services, declaration, stored, cancellationToken);
                 }
             }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf.WellKnownTypes;
 using Microsoft.Extensions.Logging;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -41,7 +41,7 @@ internal sealed class ClaimFeature : ManagerFeature
         claim.State = State.Waiting;
         claim.LeaseId = "";
         claim.Stop = Stop.None;
-        return resource.WithPayload(Any.Pack(claim));
+        return resource.WithPayload(Payloads.Pack(claim));
     }
 
     public override void AddTo(FeatureContext manager)

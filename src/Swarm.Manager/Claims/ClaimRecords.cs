@@ -5,6 +5,7 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Store;
@@ -93,7 +94,7 @@ internal static class ClaimRecords
             Id = id,
             Annotations = new Annotations { Name = GetName(id) },
             Kind = kind,
-            Payload = Any.Pack(payload),
+            Payload = Payloads.Pack(payload),
         };
         tx.Create(created);
         return created;

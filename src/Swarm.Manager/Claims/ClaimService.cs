@@ -45,7 +45,7 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
     public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
     public override Task<RenewLeaseResponse> Renew(RenewLeaseRequest request, ServerCallContext context) =>
-        _leases.RenewAsync(request, context.GetCaller().NodeId, context.CancellationToken);
+        _leases.RenewAsync(request, context.GetCaller(), context.CancellationToken);
 
     public override Task Follow(FollowClaimsRequest request, IServerStreamWriter<ClaimChanges> responseStream, ServerCallContext context)
     {

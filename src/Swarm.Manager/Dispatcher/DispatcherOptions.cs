@@ -48,9 +48,10 @@ public sealed class DispatcherOptions
     public int AssignmentBatchChanges { get; set; } = 100;
 
     /// <summary>
-    /// How many assignment messages this manager sends in each second, to all its nodes together. 50 changes count as one more message. After
-    /// a quiet time, the messages of two seconds are sent at once. The changes of waiting nodes are combined, so a large deployment needs
-    /// fewer messages, and delays heartbeats less. The default was measured with two CPUs. Minimum: 1. Default: 1,000.
+    /// How many assignment messages this manager sends in each second while it is overloaded, to all its nodes together. Otherwise the rate
+    /// grows up to 16 times this number. 50 changes count as one more message. After a quiet time, the messages of two seconds are sent at once.
+    /// The changes of waiting nodes are combined, so a large deployment needs fewer messages, and delays heartbeats less. The default was
+    /// measured with two CPUs. Minimum: 1. Default: 1,000.
     /// </summary>
     public int AssignmentMessagesPerSecond { get; set; } = 1_000;
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
-using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -53,7 +53,7 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
                 status.IsRenewalRequested = true;
                 status.Failure = null;
                 status.NextAttemptAt = tx.Now;
-                tx.Update(stored!.WithPayload(Any.Pack(status)));
+                tx.Update(stored!.WithPayload(Payloads.Pack(status)));
                 return _ => status;
             },
             context.CancellationToken

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
-using Google.Protobuf.WellKnownTypes;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -75,7 +75,7 @@ internal sealed class HostKeeper(
         {
             if (stored.Kind == HostRecords.Kind)
             {
-                tx.Update(stored.WithPayload(Any.Pack(status)));
+                tx.Update(stored.WithPayload(Payloads.Pack(status)));
                 return;
             }
 
@@ -90,7 +90,7 @@ internal sealed class HostKeeper(
                 Id = tx.Ids.NewId(),
                 Annotations = new Annotations { Name = name },
                 Kind = HostRecords.Kind,
-                Payload = Any.Pack(status),
+                Payload = Payloads.Pack(status),
             }
         );
     }

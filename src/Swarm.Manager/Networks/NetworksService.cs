@@ -121,7 +121,7 @@ internal static class NetworkMethods
 {
     public static readonly Method<FollowNetworksRequest, EncodedNetworkChanges> Follow = new(
         MethodType.DuplexStreaming,
-        Api.Ext.Networks.Descriptor.FullName,
+        "swarm.ext.v1.Networks",
         "Follow",
         Marshal(FollowNetworksRequest.Parser),
         Marshal(EncodedNetworkChanges.Parser)

@@ -118,7 +118,8 @@ internal static class RestartSupervisor
             && !EndedByItself(before)
             && head.Get<Node>(before.NodeId) is { } node
             && (node.IsDrainedOrLeaving() || node.HasEndedWith(before) || NodeReturn.HasContinued(before));
-        return leaves || updated || delay < TimeSpan.Zero ? TimeSpan.Zero : delay;
+        bool endedWithHost = before?.Status?.Err == StatusMarkers.TaskEndedWithNode;
+        return leaves || endedWithHost || updated || delay < TimeSpan.Zero ? TimeSpan.Zero : delay;
     }
 
     private static bool StopsOnSameNode(ClusterTask waiting, SlotTasks slot, IStoreReader head) =>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Store;
@@ -66,7 +66,7 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
         string name = ScalingRecords.GetName(stored.Id);
         if (tx.GetByName<Resource>(name) is { } resource)
         {
-            tx.Update(resource.WithPayload(Any.Pack(status)));
+            tx.Update(resource.WithPayload(Payloads.Pack(status)));
             return true;
         }
 
@@ -77,7 +77,7 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
                 Id = tx.Ids.NewId(),
                 Annotations = new Annotations { Name = name },
                 Kind = ScalingRecords.Kind,
-                Payload = Any.Pack(status),
+                Payload = Payloads.Pack(status),
             }
         );
         return true;

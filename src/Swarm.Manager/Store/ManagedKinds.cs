@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Store;
 using Extension = Swarm.Api.Objects.Extension;
@@ -36,7 +36,7 @@ internal static class ManagedKinds
     {
         try
         {
-            return resource?.Payload?.TryUnpack(out T payload) == true ? payload : null;
+            return resource?.Payload?.TryRead(out T? payload) == true ? payload : null;
         }
         catch (InvalidProtocolBufferException)
         {
@@ -49,7 +49,7 @@ internal static class ManagedKinds
     {
         if (tx.GetByName<Resource>(name) is { } stored)
         {
-            tx.Update(stored.WithPayload(Any.Pack(payload)));
+            tx.Update(stored.WithPayload(Payloads.Pack(payload)));
             return;
         }
 
@@ -60,7 +60,7 @@ internal static class ManagedKinds
                 Id = id ?? tx.Ids.NewId(),
                 Annotations = new Annotations { Name = name },
                 Kind = kind,
-                Payload = Any.Pack(payload),
+                Payload = Payloads.Pack(payload),
             }
         );
     }

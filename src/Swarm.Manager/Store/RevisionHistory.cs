@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Store;
@@ -96,7 +96,7 @@ internal static class RevisionHistory
             )
             {
                 revision.Author = author;
-                tx.Update(stored.WithPayload(Any.Pack(revision)));
+                tx.Update(stored.WithPayload(Payloads.Pack(revision)));
             }
         }
     }
@@ -128,7 +128,7 @@ internal static class RevisionHistory
                 Id = tx.Ids.NewId(),
                 Annotations = new Annotations { Name = name },
                 Kind = ServiceRevisions.Kind,
-                Payload = Any.Pack(revision),
+                Payload = Payloads.Pack(revision),
             }
         );
     }

@@ -85,6 +85,9 @@ public sealed class RawNode
     /// </summary>
     public bool SnapshotRequired => _machine.SnapshotRequired && Role == RaftRole.Leader;
 
+    /// <summary>Gets whether this member leads a group without other members. Then a tick changes nothing.</summary>
+    internal bool LeadsAlone => Role == RaftRole.Leader && _machine.Tracker.Members is [var only] && only.Id == _machine.Id;
+
     private bool HasCommitted => _machine.Log.Applying == _machine.Log.Applied && _machine.Log.HasUnapplied;
 
     private bool HasSnapshot => _machine.Log.Pending is not null && !_machine.Log.IsPendingTaken;

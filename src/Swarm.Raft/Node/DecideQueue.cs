@@ -26,6 +26,7 @@ internal sealed class DecideQueue
     private ulong _lastLeadingTerm;
     private int _ticksSinceLeading = int.MaxValue;
     private bool _campaignRequested;
+    private bool _isTicking = true;
 
     internal DecideQueue(RaftNode node, RawNode core)
     {
@@ -68,7 +69,7 @@ internal sealed class DecideQueue
         {
             TickInterval = interval;
             _tickFrom = _time.GetTimestamp();
-            _timer!.Change(interval, interval);
+            SetTimer();
         }
     }
 
@@ -175,6 +176,18 @@ internal sealed class DecideQueue
         }
 
         _node.Snapshots.TakeIfFollowerNeedsOne();
+        bool needsTicks = !_core.LeadsAlone || _reads.HasWaiting() || _ticksSinceLeading < 2 * _options.ElectionTicks;
+        if (needsTicks != _isTicking)
+        {
+            _isTicking = needsTicks;
+            SetTimer();
+        }
+    }
+
+    private void SetTimer()
+    {
+        TimeSpan interval = _isTicking ? TickInterval : Timeout.InfiniteTimeSpan;
+        _timer!.Change(interval, interval);
     }
 
     private void Step(in RaftMessage message)

@@ -388,14 +388,15 @@ internal sealed class InMemoryLink
 
     private SwarmException? ValidateServer(ByteString? certificate, RpcTrust trust, string address, string serverName)
     {
-        if (!trust.IsVerified)
-        {
-            return null;
-        }
+        bool isPostponed = trust.Pending?.TryPostpone(root => FindProblem(certificate, root, address, serverName) is null) == true;
+        return isPostponed || !trust.IsVerified ? null : FindProblem(certificate, trust.RootPem, address, serverName);
+    }
 
+    private SwarmException? FindProblem(ByteString? certificate, ByteString? root, string address, string serverName)
+    {
         try
         {
-            if (certificate is null || trust.RootPem is not { } root)
+            if (certificate is null || root is null)
             {
                 throw new SwarmException(SwarmErrorCode.Unauthenticated, "the server or this node has no certificate");
             }

@@ -216,7 +216,7 @@ public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvi
     {
         string? problem = TlsMaterial.Validate(
             certificate,
-            chain,
+            TlsMaterial.GetSent(chain),
             TlsMaterial.OpenRoots(rootPem),
             CertificatePurpose.Server,
             _time.GetUtcNow()

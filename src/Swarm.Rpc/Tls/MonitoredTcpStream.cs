@@ -21,6 +21,9 @@ public sealed class MonitoredTcpStream : NetworkStream
 
     private readonly UnreachablePeerDetector _detector;
     private readonly ITimer? _timer;
+    private readonly TimeSpan _interval;
+    private bool _isWatching;
+    private bool _hasWritten;
 
     /// <summary>Creates a stream that owns a connected socket.</summary>
     public MonitoredTcpStream(Socket socket, TimeSpan timeout)
@@ -35,13 +38,43 @@ public sealed class MonitoredTcpStream : NetworkStream
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
         if (OperatingSystem.IsLinux())
         {
-            TimeSpan interval = timeout / 5;
-            _timer = TimeProvider.System.CreateTimer(static s => ((MonitoredTcpStream)s!).Check(), this, interval, interval);
+            _interval = timeout / 5;
+            _timer = TimeProvider.System.CreateTimer(
+                static s => ((MonitoredTcpStream)s!).Check(),
+                this,
+                Timeout.InfiniteTimeSpan,
+                Timeout.InfiniteTimeSpan
+            );
         }
         else
         {
             Connections.LimitRetransmissions(socket, timeout);
         }
+    }
+
+    /// <inheritdoc/>
+    public override void Write(ReadOnlySpan<byte> buffer)
+    {
+        Watch();
+        base.Write(buffer);
+    }
+
+    /// <inheritdoc/>
+    public override void Write(byte[] buffer, int offset, int count)
+    {
+        Watch();
+        base.Write(buffer, offset, count);
+    }
+
+    /// <inheritdoc/>
+    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+
+    /// <inheritdoc/>
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        Watch();
+        return base.WriteAsync(buffer, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -51,13 +84,28 @@ public sealed class MonitoredTcpStream : NetworkStream
         base.Dispose(disposing);
     }
 
+    // The timer runs only while the other machine has something to acknowledge. The kernel itself checks an idle connection.
+    private void Watch()
+    {
+        lock (_detector)
+        {
+            _hasWritten = true;
+            if (!_isWatching)
+            {
+                _isWatching = true;
+                _timer?.Change(_interval, _interval);
+            }
+        }
+    }
+
     private void Check()
     {
-        // The offsets belong to struct tcp_info of Linux: tcpi_retransmits, tcpi_probes, tcpi_last_data_sent and tcpi_last_ack_recv.
-        Span<byte> info = stackalloc byte[60];
+        // The offsets belong to struct tcp_info of Linux: tcpi_retransmits, tcpi_probes, tcpi_last_data_sent, tcpi_last_ack_recv,
+        // tcpi_unacked and tcpi_notsent_bytes. Kernels before 4.6 do not have the last one.
+        Span<byte> info = stackalloc byte[148];
         try
         {
-            if (Socket.GetRawSocketOption(TcpLevel, TcpInfo, info) < info.Length)
+            if (Socket.GetRawSocketOption(TcpLevel, TcpInfo, info) < 60)
             {
                 return;
             }
@@ -75,8 +123,16 @@ public sealed class MonitoredTcpStream : NetworkStream
             TimeSpan.FromMilliseconds(BitConverter.ToUInt32(info[44..])),
             TimeSpan.FromMilliseconds(BitConverter.ToUInt32(info[56..]))
         );
+        bool hasPendingData = BitConverter.ToUInt32(info[24..]) > 0 || BitConverter.ToUInt32(info[144..]) > 0;
         lock (_detector)
         {
+            if (!hasPendingData && !_hasWritten)
+            {
+                _isWatching = false;
+                _timer!.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            }
+
+            _hasWritten = false;
             if (!_detector.Step(state, TimeSpan.FromMilliseconds(Environment.TickCount64)))
             {
                 return;

@@ -4,6 +4,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Google.Protobuf;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
 
@@ -186,14 +187,31 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
             return null;
         }
 
-        if (trust.RootPem is not { } root)
+        IReadOnlyList<X509Certificate2> sent = TlsMaterial.GetSent(chain);
+        if (trust.Pending is { } pending && certificate is X509Certificate2 leaf)
         {
-            return $"this {trust.Side} has no root certificate yet";
+            // The TLS library disposes its certificates after the handshake.
+            byte[][] encoded = [leaf.RawData, .. sent.Select(static c => c.RawData)];
+            if (pending.TryPostpone(later => IsTrusted(encoded, later)))
+            {
+                return null;
+            }
         }
 
+        return trust.RootPem is { } root ? FindProblem(certificate, sent, root) : $"this {trust.Side} has no root certificate yet";
+    }
+
+    private bool IsTrusted(byte[][] encoded, ByteString root)
+    {
+        X509Certificate2[] certificates = [.. encoded.Select(X509CertificateLoader.LoadCertificate)];
+        return FindProblem(certificates[0], certificates[1..], root) is null;
+    }
+
+    private string? FindProblem(X509Certificate? certificate, IReadOnlyList<X509Certificate2> sent, ByteString root)
+    {
         string? problem = TlsMaterial.Validate(
             certificate,
-            chain,
+            sent,
             TlsMaterial.OpenRoots(root),
             CertificatePurpose.Server,
             options.Time.GetUtcNow()

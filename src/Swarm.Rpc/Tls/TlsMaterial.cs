@@ -76,11 +76,14 @@ public sealed class TlsMaterial
             DisableCertificateDownloads = true,
         };
 
+    /// <summary>Gets the intermediate certificates that a peer has sent in its handshake.</summary>
+    public static IReadOnlyList<X509Certificate2> GetSent(X509Chain? chain) => chain is null ? [] : [.. chain.ChainPolicy.ExtraStore];
+
     /// <summary>Validates the certificate of a peer.</summary>
     /// <returns>The reason why the certificate is not trusted. Null if it is trusted.</returns>
     public static string? Validate(
         X509Certificate? certificate,
-        X509Chain? chain,
+        IReadOnlyList<X509Certificate2> sent,
         IReadOnlyList<X509Certificate2> roots,
         CertificatePurpose purpose,
         DateTimeOffset now
@@ -91,7 +94,6 @@ public sealed class TlsMaterial
             return "it sent no certificate";
         }
 
-        IReadOnlyList<X509Certificate2> sent = chain is null ? [] : [.. chain.ChainPolicy.ExtraStore];
         return CertificatePathValidator.FindProblem(leaf, sent, roots, purpose, now);
     }
 

@@ -4,6 +4,7 @@ using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime.Internal;
@@ -46,8 +47,7 @@ public sealed class InProcessExecutor : ExecutorBase
     /// <summary>Creates the value for <see cref="TaskSpec.Generic"/>.</summary>
     /// <param name="spec">The work to run.</param>
     /// <returns>A new specification of kind <c>inproc</c>.</returns>
-    public static GenericRuntimeSpec Pack(InProcessSpec spec) =>
-        new() { Kind = RuntimePlugins.InProcess, Payload = Google.Protobuf.WellKnownTypes.Any.Pack(spec) };
+    public static GenericRuntimeSpec Pack(InProcessSpec spec) => new() { Kind = RuntimePlugins.InProcess, Payload = Payloads.Pack(spec) };
 
     /// <summary>
     /// Registers work under a name. Task specifications use this name. Register all work before the node joins the cluster, because a task

@@ -2,6 +2,7 @@
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 
 namespace Swarm.Runtime;
@@ -50,7 +51,7 @@ internal static class InProcessPayload
     }
 
     private static InProcessSpec? Unpack(ClusterTask task) =>
-        task.Spec.Generic.Payload?.TryUnpack(out InProcessSpec spec) == true ? spec : null;
+        task.Spec.Generic.Payload?.TryRead(out InProcessSpec? spec) == true ? spec : null;
 
     // Checks the fields, because a duration outside its valid range cannot be converted.
     private static bool IsValidGracePeriod(Duration? grace) =>

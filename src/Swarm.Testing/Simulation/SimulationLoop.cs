@@ -48,6 +48,9 @@ public sealed class SimulationLoop
     /// <summary>Gets the sum of all times that <see cref="Skip"/> has left out.</summary>
     internal TimeSpan Skipped { get; private set; }
 
+    /// <summary>Gets the number of timers that have fired.</summary>
+    internal long FiredTimers { get; private set; }
+
     /// <summary>Gets the number of timers that are set.</summary>
     internal int PendingTimers => _timers.UnorderedItems.Count(static t => t.Element.IsDue(t.Priority.Due));
 
@@ -209,6 +212,7 @@ public sealed class SimulationLoop
 
         Now = key.Due > Now ? key.Due : Now;
         Steps++;
+        FiredTimers++;
         Trace.Add(Now, -1 - timer.Host.Id);
         SynchronizationContext? before = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(timer.Host.TimerContext);

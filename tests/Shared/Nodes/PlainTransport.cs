@@ -58,7 +58,7 @@ internal sealed class PlainTransport(ILoggerFactory loggers, IPEndPoint? control
         {
             var errors = new ErrorMappingInterceptor(loggers.CreateLogger<PlainTransport>());
             ServerServiceDefinition[] guarded = [.. services.Select(s => s.With(errors, new AuthorizationInterceptor(authorizer, caller)))];
-            WebApplication server = KestrelListener.Build(options, guarded, address, static _ => { }, bind: null, gate: null, loggers);
+            WebApplication server = KestrelListener.Build(options, guarded, address, static _ => { }, static _ => { }, gate: null, loggers);
             servers.Add(server);
             return server.StartAsync(cancellationToken);
         }

@@ -54,8 +54,10 @@ public sealed class DispatcherAssignmentTests
         Assert.Equal(sent + 1, Messages.Count);
     }
 
-    [Fact]
-    public void ManyNodes_GetTasksAllTheTime_TheirMessagesAreLimitedAndCombined()
+    [Theory]
+    [InlineData(true, 50, 61)]
+    [InlineData(false, 70, 200)]
+    public void ManyNodes_GetTasksAllTheTime_TheLimitOfMessagesFollowsTheLoad(bool areTimersLate, int min, int max)
     {
         var h = new DispatcherHarness(new DispatcherOptions { AssignmentMessagesPerSecond = 10 });
         string[] nodes = [.. Enumerable.Range(0, 40).Select(i => h.State.Put(TestObjects.Node($"n{i}")).Id)];
@@ -68,10 +70,11 @@ public sealed class DispatcherAssignmentTests
         {
             Array.ForEach(nodes, node => h.State.Put(TestObjects.Task($"{node}-{round}", node)));
             h.Commit();
-            h.Advance(TimeSpan.FromMilliseconds(200));
+            Action<TimeSpan> wait = areTimersLate ? h.Pause : h.Advance;
+            wait(TimeSpan.FromMilliseconds(200));
         }
 
-        Assert.InRange(h.Assignments.Count, 50, 61);
+        Assert.InRange(h.Assignments.Count, min, max);
         h.Advance(TimeSpan.FromSeconds(8));
         Assert.Equal(
             streams.Select(stream => stream == streams[^1] ? 0 : 20),

@@ -75,7 +75,7 @@ public sealed class TlsMaterialTests
             now
         );
         using X509Certificate2 leaf = PemCertificates.Read(node.Pair.CertificatePem)[0];
-        string? Validate(ByteString root) => TlsMaterial.Validate(leaf, chain: null, TlsMaterial.OpenRoots(root), purpose, now);
+        string? Validate(ByteString root) => TlsMaterial.Validate(leaf, sent: [], TlsMaterial.OpenRoots(root), purpose, now);
 
         Assert.All(roots, root => Assert.Null(Validate(root.CertificatePem)));
         Assert.Equal("the certificate is not signed by a trusted root", Validate(_ca.CertificatePem));
@@ -100,7 +100,7 @@ public sealed class TlsMaterialTests
         DateTimeOffset now = DateTimeOffset.UtcNow;
         using X509Certificate2 stranger = request.CreateSelfSigned(now.AddHours(-1), now.AddHours(1));
 
-        Assert.StartsWith(expected, TlsMaterial.Validate(stranger, null, [root], CertificatePurpose.Client, now), StringComparison.Ordinal);
+        Assert.StartsWith(expected, TlsMaterial.Validate(stranger, [], [root], CertificatePurpose.Client, now), StringComparison.Ordinal);
     }
 
     private NodeCredentials Issue(string id, NodeRole role) =>

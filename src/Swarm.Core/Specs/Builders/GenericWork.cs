@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Api.Internal;
 
 namespace Swarm.Core;
 
@@ -18,10 +18,10 @@ internal static class GenericWork
     {
         GenericRuntimeSpec work = task.Generic ??= new GenericRuntimeSpec();
         bool isSameKind = string.Equals(work.Kind, kind, StringComparison.OrdinalIgnoreCase);
-        T payload = isSameKind && work.Payload is { } packed && packed.TryUnpack(out T existing) ? existing : new T();
+        T payload = isSameKind && work.Payload is { } packed && packed.TryRead(out T? existing) ? existing : new T();
         work.Kind = kind;
         change(payload);
-        work.Payload = Any.Pack(payload);
+        work.Payload = Payloads.Pack(payload);
     }
 
     /// <summary>Gives a generic task access to a secret or config.</summary>

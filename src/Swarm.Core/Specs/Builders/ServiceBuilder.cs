@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Core.Internal;
 
 namespace Swarm.Core;
@@ -215,7 +216,7 @@ public sealed partial class ServiceBuilder
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(payload);
-        TaskSpec.Generic = new GenericRuntimeSpec { Kind = name, Payload = Any.Pack(payload) };
+        TaskSpec.Generic = new GenericRuntimeSpec { Kind = name, Payload = Payloads.Pack(payload) };
         return this;
     }
 

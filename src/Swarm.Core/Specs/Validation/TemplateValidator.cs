@@ -3,6 +3,7 @@ using System.Text;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 
 namespace Swarm.Core;
@@ -126,7 +127,7 @@ internal static class TemplateValidator
     private static ProcessSpec? Process(TaskSpec task) =>
         task.Generic is { Payload: { } payload } generic
         && string.Equals(generic.Kind, RuntimeNames.Process, StringComparison.OrdinalIgnoreCase)
-        && payload.TryUnpack(out ProcessSpec process)
+        && payload.TryRead(out ProcessSpec? process)
             ? process
             : null;
 

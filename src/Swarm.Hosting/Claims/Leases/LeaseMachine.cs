@@ -25,8 +25,11 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
 
     public bool IsHeld => _validUntil is not null;
 
+    /// <summary>Gets whether this host has never lost a lease.</summary>
+    public bool IsFirst => _number == 0;
+
     /// <summary>Gets whether this host has requested its first lease, and has no response. The leader may already have given work to it.</summary>
-    public bool IsRequested => (_call is not null || Failures > 0) && !IsHeld && _number == 0;
+    public bool IsRequested => (_call is not null || Failures > 0) && !IsHeld && IsFirst;
 
     /// <summary>Gets the number of failed requests in a row.</summary>
     public int Failures { get; private set; }

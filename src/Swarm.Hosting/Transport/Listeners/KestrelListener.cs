@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
-using System.Net.Sockets;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
@@ -23,7 +22,7 @@ namespace Swarm.Hosting;
 internal static class KestrelListener
 {
     // The server reads this many bytes of a connection in advance. The default of 1 MiB is too much for callers without a certificate.
-    private const int ReadBufferSize = 64 * 1024;
+    public const int ReadBufferSize = 64 * 1024;
 
     // Further calls wait on the client.
     private const int MaxCallsPerConnection = 1000;
@@ -33,7 +32,7 @@ internal static class KestrelListener
         IReadOnlyList<ServerServiceDefinition> services,
         EndPoint endPoint,
         Action<ListenOptions> secure,
-        Func<EndPoint, Socket>? bind,
+        Action<IServiceCollection> configureTransport,
         CallGate? gate,
         ILoggerFactory loggers
     )
@@ -69,10 +68,7 @@ internal static class KestrelListener
                 });
             });
         builder.Services.Configure<SocketTransportOptions>(static o => o.MaxReadBufferSize = ReadBufferSize);
-        if (bind is not null)
-        {
-            builder.Services.Configure<SocketTransportOptions>(o => o.CreateBoundListenSocket = bind);
-        }
+        configureTransport(builder.Services);
 
         WebApplication app = builder.Build();
         app.Use(GrpcStatusTag.InvokeAsync);

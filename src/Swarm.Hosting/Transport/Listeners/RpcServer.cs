@@ -16,6 +16,9 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Win32.SafeHandles;
@@ -49,7 +52,10 @@ public sealed class RpcServer : IAsyncDisposable
     private readonly HandshakeQueue _handshakeQueue;
     private readonly ConnectionQuota _anonymousConnections;
     private volatile CancellationTokenSource _rootReplaced = new();
+    private readonly CancellationTokenSource _stopping = new();
     private ByteString? _root;
+    private OpenPort? _port;
+    private Task _startOnDemand = Task.CompletedTask;
 
     /// <summary>Creates a server. Call <see cref="StartAsync(CancellationToken)"/> to open its listeners.</summary>
     /// <param name="options">The addresses and services.</param>
@@ -104,6 +110,11 @@ public sealed class RpcServer : IAsyncDisposable
             {
                 await StartLocalAsync(RpcAddress.ParseSocket(path), cancellationToken);
             }
+
+            if (_port is not null && _options.StartsOnDemand)
+            {
+                _startOnDemand = ServeOnDemandAsync(_port);
+            }
         }
         catch
         {
@@ -120,6 +131,8 @@ public sealed class RpcServer : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _credentials.Replaced -= OnReplaced;
+        _stopping.Cancel();
+        await _startOnDemand;
         WebApplication[] listeners = [.. _listeners];
         _listeners.Clear();
         foreach (WebApplication listener in listeners)
@@ -136,11 +149,51 @@ public sealed class RpcServer : IAsyncDisposable
             await listener.DisposeAsync();
         }
 
+        _port?.Dispose();
+
         // The listener has already deleted the file of the control socket. Do not delete it here: another manager may already have created
         // its own socket at this path.
     }
 
     private async Task StartRemoteAsync(IPEndPoint endPoint, CancellationToken cancellationToken)
+    {
+        try
+        {
+            _port = new OpenPort(endPoint, new ServerLoggerFactory(_loggers).CreateLogger<OpenPort>());
+        }
+        catch (SocketException e)
+        {
+            throw Explain(e, $"cannot start the remote API on {endPoint}", _options.RemoteAddressSetting);
+        }
+
+        RemoteEndPoint = new IPEndPoint(endPoint.Address, ((IPEndPoint)_port.EndPoint).Port);
+        if (!_options.StartsOnDemand)
+        {
+            await ServeRemoteAsync(_port, cancellationToken);
+        }
+
+        RpcLog.RemoteListens(_logger, _options.RemoteApiName, RemoteEndPoint);
+    }
+
+    private async Task ServeOnDemandAsync(OpenPort port)
+    {
+        try
+        {
+            // The start needs much CPU time, so it must not return to the mailbox of the node.
+            if (await port.WaitForClientAsync(_stopping.Token).ConfigureAwait(ConfigureAwaitOptions.ForceYielding))
+            {
+                await ServeRemoteAsync(port, CancellationToken.None);
+            }
+        }
+        catch (Exception e)
+        {
+            // Clients then get an error, and do not wait.
+            port.Dispose();
+            _options.StartFailed(e);
+        }
+    }
+
+    private Task ServeRemoteAsync(OpenPort port, CancellationToken cancellationToken)
     {
         void Secure(ListenOptions listen)
         {
@@ -155,16 +208,14 @@ public sealed class RpcServer : IAsyncDisposable
         var listener = KestrelListener.Build(
             _options,
             AddInterceptors(_options.RemoteServices, RemotePeer),
-            endPoint,
+            port.EndPoint,
             Secure,
-            null,
+            services => services.RemoveAll<IConnectionListenerFactory>().AddSingleton<IConnectionListenerFactory>(port),
             new CallGate(_authorizer, _options.AnonymousCallers),
             _loggers
         );
         _listeners.Add(listener);
-        await StartAsync(listener, $"cannot start the remote API on {endPoint}", _options.RemoteAddressSetting, cancellationToken);
-        RemoteEndPoint = new IPEndPoint(endPoint.Address, new Uri(listener.Urls.First()).Port);
-        RpcLog.RemoteListens(_logger, _options.RemoteApiName, RemoteEndPoint);
+        return listener.StartAsync(cancellationToken);
     }
 
     private async Task StartLocalAsync(UnixDomainSocketEndPoint endPoint, CancellationToken cancellationToken)
@@ -181,35 +232,35 @@ public sealed class RpcServer : IAsyncDisposable
                 l.UseHttps(Handshake(askClient: false));
                 l.Use(next => new AuthorityMiddleware(next, logger).OnConnectionAsync);
             },
-            PrivateSocket.Bind,
+            static services => services.Configure<SocketTransportOptions>(static o => o.CreateBoundListenSocket = PrivateSocket.Bind),
             gate: null,
             _loggers
         );
         _listeners.Add(listener);
-        await StartAsync(listener, $"cannot create the control socket {path}", _options.ControlSocketPathSetting, cancellationToken);
-        RpcLog.ControlListens(_logger, path);
-    }
-
-    private static async Task StartAsync(WebApplication listener, string problem, string setting, CancellationToken cancellationToken)
-    {
         try
         {
             await listener.StartAsync(cancellationToken);
         }
         catch (Exception e) when (e is IOException or SocketException or AddressInUseException or UnauthorizedAccessException)
         {
-            SocketError? code = (
-                e as SocketException ?? e.InnerException as SocketException ?? e.InnerException?.InnerException as SocketException
-            )?.SocketErrorCode;
-            string reason = code switch
-            {
-                SocketError.AddressAlreadyInUse => $"address already in use. Stop the program that uses it, or set another {setting}.",
-                SocketError.AddressNotAvailable => $"this machine does not have this address. Set {setting} to an address of this machine.",
-                SocketError.AccessDenied => $"permission denied. Set another {setting}, or run as a user with this permission.",
-                _ => e.Message,
-            };
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{problem}: {reason}", e);
+            throw Explain(e, $"cannot create the control socket {path}", _options.ControlSocketPathSetting);
         }
+
+        RpcLog.ControlListens(_logger, path);
+    }
+
+    private static SwarmException Explain(Exception error, string problem, string setting)
+    {
+        SocketException? cause =
+            error as SocketException ?? error.InnerException as SocketException ?? error.InnerException?.InnerException as SocketException;
+        string reason = cause?.SocketErrorCode switch
+        {
+            SocketError.AddressAlreadyInUse => $"address already in use. Stop the program that uses it, or set another {setting}.",
+            SocketError.AddressNotAvailable => $"this machine does not have this address. Set {setting} to an address of this machine.",
+            SocketError.AccessDenied => $"permission denied. Set another {setting}, or run as a user with this permission.",
+            _ => error.Message,
+        };
+        return new SwarmException(SwarmErrorCode.FailedPrecondition, $"{problem}: {reason}", error);
     }
 
     private List<ServerServiceDefinition> AddInterceptors(
@@ -259,7 +310,13 @@ public sealed class RpcServer : IAsyncDisposable
             return true;
         }
 
-        string? problem = TlsMaterial.Validate(certificate, chain, own.Roots, CertificatePurpose.Client, _options.Time.GetUtcNow());
+        string? problem = TlsMaterial.Validate(
+            certificate,
+            TlsMaterial.GetSent(chain),
+            own.Roots,
+            CertificatePurpose.Client,
+            _options.Time.GetUtcNow()
+        );
         if (problem is not null && IsLastCertificate(certificate))
         {
             return true;

@@ -20,6 +20,14 @@ public sealed class RpcServerOptions : CallerRules
     /// <summary>Gets or sets the name of the remote API in the log. Default: <c>remote API</c>.</summary>
     internal string RemoteApiName { get; set; } = "remote API";
 
+    /// <summary>
+    /// Gets or sets whether the web server of the remote API starts only when its first client connects. The port is open from the start.
+    /// </summary>
+    internal bool StartsOnDemand { get; set; }
+
+    /// <summary>Gets or sets the receiver of an unexpected error in a start on demand. Any thread can call it.</summary>
+    internal Action<Exception> StartFailed { get; set; } = static _ => { };
+
     /// <summary>Gets or sets the services of the remote API. Each method requires a role of its caller.</summary>
     public IReadOnlyList<ServerServiceDefinition> RemoteServices { get; set; } = [];
 

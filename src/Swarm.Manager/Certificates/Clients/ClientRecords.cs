@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
@@ -86,7 +86,7 @@ internal static class ClientRecords
 
             if (!(client.ExpiresAt.ToTime() < known.ExpiresAt.ToTime()))
             {
-                tx.Update(stored.WithPayload(Any.Pack(client)));
+                tx.Update(stored.WithPayload(Payloads.Pack(client)));
             }
 
             return;
@@ -116,7 +116,7 @@ internal static class ClientRecords
                 Id = client.Id,
                 Annotations = new Annotations { Name = NamePrefix + client.Name },
                 Kind = Kind,
-                Payload = Any.Pack(client),
+                Payload = Payloads.Pack(client),
             }
         );
     }

@@ -2,6 +2,7 @@
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
@@ -34,7 +35,7 @@ internal static class FormerRoots
     public static void Add(IStoreTransaction tx, ByteString crossCertificate)
     {
         var all = ByteString.CopyFrom([.. PemCertificates.Normalize(crossCertificate).Span, .. Read(tx).Span]);
-        var payload = Any.Pack(new BytesValue { Value = PemCertificates.Take(all, MaxCertificates) });
+        var payload = Payloads.Pack(new BytesValue { Value = PemCertificates.Take(all, MaxCertificates) });
         if (tx.GetByName<Resource>(Name) is { } stored)
         {
             tx.Update(stored.WithPayload(payload));

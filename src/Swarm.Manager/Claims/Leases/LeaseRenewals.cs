@@ -2,6 +2,7 @@
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -32,15 +33,15 @@ internal sealed class LeaseRenewals : IStartable
 
     public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
-    public Task<RenewLeaseResponse> RenewAsync(RenewLeaseRequest request, string nodeId, CancellationToken cancellationToken)
+    public Task<RenewLeaseResponse> RenewAsync(RenewLeaseRequest request, ICallerIdentity caller, CancellationToken cancellationToken)
     {
         LeaseWrites.Validate(request);
-        return _runner.Mailbox.RunAsync(() => RenewInMailboxAsync(request, nodeId, cancellationToken));
+        return _runner.Mailbox.RunAsync(() => RenewInMailboxAsync(request, caller, cancellationToken));
     }
 
     private async Task<RenewLeaseResponse> RenewInMailboxAsync(
         RenewLeaseRequest request,
-        string nodeId,
+        ICallerIdentity caller,
         CancellationToken cancellationToken
     )
     {
@@ -48,10 +49,10 @@ internal sealed class LeaseRenewals : IStartable
         RequireTerm(term);
         if (request.Create is not null && ClaimRecords.FindLease(_writer.Committed, request.LeaseId) is null)
         {
-            await _writer.SubmitAsync(WriteName, tx => LeaseWrites.Create(tx, request, nodeId), cancellationToken);
+            await _writer.SubmitAsync(WriteName, tx => LeaseWrites.Create(tx, request, caller), cancellationToken);
         }
 
-        HostLease? lease = _runner.Step(now => _machine.Renew(request.LeaseId, nodeId, now));
+        HostLease? lease = _runner.Step(now => _machine.Renew(request.LeaseId, caller.NodeId, now));
         // The copy has no unknown fields, so a host cannot store more than this.
         WebEndpoint? web = request.Web is { } sent ? new WebEndpoint { Port = sent.Port, IsHttps = sent.IsHttps } : lease?.Web;
         bool beginsToStop = request.IsStopping && lease is { IsStopping: false };

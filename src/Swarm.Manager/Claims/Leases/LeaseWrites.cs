@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -46,14 +48,22 @@ internal static class LeaseWrites
 
     /// <summary>Stores a new lease, and the work that the cluster does not know yet.</summary>
     /// <exception cref="SwarmException">The node has too many leases, or must wait for the removal of its work.</exception>
-    public static void Create(IStoreTransaction tx, RenewLeaseRequest request, string nodeId)
+    public static void Create(IStoreTransaction tx, RenewLeaseRequest request, ICallerIdentity caller)
     {
+        string nodeId = caller.NodeId;
         if (ClaimRecords.FindLease(tx, request.LeaseId) is not null)
         {
             return;
         }
 
         List<HostLease> earlier = [.. ClaimRecords.GetAllLeases(tx).Where(lease => lease.NodeId == nodeId)];
+        if (request.IsFirst && caller.IsLocal && !tx.All<Node>().Skip(1).Any())
+        {
+            // This process has the lock of the only log, so the earlier process has ended. With other nodes, a copy of it could have a leader.
+            earlier.ForEach(lease => Change(tx, lease.Id, static stored => stored.HasEnded = true));
+            earlier.Clear();
+        }
+
         if (earlier.Count >= ClaimLimits.MaxLeasesOfNode)
         {
             throw new SwarmException(SwarmErrorCode.ResourceExhausted, "this node has too many leases. Wait until some of them have ended");

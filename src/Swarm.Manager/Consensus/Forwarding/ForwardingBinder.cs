@@ -46,8 +46,7 @@ internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBa
             new LeaderForwardingCall(owner, context).DuplexStreamingAsync(method, requests, responses, handler!)
         );
 
-    private static bool IsOfSession(IMethod method) =>
-        method.ServiceName == Dispatcher.Descriptor.FullName || method.ServiceName == Api.Ext.Departure.Descriptor.FullName;
+    private static bool IsOfSession(IMethod method) => method.ServiceName is "docker.swarmkit.v1.Dispatcher" or "swarm.ext.v1.Departure";
 
     private ServerStreamingServerMethod<TRequest, TResponse> Forward<TRequest, TResponse>(
         Method<TRequest, TResponse> method,

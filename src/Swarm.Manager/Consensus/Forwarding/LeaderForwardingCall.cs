@@ -256,9 +256,9 @@ internal sealed class LeaderForwardingCall
     /// <summary>Checks whether a method can safely run twice. This is true for reads, and for reports of the current status.</summary>
     private static bool IsIdempotent(IMethod method) =>
         IsRead(method)
-        || (method.ServiceName == NodeCA.Descriptor.FullName && method.Name == nameof(NodeCA.NodeCABase.NodeCertificateStatus))
+        || (method.ServiceName == "docker.swarmkit.v1.NodeCA" && method.Name == nameof(NodeCA.NodeCABase.NodeCertificateStatus))
         || (
-            method.ServiceName == Dispatcher.Descriptor.FullName
+            method.ServiceName == "docker.swarmkit.v1.Dispatcher"
             && method.Name is nameof(Dispatcher.DispatcherBase.Heartbeat) or nameof(Dispatcher.DispatcherBase.UpdateTaskStatus)
         );
 

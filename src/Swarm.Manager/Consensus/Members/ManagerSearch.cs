@@ -29,13 +29,12 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
 
     // A member can be off for days. The cluster works without it.
     private static readonly TimeSpan MemberSearchInterval = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MinLeaderSearchInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxLeaderSearchInterval = TimeSpan.FromSeconds(5);
     private readonly CancellationTokenSource _stopping = new();
     private readonly MonotonicClock _clock = new(mailbox.Time);
     private string[] _received = [];
-    private ITimer? _timer;
+    private GroupTimer? _timer;
     private DateTimeOffset? _missingSince;
     private DateTimeOffset _nextSearch = DateTimeOffset.MinValue;
     private ExponentialBackoff? _leaderSearch;
@@ -45,7 +44,11 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
     public Func<bool> IsDemoted { get; init; } = static () => false;
 
     /// <summary>Starts to check whether the managers reach each other.</summary>
-    public void Start() => _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(Check), null, CheckInterval, CheckInterval);
+    public void Start()
+    {
+        _timer = new GroupTimer(consensus, mailbox, Check);
+        _timer.Start();
+    }
 
     public async ValueTask DisposeAsync()
     {

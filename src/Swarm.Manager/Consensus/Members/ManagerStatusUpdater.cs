@@ -16,15 +16,15 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed class ManagerStatusUpdater : IAsyncDisposable
 {
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private readonly ManagerStatusList _statuses;
     private readonly ManagerConsensus _consensus;
     private readonly StoreWriter _writer;
     private readonly ILeaderResolver _leaders;
     private readonly Mailbox _mailbox;
-    private ITimer? _timer;
+    private readonly GroupTimer _timer;
     private readonly QuorumMonitor _quorum;
     private bool _isChecking;
+    private bool _isCheckDue;
     private bool _disposed;
 
     public ManagerStatusUpdater(
@@ -42,6 +42,7 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
         _writer = writer;
         _leaders = leaders;
         _mailbox = mailbox;
+        _timer = new GroupTimer(consensus, mailbox, () => mailbox.Observe(CheckAsync()));
     }
 
     /// <inheritdoc cref="QuorumMonitor.Advice"/>
@@ -50,7 +51,8 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
     public void Start()
     {
         _leaders.Changed += OnChanged;
-        _timer = _mailbox.Time.CreateTimer(_ => _mailbox.Post(CheckAsync), null, TimeSpan.Zero, CheckInterval);
+        _timer.Start();
+        _mailbox.Post(CheckAsync);
     }
 
     public ValueTask DisposeAsync()
@@ -58,7 +60,7 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
         _leaders.Changed -= OnChanged;
         _disposed = true;
         _quorum.Stop();
-        _timer?.Dispose();
+        _timer.Dispose();
         return ValueTask.CompletedTask;
     }
 
@@ -66,6 +68,7 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
 
     private async Task CheckAsync()
     {
+        _isCheckDue = _isChecking;
         if (_isChecking || _disposed)
         {
             return;
@@ -99,6 +102,12 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
         finally
         {
             _isChecking = false;
+        }
+
+        // A change during this check can be the last one before the timer pauses.
+        if (_isCheckDue)
+        {
+            _mailbox.Post(CheckAsync);
         }
     }
 

@@ -35,6 +35,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
 
     // A token bucket limits the messages of all streams together. Meanwhile, the changes of each waiting node are combined.
     private readonly Queue<AssignmentStream> _queue = new();
+    private readonly AssignmentRate _rate = new(options.AssignmentMessagesPerSecond);
     private DateTimeOffset _nextMessage;
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
@@ -174,6 +175,11 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     /// <summary>Processes all timers that are due.</summary>
     public void OnTimer(IStoreReader view, DateTimeOffset now)
     {
+        if (_queue.Count > 0 && now >= _nextMessage + QueueInterval)
+        {
+            _rate.OnTimer(now - _nextMessage - QueueInterval);
+        }
+
         while (_nextMessage <= now && _queue.TryDequeue(out AssignmentStream? stream))
         {
             stream.IsQueued = false;
@@ -263,9 +269,13 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         message.Changes.AddRange(changes);
         stream.Busy = true;
         stream.LastSent = now;
-        _nextMessage =
-            (_nextMessage > now - Burst ? _nextMessage : now - Burst)
-            + TimeSpan.FromSeconds((1 + (changes.Count / ChangesPerMessage)) / options.AssignmentMessagesPerSecond);
+        if (_nextMessage < now - Burst)
+        {
+            _nextMessage = now - Burst;
+            _rate.Reset();
+        }
+
+        _nextMessage += TimeSpan.FromSeconds((1 + (changes.Count / ChangesPerMessage)) / _rate.PerSecond);
         outputs.Send(stream.Number, message);
     }
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
@@ -118,7 +118,7 @@ internal static class RebalanceRequests
     {
         if (tx.GetByName<Resource>(name) is { } stored)
         {
-            tx.Update(stored.WithPayload(Any.Pack(content)));
+            tx.Update(stored.WithPayload(Payloads.Pack(content)));
             return;
         }
 
@@ -130,7 +130,7 @@ internal static class RebalanceRequests
                 Id = tx.Ids.NewId(),
                 Annotations = new Annotations { Name = name },
                 Kind = Kind,
-                Payload = Any.Pack(content),
+                Payload = Payloads.Pack(content),
             }
         );
     }

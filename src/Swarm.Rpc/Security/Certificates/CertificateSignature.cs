@@ -13,12 +13,15 @@ namespace Swarm.Rpc;
 internal static class CertificateSignature
 {
     private const int MinRsaBits = 2048;
+    private const int MaxVerified = 32_768;
 
     private static readonly ConditionalWeakTable<X509Certificate2, ECDsa> KeptKeys = [];
+    private static readonly ConditionalWeakTable<X509Certificate2, HashSet<(UInt128, UInt128)>> Verified = [];
 
     /// <summary>Keeps the key of a root that verifies many certificates. Reading the key takes longer than verifying a signature.</summary>
     public static void KeepKey(X509Certificate2 root)
     {
+        Verified.TryAdd(root, []);
         try
         {
             if (root.GetECDsaPublicKey() is { } key)
@@ -32,7 +35,43 @@ internal static class CertificateSignature
         }
     }
 
+    /// <summary>Verifies a signature. A root of <see cref="KeepKey"/> remembers its certificates, because all nodes connect again after an election.</summary>
     public static bool Verify(X509Certificate2 child, X509Certificate2 issuer)
+    {
+        if (!Verified.TryGetValue(issuer, out HashSet<(UInt128, UInt128)>? known))
+        {
+            return VerifyNow(child, issuer);
+        }
+
+        byte[] hash = SHA256.HashData(child.RawDataMemory.Span);
+        (UInt128, UInt128) id = (BitConverter.ToUInt128(hash, 0), BitConverter.ToUInt128(hash, 16));
+        lock (known)
+        {
+            if (known.Contains(id))
+            {
+                return true;
+            }
+        }
+
+        if (!VerifyNow(child, issuer))
+        {
+            return false;
+        }
+
+        lock (known)
+        {
+            if (known.Count == MaxVerified)
+            {
+                known.Clear();
+            }
+
+            known.Add(id);
+        }
+
+        return true;
+    }
+
+    private static bool VerifyNow(X509Certificate2 child, X509Certificate2 issuer)
     {
         try
         {

@@ -22,7 +22,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     private readonly ILogger _logger = logger ?? NullLogger.Instance;
 
     /// <summary>Gets the first certificate of a node.</summary>
-    /// <param name="pick">Returns the address of the manager to call, HOST:PORT. It is called before each call.</param>
+    /// <param name="pick">Returns the address of the manager to call, HOST:PORT. It is called again after a call without progress.</param>
     /// <param name="options">The join token and the limits.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <returns>The credentials.</returns>
@@ -35,7 +35,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
         RunAsync(new JoinMachine(issuer, options), pick, null, cancellationToken);
 
     /// <summary>Gets a new certificate, with the role that the node has in the cluster now.</summary>
-    /// <param name="pick">Returns the address of the manager to call, HOST:PORT. It is called before each call.</param>
+    /// <param name="pick">Returns the address of the manager to call, HOST:PORT. It is called again after a call without progress.</param>
     /// <param name="current">The credentials to renew. They also authenticate this node.</param>
     /// <param name="options">The limits. A join token in the options is ignored.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
@@ -64,6 +64,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     {
         await using var authority = new AuthorityConnection(transport, current);
         JoinStep step = machine.Start();
+        string? working = null;
         while (true)
         {
             switch (step)
@@ -77,7 +78,10 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
                     step = machine.Next(new JoinOutcome.PauseOver(), time.GetUtcNow());
                     break;
                 default:
-                    step = machine.Next(await CallAsync(step, pick(), authority, cancellationToken), time.GetUtcNow());
+                    string address = working ?? pick();
+                    JoinOutcome outcome = await CallAsync(step, address, authority, cancellationToken);
+                    working = outcome is JoinOutcome.RootReceived or JoinOutcome.Requested ? address : null;
+                    step = machine.Next(outcome, time.GetUtcNow());
                     break;
             }
         }
@@ -94,7 +98,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
         {
             return step switch
             {
-                JoinStep.FetchRoot fetch => await FetchRootAsync(fetch, address, cancellationToken),
+                JoinStep.FetchRoot fetch => await FetchRootAsync(fetch, address, authority, cancellationToken),
                 JoinStep.RequestCertificate request => await RequestAsync(request, address, authority, cancellationToken),
                 JoinStep.PollStatus poll => await PollAsync(poll, address, authority, cancellationToken),
                 _ => throw new InvalidOperationException($"step {step} is not a call"),
@@ -139,15 +143,16 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
             _ => RpcErrors.ToSwarmException(e),
         };
 
-    private async Task<JoinOutcome> FetchRootAsync(JoinStep.FetchRoot step, string address, CancellationToken cancellationToken)
+    private async Task<JoinOutcome> FetchRootAsync(
+        JoinStep.FetchRoot step,
+        string address,
+        AuthorityConnection authority,
+        CancellationToken cancellationToken
+    )
     {
-        await using IRpcConnection connection = transport
-            .CreateConnector(RpcTrust.Unverified)
-            .Connect(address, SwarmRoleNames.CertificateAuthority);
-        GetRootCACertificateResponse response = await new CA.CAClient(connection.Invoker).GetRootCACertificateAsync(
-            new GetRootCACertificateRequest(),
-            Options(step.Timeout, cancellationToken)
-        );
+        GetRootCACertificateResponse response = await authority
+            .OpenUnverified(address)
+            .GetRootCACertificateAsync(new GetRootCACertificateRequest(), Options(step.Timeout, cancellationToken));
         return new JoinOutcome.RootReceived(response.Certificate);
     }
 
@@ -187,11 +192,22 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     private sealed class AuthorityConnection(IRpcTransport transport, NodeCredentialsSource? current) : IAsyncDisposable
     {
         private IRpcConnection? _connection;
+        private PendingRoot? _pendingRoot;
         private string _address = "";
+
+        // Only the first call of a join uses this method, or a call after a failure. So no connection is open.
+        public CA.CAClient OpenUnverified(string address)
+        {
+            _address = address;
+            _pendingRoot = new PendingRoot();
+            _connection = transport.CreateConnector(RpcTrust.Later(_pendingRoot)).Connect(address, SwarmRoleNames.CertificateAuthority);
+            return new CA.CAClient(_connection.Invoker);
+        }
 
         public async ValueTask<NodeCA.NodeCAClient> OpenAsync(Google.Protobuf.ByteString root, string address)
         {
-            if (address != _address)
+            // If the server cannot be trusted, the next handshake fails with the reason.
+            if (address != _address || _pendingRoot?.TryTrust(root) == false)
             {
                 await DisposeAsync();
                 _address = address;
@@ -207,6 +223,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
         {
             IRpcConnection? closed = _connection;
             _connection = null;
+            _pendingRoot = null;
             return closed?.DisposeAsync() ?? ValueTask.CompletedTask;
         }
     }

@@ -27,6 +27,26 @@ public class CertificatePathValidatorTests
     }
 
     [Fact]
+    public void Validate_TheRootRemembersTheSignature_EverythingElseIsCheckedAgain()
+    {
+        Authority root = Root("CN=swarm-ca");
+        Authority other = Root("CN=swarm-ca");
+        CertificateSignature.KeepKey(root.Certificate);
+        CertificateSignature.KeepKey(other.Certificate);
+        X509Certificate2 leaf = Sign(root, "CN=node", ECDsa.Create(), authority: false);
+        byte[] forged = leaf.RawData;
+        forged[^1] ^= 1;
+
+        for (int i = 0; i < 2; i++)
+        {
+            Assert.Null(FindProblem(leaf, [], [root.Certificate]));
+            Assert.NotNull(FindProblem(leaf, [], [other.Certificate]));
+            Assert.NotNull(FindProblem(X509CertificateLoader.LoadCertificate(forged), [], [root.Certificate]));
+            Assert.NotNull(CertificatePathValidator.FindProblem(leaf, [], [root.Certificate], CertificatePurpose.Client, Now.AddYears(99)));
+        }
+    }
+
+    [Fact]
     public void Validate_RogueRootOfTheSameName_IsRejected()
     {
         Authority trusted = Root("CN=swarm-ca");

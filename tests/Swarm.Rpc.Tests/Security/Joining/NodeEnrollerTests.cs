@@ -31,9 +31,9 @@ public class NodeEnrollerTests
     }
 
     [Theory]
-    [InlineData(false, 2)]
-    [InlineData(true, 3)]
-    public void Join_RequestAndStatus_ShareAConnectionUnlessACallFails(bool fails, int connections)
+    [InlineData(false, 1)]
+    [InlineData(true, 2)]
+    public void Join_AllCalls_ShareAConnectionUnlessACallFails(bool fails, int connections)
     {
         Listen();
         _service.FailsOnce = fails;

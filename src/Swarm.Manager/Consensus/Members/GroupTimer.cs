@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Runs a check of the other managers each second. It pauses while this manager leads a group without other members. Thread-safe.
+/// </summary>
+/// <param name="consensus">The Raft node and its members.</param>
+/// <param name="mailbox">Runs the check. Also provides the clock.</param>
+/// <param name="check">The check. It also runs once before each pause.</param>
+internal sealed class GroupTimer(ManagerConsensus consensus, Mailbox mailbox, Action check) : IDisposable
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    private ITimer? _timer;
+    private bool _isPaused;
+    private volatile bool _isDisposed;
+
+    public void Start()
+    {
+        _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(OnTimer), null, Interval, Interval);
+        consensus.Members.Changed += OnChanged;
+        consensus.Proposer.LeaderHasChanged += OnChanged;
+    }
+
+    public void Dispose()
+    {
+        _isDisposed = true;
+        consensus.Members.Changed -= OnChanged;
+        consensus.Proposer.LeaderHasChanged -= OnChanged;
+        _timer?.Dispose();
+    }
+
+    private void OnChanged(object? sender, EventArgs e) => mailbox.Post(Continue);
+
+    private void Continue()
+    {
+        if (_isPaused && !_isDisposed)
+        {
+            _isPaused = false;
+            _timer!.Change(Interval, Interval);
+        }
+    }
+
+    private void OnTimer()
+    {
+        if (consensus.Node.Leader == consensus.RaftId && consensus.Members.All.Count == 1 && !_isDisposed)
+        {
+            _isPaused = true;
+            _timer!.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        }
+
+        check();
+    }
+}
