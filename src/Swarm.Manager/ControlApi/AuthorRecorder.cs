@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -16,6 +16,8 @@ namespace Swarm.Manager;
 /// <summary>Stores who made a change, in the transaction of this change. <see cref="ChangeRecords"/> reads the records. Immutable.</summary>
 internal sealed class AuthorRecorder(ServerCallContext context)
 {
+    private static readonly ResourceRing Ring = new(ChangeRecords.Kind, "changeslog", ChangeRecords.MaxRecords);
+
     private readonly ICallerIdentity? _caller = context.FindCaller();
     private readonly CallOrigin _origin = CallOrigin.Read(context.RequestHeaders ?? Metadata.Empty);
 
@@ -54,21 +56,17 @@ internal sealed class AuthorRecorder(ServerCallContext context)
             Stack = CallOrigin.Clean(subject.GetAnnotations()?.Labels.GetValueOrDefault(ObjectNaming.StackLabel) ?? ""),
         };
         ManagedKinds.EnsureExists(tx, ChangeRecords.Kind, "The last changes and their authors. The managers write these resources.");
-        List<Resource> stored = [.. tx.ResourcesByKind(ChangeRecords.Kind)];
-        if (stored.Count >= ChangeRecords.MaxRecords)
-        {
-            tx.Remove<Resource>(stored.MinBy(static r => r.Meta?.Version?.Index)!.Id);
-        }
+        string id = Ring.MakeRoom(tx);
 
-        // All kinds share the names of resources. Nobody knows this id before, so nobody can take the name.
-        string id = tx.Ids.NewId();
+        // All kinds share the names of resources. Nobody knows this name before, so nobody can take it.
+        string name = ChangeRecords.GetNamePrefix(subject.Id) + tx.Ids.NewId();
         tx.Create(
             new Resource
             {
                 Id = id,
-                Annotations = new Annotations { Name = ChangeRecords.GetNamePrefix(subject.Id) + id },
+                Annotations = new Annotations { Name = name },
                 Kind = ChangeRecords.Kind,
-                Payload = Any.Pack(change),
+                Payload = Payloads.Pack(change),
             }
         );
         if (before is Service && after is Service)

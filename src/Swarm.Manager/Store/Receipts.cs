@@ -22,6 +22,8 @@ internal static class Receipts
     /// <summary>The maximum number of receipts. A new one replaces the oldest one.</summary>
     public const int MaxReceipts = 256;
 
+    private static readonly ResourceRing Ring = new(Kind, "receiptlog", MaxReceipts);
+
     /// <summary>Runs a write, unless an earlier attempt of the call has run it.</summary>
     /// <returns>The result of the write. Each reader of the cluster can read it, so it must not be secret.</returns>
     public static T WriteOnce<T>(IStoreTransaction tx, ServerCallContext context, Func<T> write)
@@ -60,13 +62,8 @@ internal static class Receipts
             return;
         }
 
-        List<Resource> stored = [.. tx.ResourcesByKind(Kind)];
-        if (stored.Count >= MaxReceipts)
-        {
-            tx.Remove<Resource>(stored.MinBy(static r => r.Meta?.Version?.Index)!.Id);
-        }
-
-        ManagedKinds.Write(tx, Kind, "The results of the last writes, for retries. The managers write these resources.", name, result);
+        string id = Ring.MakeRoom(tx);
+        ManagedKinds.Write(tx, Kind, "The results of the last writes, for retries. The managers write these resources.", name, result, id);
     }
 
     // The hash limits the length, and hides the key from other callers.
