@@ -237,7 +237,8 @@ public sealed class SwarmClientTests
 
         await AssertRejectedAsync(
             SwarmErrorCode.FailedPrecondition,
-            "service web is paused: the update failed (no suitable node). Correct the service with \"swarmctl service update web\"",
+            "service web is paused: the update failed (no suitable node). Correct the service with \"swarmctl service update web\""
+                + ". If the cause was outside of the service, try again with \"swarmctl service update web --force\"",
             () => manager.Client.Services.WaitAsync("s1", cancellationToken: Cancellation)
         );
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
+using System.Globalization;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
@@ -24,7 +25,8 @@ internal static class ForgetDataCommand
         {
             Cli.Require(run.Get(useCopy) || run.Get(node) is null, "--node selects a copy. Add --use-copy");
             Service service = await run.Client.Services.ResolveAsync(run.Get(id), run.Cancellation);
-            LocalVolume[] copies = await FindCopiesAsync(run, service, run.Get(slot));
+            IReadOnlyList<LocalVolume> volumes = await run.Client.Volumes.ListLocalAsync(run.Cancellation);
+            LocalVolume[] copies = await FindCopiesAsync(run, service, run.Get(slot), volumes);
             if (run.Get(node) is { } reference)
             {
                 string nodeId = (await NodeReference.ResolveAsync(run, reference)).Id;
@@ -37,10 +39,11 @@ internal static class ForgetDataCommand
             {
                 string next = Array.Find(copies, c => c.Name == data.Volume) is { } copy
                     ? $"It now stays with the copy on {copy.Node}"
-                    : "It gets an empty volume, because no other node reports one with this name";
+                    : "On another node, it gets an empty volume, because none reports one with this name";
                 run.Output.WriteLine(
                     $"{data.Service}.{data.Slot} no longer waits for the volume {data.Volume} on {data.Hostname}. {next}."
                 );
+                WarnAboutOtherUsers(run, data, volumes);
             }
 
             await wait.WaitAsync(run, service.Id);
@@ -53,7 +56,7 @@ internal static class ForgetDataCommand
         Cli.Require(
             copies.Length == 0 || useCopy,
             $"the task would start with another volume of the same name: {list}. If this is your current copy, add --use-copy. If its data "
-                + "is old, first delete it there: 'docker rm $(docker ps -aq --filter volume=NAME)', and then 'docker volume rm NAME'"
+                + "is old, first delete it there: 'docker ps -aq --filter volume=NAME | xargs -r docker rm', and then 'docker volume rm NAME'"
         );
         Cli.Require(
             copies.Length > 0 || !useCopy,
@@ -66,7 +69,7 @@ internal static class ForgetDataCommand
     }
 
     // The list of volumes has no original that was deleted, so the names come from the tasks.
-    private static async Task<LocalVolume[]> FindCopiesAsync(Invocation run, Service service, ulong? slot)
+    private static async Task<LocalVolume[]> FindCopiesAsync(Invocation run, Service service, ulong? slot, IEnumerable<LocalVolume> volumes)
     {
         IReadOnlyList<ClusterTask> tasks = await run.Client.Tasks.ListAsync(new() { ServiceIds = { service.Id } }, run.Cancellation);
         HashSet<string> names =
@@ -76,13 +79,30 @@ internal static class ForgetDataCommand
             from source in LocalVolumes.GetSources(task.Spec)
             select LocalVolumes.GetName(source, task, new Node()),
         ];
-        string own = ObjectNaming.GetName(service) + ".";
-        return
-        [
-            .. from volume in await run.Client.Volumes.ListLocalAsync(run.Cancellation)
-            where names.Contains(volume.Name) && !volume.IsNodeLost
-            where !volume.Slots.Any(s => s.StartsWith(own, StringComparison.Ordinal))
-            select volume,
-        ];
+        string where = slot is null ? "" : $" in slot {slot}";
+        Cli.Require(names.Count > 0, $"no task of service {ObjectNaming.GetName(service)}{where} waits for the node with its data");
+        return [.. volumes.Where(v => names.Contains(v.Name) && !v.IsNodeLost && !v.Slots.Any(s => IsCurrentSlot(service, s)))];
+    }
+
+    // The volume of a slot above the number of replicas is free, so the task could get it.
+    private static bool IsCurrentSlot(Service service, string slot)
+    {
+        int dot = slot.LastIndexOf('.');
+        return slot[..dot] == ObjectNaming.GetName(service)
+            && !(ulong.Parse(slot[(dot + 1)..], CultureInfo.InvariantCulture) > service.Spec.Replicated?.Replicas);
+    }
+
+    private static void WarnAboutOtherUsers(Invocation run, DataLocation data, IEnumerable<LocalVolume> volumes)
+    {
+        IEnumerable<string> others = volumes
+            .Where(v => v.Name == data.Volume && v.NodeId == data.NodeId)
+            .SelectMany(static v => v.Slots)
+            .Where(s => !s.StartsWith(data.Service + ".", StringComparison.Ordinal));
+        foreach (string other in others)
+        {
+            run.Output.WriteLine(
+                $"Warning: {other} still stays with the volume on {data.Hostname}. To move it too, run this command for its service."
+            );
+        }
     }
 }

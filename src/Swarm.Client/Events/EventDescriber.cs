@@ -139,6 +139,11 @@ internal static class EventDescriber
         if (state != (old.Status?.State ?? NodeStatus.Types.State.Unknown))
         {
             string message = node.Status?.Message is { Length: > 0 } text ? $" ({text})" : "";
+            if (node.Status?.Message == StatusMarkers.NodeReconnecting)
+            {
+                message = " (its session has ended. A node also opens a new session when its volumes or plugins change)";
+            }
+
             yield return (state.ToString().ToLowerInvariant(), $"is {state.ToString().ToUpperInvariant()}{message}");
         }
 
@@ -164,9 +169,13 @@ internal static class EventDescriber
             yield return ("problem", problem.Length > 0 ? $"reports a problem: {problem}" : "has solved its problem");
         }
 
-        if (!Equals(old.Spec?.Annotations, node.Spec?.Annotations))
+        if (!Equals(GetUserAnnotations(old), GetUserAnnotations(node)))
         {
             yield return ("update", "has new labels");
         }
     }
+
+    // A drain keeps its deadline in labels.
+    private static Annotations GetUserAnnotations(Node node) =>
+        DrainDeadline.With(node.Spec ?? new NodeSpec(), null, null).Annotations ?? new Annotations();
 }

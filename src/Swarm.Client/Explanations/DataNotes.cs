@@ -29,7 +29,7 @@ internal static class DataNotes
     public static string Advise(ClusterTask task)
     {
         string first = task.Status.Err.StartsWith("its data was on", StringComparison.Ordinal)
-            ? "Restore the volume on this node, or mount the disk that has it"
+            ? "Drain this node, so that the task cannot start too early. Then restore the volume or mount its disk, and activate the node"
             : "Make this node available again: start it, or run \"swarmctl node activate\" if it is drained or paused";
         return $"{first}. If the data is lost, or if you have copied it to another node, run "
             + $"\"swarmctl service forget-data {task.ServiceAnnotations?.Name ?? "SERVICE"}\". Without a copy, the task then starts with an empty volume";

@@ -201,6 +201,9 @@ public sealed record ServiceStory(
             && Client.Advice.ForFailure(failed) is { Length: > 0 } advice
                 ? advice + ". "
                 : "";
+
+        // An image that was loaded later is such a cause.
+        string retry = $". If the cause was outside of the service, try again with \"swarmctl service update {name} --force\"";
         return output
             + progress.Phase switch
             {
@@ -210,8 +213,8 @@ public sealed record ServiceStory(
                     + $"Then continue with \"swarmctl service promote {name}\", or return with \"swarmctl service rollback {name}\"",
                 ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\", and correct it {how}",
                 ServicePhase.Paused when service.PreviousSpec is not null => $"Correct the service {how}, "
-                    + $"or restore its previous spec with \"swarmctl service rollback {name}\"",
-                ServicePhase.Paused => $"Correct the service {how}",
+                    + $"or restore its previous spec with \"swarmctl service rollback {name}\"{retry}",
+                ServicePhase.Paused => $"Correct the service {how}{retry}",
                 _ => "",
             };
     }

@@ -233,7 +233,10 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
         if (Array.Exists(earlier, static t => t.NodeId.Length > 0 && !t.ObservedState().IsTerminal()))
         {
-            return $"{ready}, and starts when the previous task has stopped";
+            // With start-first, the previous task stops only afterwards.
+            return Array.Exists(earlier, static t => t.MustRun())
+                ? $"{ready}, and will replace the previous task"
+                : $"{ready}, and starts when the previous task has stopped";
         }
 
         double seconds = Math.Ceiling((TaskReasons.CreatedAt(task) + RestartBackoff.GetDelay(task) - now).TotalSeconds);

@@ -112,6 +112,51 @@ public sealed class PlannedWorkCommandTests
         (await manager.CtlAsync("service", "forget-data", "db", "--node", "node-3")).FailedWith("Add --use-copy");
     }
 
+    [Fact]
+    public async Task ForgetData_ARemovedSlotHasLeftItsVolume_ThisIsACopy()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        (await manager.CtlAsync("service", "create", "--name", "db", "--image", "db", "--volume", "rows:/d")).Succeeded();
+        Service service = manager.Writer.Committed.GetByName<Service>("db")!;
+        await manager.PutAsync(TestObjects.Task("t", service, 1, TaskState.Pending).WithNodeId(""));
+        Node node = TestObjects.Node("n2", "node-2");
+        node.Description.Engine = new EngineDescription { Labels = { [EngineVolumes.Label] = "rows" } };
+        await manager.PutAsync(node);
+        var location = new Api.Ext.DataLocation
+        {
+            Service = "db",
+            Slot = 2,
+            Source = "rows",
+            Volume = "rows",
+            NodeId = "n2",
+        };
+        await manager.WriteAsync(tx =>
+        {
+            tx.Create(
+                new Api.Objects.Extension
+                {
+                    Id = "kind",
+                    Annotations = new() { Name = DataLocationRecords.Kind },
+                }
+            );
+            tx.Create(
+                new Resource
+                {
+                    Id = DataLocationRecords.GetPrefix("db") + "2/rows",
+                    Annotations = new() { Name = DataLocationRecords.GetPrefix("db") + "2/rows" },
+                    Kind = DataLocationRecords.Kind,
+                    Payload = Google.Protobuf.WellKnownTypes.Any.Pack(location),
+                }
+            );
+        });
+        Assert.Contains("node-2 (db.2)", (await manager.CtlAsync("volume", "ls")).Output, StringComparison.Ordinal);
+
+        (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("rows on node-2. If this is your current copy");
+        (await manager.CtlAsync("service", "forget-data", "db", "--use-copy", "--slot", "7")).FailedWith(
+            "no task of service db in slot 7 waits"
+        );
+    }
+
     [Theory]
     [InlineData(UpdateStatus.Types.UpdateState.Paused, "failed")]
     [InlineData(UpdateStatus.Types.UpdateState.RollbackPaused, "rollback failed")]

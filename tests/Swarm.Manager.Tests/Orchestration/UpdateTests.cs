@@ -88,6 +88,26 @@ public sealed partial class UpdateTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Update_OfAServiceThatScalesToZero_Fails_ItsStatusKeepsTheError()
+    {
+        string id = Start(1);
+        _world.OnRun = static _ => TaskState.Starting;
+        _world.UpdateService(id, static s =>
+        {
+            ServiceSpec spec = s.WithTask(s.Task.WithForceUpdate(1)).Clone();
+            spec.Annotations.Labels[Core.Internal.ScaledReplicas.RangeLabel] = "0..2";
+            return Core.Internal.ScaledReplicas.WithChosen(spec, 1);
+        });
+        _world.Advance(5);
+
+        var failed = new ClusterTaskStatus { State = TaskState.Failed, Err = "exit code 4" };
+        string task = _world.MustRunIn(id, 1).Id;
+        _world.Do(tx => tx.Update(tx.Get<ClusterTask>(task)!.WithStatus(failed)));
+
+        Assert.EndsWith($"{task}: exit code 4", _world.Service(id).UpdateStatus.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Update_ImageIsMissing_Rollback_TouchesNoOldTask()
     {
         string id = Start(3, static c => c.FailureAction = FailureAction.Rollback);

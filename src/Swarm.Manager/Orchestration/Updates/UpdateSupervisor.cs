@@ -250,7 +250,10 @@ internal sealed class UpdateSupervisor(
         {
             if (FailedEarly(progress, task, rules))
             {
-                progress.Failed.TryAdd(key, $"failure or early termination of task {task.Id}");
+                // A service that scales automatically can lose the task and its error at any time.
+                bool keepsError = entry.Service.Spec.HasChosenReplicas() && task.Status.Err.Length > 0;
+                string error = keepsError ? ": " + ForeignText.Clean(task.Status.Err) : "";
+                progress.Failed.TryAdd(key, $"failure or early termination of task {task.Id}{error}");
             }
 
             if (task.ObservedState() == TaskState.Running || RestartSupervisor.EndedByItself(task))
