@@ -32,8 +32,11 @@ public sealed class FlatCostTests
         List<string> growing = [];
         for (int nodes = 10_000; nodes <= TestSeeds.Size(fast: 10_000, all: 100_000); nodes *= 10)
         {
-            foreach ((string step, (long reads, long bytes)) in Measure(nodes))
+            // .NET can allocate in any step, for example when other tests have emptied a shared pool of arrays. Our own costs repeat.
+            Dictionary<string, (long Reads, long Bytes)> first = Measure(nodes);
+            foreach ((string step, (long reads, long repeated)) in Measure(nodes))
             {
+                long bytes = Math.Min(first[step].Bytes, repeated);
                 string line = $"{step}: (reads, bytes) are {small[step]} with 1000 nodes, and {(reads, bytes)} with {nodes}";
                 TestContext.Current.TestOutputHelper?.WriteLine(line);
                 if (reads > small[step].Reads || bytes > (MaxByteFactor * small[step].Bytes) + ExtraBytes)
