@@ -12,6 +12,6 @@ public sealed class RolloutSimulationTests
             fast: 3,
             all: 300,
             static seed => new RolloutScenario(seed),
-            failedBefore: [126, 361, 390, 1153, 1173, 1467, 1688, 2016, 2886, 3456, 6538, 8130, 12703, 17763]
+            failedBefore: [126, 361, 390, 1153, 1173, 1467, 1688, 2016, 2886, 3456, 6538, 8130, 10081, 12703, 17763]
         );
 }

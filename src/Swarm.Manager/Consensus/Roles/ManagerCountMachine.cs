@@ -302,7 +302,14 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         }
 
         bool isSurplus = HandoverRules.IsSurplus(managers.Length, wanted);
-        if (lost is [var first, ..] && (lost.Length > 1 || available > 0 || isSurplus || isUrgent || WillNotReturn(first, now)))
+
+        // If all others stop, the cluster continues only if this manager returns.
+        bool isLastOne = available == 0 && managers.Except(stopping).ToArray() is [var only] && !only.IsHandingOver();
+        if (
+            !isLastOne
+            && lost is [var first, ..]
+            && (lost.Length > 1 || available > 0 || isSurplus || isUrgent || WillNotReturn(first, now))
+        )
         {
             string time = GoDuration.Format(GetMaxTimeAway(first, isUrgent));
             return new(ManagerChangeKind.Demote, first, $"it was not reachable for {time} or more");

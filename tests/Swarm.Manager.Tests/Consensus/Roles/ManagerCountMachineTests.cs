@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 
 namespace Swarm.Manager.Tests.Roles;
@@ -29,6 +30,26 @@ public sealed class ManagerCountMachineTests
         Assert.Null(world.Machine.NextTimer);
         int count = voters.Split(' ').Length;
         Assert.Equal(count < wanted ? new TooFewManagers(count, wanted) : null, world.Reports.SingleOrDefault());
+    }
+
+    [Fact]
+    public void Manager_IsAwayWhileAllOthersStop_KeepsItsVote()
+    {
+        var world = KeeperWorld.Create(3, "abc");
+        foreach (string id in (string[])["a", "b", "c"])
+        {
+            world.Change(id, n =>
+            {
+                n.Description.Engine.Labels[PeerNodes.Label] = PeerNodes.Ephemeral;
+                n.Status.State = id == "c" ? NodeStatus.Types.State.Ready : NodeStatus.Types.State.Disconnected;
+                n.Status.Message = id == "c" ? "" : StatusMarkers.NodeStopping;
+            });
+        }
+
+        world.TurnOff("c");
+        world.Run(8);
+
+        Assert.Equal("a b c", world.Voters);
     }
 
     [Fact]
