@@ -8,6 +8,11 @@
 #   peers [--keys N] [--seconds N] [PEER...]
 #                             claims, and then the same work with wolverine, hangfire, orleans and akka (default: all, 10000 keys, 3 s for each
 #                             round of jobs). It installs PostgreSQL, and starts a temporary server
+#   embedded                  a small web application without a node, with a node and with Orleans: start, memory and idle CPU time (4 minutes)
+#   nodes [SWARMKIT]          1,000 nodes join, idle and run 10,000 tasks: on swarmd, on GrpcOnly, and on this swarmd of SwarmKit (6 minutes)
+#   writes                    writes per second on three processes of swarmd, etcd and GrpcOnly. It downloads Debian's etcd (3 minutes)
+#   scheduler [OPTION...]     BenchmarkDotNet measures the scheduler. The options are its own, for example --job short
+#   raft-parts [OPTION...]    the same for Raft: commits, appends, encryption and recovery
 #   costs [ROW...]            time and memory of the control plane for each task
 #   managers [SECONDS] [ROW[:CALLERS]...]
 #                             changes on complete managers with network and disk. ROW is three, control, bulk or one (default: all, 5 s for each)
@@ -31,6 +36,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
 scenarios=artifacts/bin/Scenarios/release/Scenarios
+grpc_only=artifacts/bin/GrpcOnly/release/GrpcOnly
 
 # calibrate [SECONDS]: builds the program with the scenarios, and measures this machine.
 calibrate() {
@@ -56,6 +62,33 @@ bench_inproc() { calibrate 1; exec "$scenarios" inproc "$@"; }
 bench_failover() { calibrate 1; exec "$scenarios" failover "$PWD/artifacts/bin/EmbeddedHost/release/EmbeddedHost" "${1:-100}"; }
 bench_docker() { with_engine docker "$@"; }
 bench_waiting_clients() { with_engine waiting-clients "$@"; }
+bench_scheduler() { build_and_run benchmarks/Swarm.Benchmarks --filter '*Scheduling*' --inProcess "$@"; }
+bench_raft_parts() { build_and_run benchmarks/Scenarios --filter '*Raft*' --inProcess "$@"; }
+
+bench_embedded() {
+  local project precompiled=artifacts/precompiled-host
+  for project in GrpcOnly Peers; do build_with_dotnet "benchmarks/$project"; done
+  attended dotnet publish benchmarks/SmallHost --use-current-runtime -p:PublishReadyToRun=true -o $precompiled -v:q -nologo
+  build_with_dotnet benchmarks/SmallHost
+  build_and_run benchmarks/Agents compare-hosts artifacts/bin/SmallHost/release/SmallHost $precompiled/SmallHost \
+    artifacts/bin/Peers/release/Peers "$grpc_only"
+}
+
+bench_nodes() {
+  build_with_dotnet samples/swarmd
+  build_with_dotnet benchmarks/GrpcOnly
+  # The configuration of a machine can prefer a key exchange that costs twice as much.
+  export OPENSSL_CONF=/dev/null
+  build_and_run benchmarks/Agents compare-nodes --swarmd artifacts/bin/swarmd/release/swarmd ${1:+--swarmkit "$1"} --grpc-only "$grpc_only"
+}
+
+bench_writes() {
+  local etcd=$PWD/artifacts/tools/etcd
+  [ -x "$etcd/usr/bin/etcd" ] || unpack_debian "$etcd" trixie download etcd-server
+  build_with_dotnet samples/swarmd
+  build_with_dotnet benchmarks/GrpcOnly
+  build_and_run benchmarks/Agents compare-writes --swarmd artifacts/bin/swarmd/release/swarmd --etcd "$etcd/usr/bin/etcd" --grpc-only "$grpc_only"
+}
 
 bench_peers() {
   local keys=10000

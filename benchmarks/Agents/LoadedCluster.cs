@@ -25,17 +25,27 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
     /// <summary>Gets the last status of the nodes, for error messages.</summary>
     public GroupStatus? LastStatus { get; private set; }
 
-    public async Task StartAsync(CancellationToken limit)
+    /// <returns>The token for workers, and the root certificate that nodes report.</returns>
+    public async Task<(string Token, NodeTLSInfo Tls)> StartManagersAsync(CancellationToken limit)
     {
         Managers.Add(new ManagerProcess(options, "manager-0", []));
-        Node first = await DrainManagerAsync("manager-0", limit);
-        JoinTokens tokens = (await Control.ListClustersAsync(new(), cancellationToken: limit)).Clusters[0].RootCa.JoinTokens;
+        NodeTLSInfo tls = await WaitForManagerAsync("manager-0", limit);
+        JoinTokens tokens =
+            options.Kind == ProgramKind.GrpcOnly
+                ? new JoinTokens()
+                : (await Control.ListClustersAsync(new(), cancellationToken: limit)).Clusters[0].RootCa.JoinTokens;
         for (int i = 1; i < options.Managers; i++)
         {
             Managers.Add(new ManagerProcess(options, $"manager-{i}", ["--join-addr", Managers[0].Address, "--join-token", tokens.Manager]));
-            await DrainManagerAsync($"manager-{i}", limit);
+            await WaitForManagerAsync($"manager-{i}", limit);
         }
 
+        return (tokens.Worker, tls);
+    }
+
+    public async Task StartAsync(CancellationToken limit)
+    {
+        (string token, NodeTLSInfo tls) = await StartManagersAsync(limit);
         int groups = ((options.Nodes - 1) / MaxNodesPerProcess) + 1;
         for (int i = 0; i < groups; i++)
         {
@@ -51,10 +61,10 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
                             options.Nodes,
                             Math.Max(1, options.Joins / groups),
                             options.AllStates,
-                            options.IsSwarmKit,
-                            tokens.Worker,
+                            options.Kind == ProgramKind.SwarmKit,
+                            token,
                             [.. Managers.Select(manager => manager.Address)],
-                            first.Description.TlsInfo.ToByteArray()
+                            tls.ToByteArray()
                         )
                     )
                 );
@@ -145,7 +155,7 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
     }
 
     // Waits until a new manager works. It must get no tasks, because it would really start them.
-    private async Task<Node> DrainManagerAsync(string name, CancellationToken limit)
+    private async Task<NodeTLSInfo> WaitForManagerAsync(string name, CancellationToken limit)
     {
         while (true)
         {
@@ -153,6 +163,12 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
             Managers.ForEach(manager => manager.ThrowIfEnded());
             try
             {
+                if (options.Kind == ProgramKind.GrpcOnly)
+                {
+                    var root = await new CA.CAClient(Managers[^1].Channel).GetRootCACertificateAsync(new(), cancellationToken: limit);
+                    return new NodeTLSInfo { TrustRoot = root.Certificate };
+                }
+
                 await Managers[^1].Control.ListClustersAsync(new(), cancellationToken: limit);
                 if (
                     (await ListManagersAsync(limit)).FirstOrDefault(node => node.Description?.Hostname == name) is
@@ -160,7 +176,7 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
                 )
                 {
                     await DrainAsync(node, limit);
-                    return node;
+                    return node.Description.TlsInfo;
                 }
             }
             catch (RpcException)

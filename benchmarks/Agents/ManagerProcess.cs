@@ -2,37 +2,31 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
 using Grpc.Net.Client;
 using Swarm.Api;
 
 namespace Agents;
 
-/// <summary>A manager in its own process, with its state in a temporary directory.</summary>
+/// <summary>A manager in its own process, and a connection to its control API.</summary>
 internal sealed class ManagerProcess : IDisposable
 {
-    private readonly string _folder;
-    private readonly Process _guard;
+    private readonly ServerProcess _server;
+    private readonly string _state;
+    private readonly bool _isGrpcOnly;
 
     public ManagerProcess(ScaleOptions options, string name, string[] joinArguments)
     {
-        using (var free = new TcpListener(IPAddress.Loopback, 0))
-        {
-            free.Start();
-            Address = free.LocalEndpoint.ToString()!;
-        }
-
-        string disk = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
-        _folder = Directory.CreateDirectory(Path.Combine(disk, $"agents-{Environment.ProcessId}-{name}")).FullName;
-        string socket = Path.Combine(_folder, "control");
-        Process = Process.Start(
-            "sh",
+        string folder = ServerProcess.CreateFolder($"{options.Kind}-{name}");
+        string socket = Path.Combine(folder, "control");
+        _state = Path.Combine(folder, "state");
+        _isGrpcOnly = options.Kind == ProgramKind.GrpcOnly;
+        _server = new ServerProcess(
+            options.Program,
+            folder,
             [
-                "-c",
-                """exec "$@" </dev/null >"$0/log" 2>&1""",
-                _folder,
-                Path.GetFullPath(options.Program),
                 "--state-dir",
-                Path.Combine(_folder, "state"),
+                _state,
                 "--hostname",
                 name,
                 "--listen-remote-api",
@@ -42,42 +36,33 @@ internal sealed class ManagerProcess : IDisposable
                 "--log-level",
                 "warn",
                 .. joinArguments,
-                .. options.IsSwarmKit ? Array.Empty<string>() : ["--executor", "process", "--networks", "off"],
+                .. options.Kind == ProgramKind.Swarm ? ["--executor", "process", "--networks", "off"] : Array.Empty<string>(),
             ]
         );
-
-        // The input of the guard ends with this program, even after kill -9.
-        string script =
-            $"""trap '' INT TERM HUP; read -r line; kill -9 {Process.Id} 2>/dev/null; rm -rf "$0" 2>/dev/null || (sleep 1; rm -rf "$0")""";
-        _guard = Process.Start(new ProcessStartInfo("sh", ["-c", script, _folder]) { RedirectStandardInput = true })!;
-        Channel = LoadChannels.Open(new UnixDomainSocketEndPoint(socket));
+        Channel = LoadChannels.Open(_isGrpcOnly ? IPEndPoint.Parse(Address) : new UnixDomainSocketEndPoint(socket));
         Control = new Control.ControlClient(Channel);
     }
 
-    public string Address { get; }
+    public string Address { get; } = ServerProcess.FindAddress();
 
-    public Process Process { get; }
+    public Process Process => _server.Process;
 
     public GrpcChannel Channel { get; }
 
     public Control.ControlClient Control { get; }
 
-    public void ThrowIfEnded()
-    {
-        if (Process.HasExited)
-        {
-            string log = string.Join('\n', File.ReadLines(Path.Combine(_folder, "log")).TakeLast(20));
-            throw new ScaleException($"the manager at {Address} ended with code {Process.ExitCode}. The end of its log:\n{log}");
-        }
-    }
+    /// <summary>Gets a certificate with which a client can call this manager.</summary>
+    public X509Certificate2 LoadCertificate() =>
+        _isGrpcOnly
+            ? LoadChannels.CreateCertificate()
+            : X509Certificate2.CreateFromPemFile($"{_state}/certificates/swarm-node.crt", $"{_state}/certificates/swarm-node.key");
+
+    public void ThrowIfEnded() => _server.ThrowIfEnded();
 
     /// <summary>Kills the manager and deletes its state.</summary>
     public void Dispose()
     {
-        _guard.StandardInput.Close();
-        _guard.WaitForExit();
-        _guard.Dispose();
+        _server.Dispose();
         Channel.Dispose();
-        Process.Dispose();
     }
 }

@@ -12,6 +12,15 @@ try
         case [NodeGroup.Command]:
             NodeGroup.Serve();
             break;
+        case ["compare-nodes", .. var programs]:
+            await ManyNodesComparison.RunAsync(programs);
+            break;
+        case ["compare-writes", .. var programs]:
+            await WriteComparison.RunAsync(programs);
+            break;
+        case ["compare-hosts", var application, var precompiled, var orleans, var grpcOnly]:
+            await new HostComparison(application, precompiled, orleans, grpcOnly).RunAsync();
+            break;
         case ["plot", .. { Length: > 0 } files, "--out", var folder] when !args.Contains(""):
             ScalePlots.Write(files, folder);
             break;

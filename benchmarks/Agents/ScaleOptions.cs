@@ -5,7 +5,9 @@ namespace Agents;
 internal sealed class ScaleOptions
 {
     public const string Usage = """
-        usage: Agents (--swarmd PATH | --swarmkit PATH) [OPTION...] STEP...
+        usage: Agents (--swarmd PATH | --swarmkit PATH | --grpc-only PATH) [OPTION...] STEP...
+               Agents compare-nodes --swarmd PATH [--swarmkit PATH] [--grpc-only PATH]
+               Agents compare-writes --swarmd PATH [--etcd PATH] [--grpc-only PATH]
                Agents plot CSV... --out DIRECTORY
 
         plot draws the join and create steps (KIND wait) of files from --csv, with one line for each --name.
@@ -13,6 +15,7 @@ internal sealed class ScaleOptions
         Options:
           --swarmd PATH     the swarmd of this project
           --swarmkit PATH   the swarmd of SwarmKit
+          --grpc-only PATH  the program GrpcOnly. It supports the steps join, idle and create
           --managers N      the number of managers (default: 1)
           --nodes N         the number of simulated nodes (default: 1000)
           --joins N         nodes that join or connect at the same time (default: 32)
@@ -40,7 +43,7 @@ internal sealed class ScaleOptions
 
     public string Program { get; private set; } = "";
 
-    public bool IsSwarmKit { get; private set; }
+    public ProgramKind Kind { get; private set; }
 
     public int Managers { get; private set; } = 1;
 
@@ -58,7 +61,7 @@ internal sealed class ScaleOptions
 
     public string Name
     {
-        get => field ?? (IsSwarmKit ? "SwarmKit" : "Swarm");
+        get => field ?? Kind.ToString();
         private set;
     }
 
@@ -76,9 +79,14 @@ internal sealed class ScaleOptions
                 rest.TryDequeue(out string? value) && value != "" ? value : throw new ScaleException($"{word} needs a value. See --help.");
             switch (word)
             {
-                case "--swarmd" or "--swarmkit":
+                case "--swarmd" or "--swarmkit" or "--grpc-only":
                     options.Program = Value();
-                    options.IsSwarmKit = word == "--swarmkit";
+                    options.Kind = word switch
+                    {
+                        "--swarmd" => ProgramKind.Swarm,
+                        "--swarmkit" => ProgramKind.SwarmKit,
+                        _ => ProgramKind.GrpcOnly,
+                    };
                     break;
                 case "--managers":
                     options.Managers = Number(Value());
@@ -177,6 +185,13 @@ internal sealed class ScaleOptions
 
         return this;
     }
+}
+
+internal enum ProgramKind
+{
+    Swarm,
+    SwarmKit,
+    GrpcOnly,
 }
 
 internal sealed record ScaleStep(string Text, string Name, int Count, string Kind = "wait");

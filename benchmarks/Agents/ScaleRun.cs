@@ -24,7 +24,7 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
     private int _retired;
     private int _killed;
 
-    public static async Task RunAsync(ScaleOptions options)
+    public static async Task<ScaleTable> RunAsync(ScaleOptions options)
     {
         if (!options.Pauses)
         {
@@ -51,6 +51,8 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
                 run.MeasureAsync(step)
             );
         }
+
+        return run._table;
     }
 
     private async Task LimitAsync(string name, TimeSpan time, Func<Task> work)

@@ -26,9 +26,13 @@ internal sealed class ScaleTable(ScaleOptions options)
 
     // The sums of all steps with the same name. With them, one run gives several points of a plot.
     private readonly Dictionary<string, (double Wall, double Manager)> _totals = [];
+    private readonly Dictionary<string, double[]> _lastRows = [];
 
     public static string CsvHeader =>
         $"program,step,{string.Join(',', Columns.Select(column => column.Name))},total_wall_s,total_manager_s";
+
+    /// <summary>Gets a value of the last step with a name.</summary>
+    public double Get(string step, string column) => _lastRows[step][Array.FindIndex(Columns, known => known.Name == column)];
 
     public void PrintHeader() => Print(options.Name, Columns.Select(column => column.Name), "");
 
@@ -51,6 +55,7 @@ internal sealed class ScaleTable(ScaleOptions options)
             ),
         ];
         Print(step.Text, cells, note);
+        _lastRows[step.Name] = values;
         (double wall, double manager) = _totals.GetValueOrDefault(step.Name);
         (wall, manager) = _totals[step.Name] = (wall + values[2], manager + values[3]);
         if (options.Csv is { } file)

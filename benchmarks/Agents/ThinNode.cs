@@ -147,13 +147,11 @@ internal sealed class ThinNode : IDisposable
         var limit = new CallOptions(deadline: DateTime.UtcNow + JoinLimit);
         IPEndPoint manager = PickManager(_manager);
 
-        // A real node cannot verify the manager before it has the root. So it sends its token over a second connection.
-        using (GrpcChannel first = LoadChannels.Open(manager, _address))
-        {
-            await new CA.CAClient(first).GetRootCACertificateAsync(new GetRootCACertificateRequest(), limit);
-        }
+        using GrpcChannel first = LoadChannels.Open(manager, _address);
+        await new CA.CAClient(first).GetRootCACertificateAsync(new GetRootCACertificateRequest(), limit);
 
-        using GrpcChannel channel = LoadChannels.Open(manager, _address);
+        // SwarmKit's nodes send their token over a second connection.
+        using GrpcChannel channel = _group.Settings.IsSwarmKit ? LoadChannels.Open(manager, _address) : first;
         var authority = new NodeCA.NodeCAClient(channel);
         var issued = await authority.IssueNodeCertificateAsync(new() { Csr = _signingRequest, Token = _group.Settings.Token }, limit);
         NodeCertificateStatusResponse response;

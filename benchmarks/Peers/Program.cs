@@ -16,6 +16,12 @@ if (args is ["host", var name, .. var settings])
     return 0;
 }
 
+if (args is ["small-orleans", var address, .. var rest])
+{
+    await OrleansPeer.RunSmallHostAsync(System.Net.IPEndPoint.Parse(address).Port, rest);
+    return 0;
+}
+
 string[] all = ["wolverine", "hangfire", "orleans", "akka"];
 var selected = new List<string>();
 var sizes = new Dictionary<string, int> { ["--keys"] = 10_000, ["--seconds"] = 3 };

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -10,6 +11,25 @@ namespace Peers;
 /// <summary>Orleans with one grain for each key. The first silo keeps the membership table in memory.</summary>
 internal sealed class OrleansPeer(int port, int firstPort) : KeyHost
 {
+    /// <summary>Runs the application SmallHost with one silo, and with a grain for each work.</summary>
+    public static async Task RunSmallHostAsync(int port, string[] args)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+        builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
+        builder.UseOrleans(silo => silo.UseLocalhostClustering(port, gatewayPort: 0));
+        WebApplication app = builder.Build();
+        app.MapGet("/", () => "Hello");
+        await app.StartAsync();
+        Console.WriteLine("runs: web");
+        foreach (string work in new[] { "mailer", "billing" })
+        {
+            await app.Services.GetRequiredService<IGrainFactory>().GetGrain<ITenantGrain>(work).StartAsync();
+            Console.WriteLine($"runs: {work}");
+        }
+
+        await app.WaitForShutdownAsync();
+    }
+
     protected override void Configure(HostApplicationBuilder builder)
     {
         // These would log a stack trace for each failed call after the kill, which needs CPU time.

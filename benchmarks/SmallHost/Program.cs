@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+// A small web application, with or without a node. It prints a line when a part of its work runs. See 'eng/bench.sh node'.
+using SmallHost;
+
+WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
+if (builder.Configuration["Swarm:StateDirectory"] is null)
+{
+    builder.Services.AddHostedService<Mailer>().AddHostedService<Billing>();
+}
+else
+{
+    AddNode(builder);
+}
+
+WebApplication app = builder.Build();
+app.MapGet("/", () => "Hello");
+app.Lifetime.ApplicationStarted.Register(() => Console.WriteLine("runs: web"));
+await app.RunAsync();
+
+// In its own method, so that the empty application does not load our assemblies.
+static void AddNode(WebApplicationBuilder builder) =>
+    builder.Services.AddSwarmNode(builder.Configuration.GetSection("Swarm")).AddWork<Mailer>("mailer").AddLeaderOnly<Billing>();
+
+namespace SmallHost
+{
+    internal sealed class Mailer() : Work("mailer");
+
+    internal sealed class Billing() : Work("billing");
+
+    internal abstract class Work(string name) : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            Console.WriteLine($"runs: {name}");
+            return Task.Delay(Timeout.InfiniteTimeSpan, stoppingToken);
+        }
+    }
+}
