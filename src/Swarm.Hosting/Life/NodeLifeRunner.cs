@@ -167,6 +167,16 @@ internal sealed class NodeLifeRunner : IDisposable
             throw new SwarmException(SwarmErrorCode.Unavailable, "the node does not belong to a cluster");
         }
 
+        // A call over TLS would start the web server, and could not end the lease of the former process.
+        if (_context.Peers is null && _context.Current.Role == NodeRole.Manager && _managers.Others.Count == 0)
+        {
+            return _manager.ConnectInProcess()
+                ?? throw new SwarmException(
+                    SwarmErrorCode.Unavailable,
+                    "the manager of this node does not run, and the node knows no other one"
+                );
+        }
+
         IReadOnlyList<string> managers = ManagersToCall;
         return _context.CreateConnector().Connect(managers[attempt % managers.Count], SwarmRoleNames.Manager);
     }
