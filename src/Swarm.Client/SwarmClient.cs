@@ -66,7 +66,7 @@ public partial class SwarmClient : IAsyncDisposable
         Backups = new BackupOperations(calls);
         Clients = new ClientOperations(calls);
         Rebalancing = new RebalanceOperations(calls, services);
-        Drains = new DrainOperations(nodes, services, tasks, calls.Time);
+        Drains = new DrainOperations(nodes, services, tasks, calls);
         Events = new EventOperations(calls, this);
         Images = new ImageOperations(calls);
         Work = new WorkOperations(calls);

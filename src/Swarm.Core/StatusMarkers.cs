@@ -24,6 +24,9 @@ public static class StatusMarkers
     /// <summary>The status message of a node whose session has ended without an announcement.</summary>
     public const string NodeReconnecting = "node is currently trying to find new manager";
 
+    /// <summary>The start of the error of a waiting task whose local volume no longer exists.</summary>
+    public const string DataWasOn = "its data was on";
+
     /// <summary>The status message of a node whose connection closed, and that did not connect again at once.</summary>
     public const string NodeEnded = "the program of the node seems to have ended";
 
@@ -87,4 +90,8 @@ public static class StatusMarkers
 
         return update.Message.Split(' ').Any(word => word.TrimEnd(',', '.', ':') == taskId);
     }
+
+    /// <summary>Gets whether the rollback of a service followed a failed update. Only a rollback that a user requests keeps a previous spec.</summary>
+    public static bool HasAutomaticRollback(this Api.Objects.Service service) =>
+        service.PreviousSpec is null && service.UpdateStatus?.Message != RolledBackBeforeBackup;
 }

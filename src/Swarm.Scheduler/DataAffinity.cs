@@ -99,7 +99,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
 
         if (IsDown(node) && nodes.Nodes.Any(n => IsEmptySuccessor(n, location)))
         {
-            return Wait($"its data was on {name}, which has joined again without the volume {location.Volume}");
+            return Wait($"{StatusMarkers.DataWasOn} {name}, which has joined again without the volume {location.Volume}");
         }
 
         if (!node.IsReady)
@@ -109,7 +109,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
 
         if (DataLocationRecords.IsDeleted(location, node.Node))
         {
-            return Wait($"its data was on {name}, but the volume {location.Volume} no longer exists there");
+            return Wait($"{StatusMarkers.DataWasOn} {name}, but the volume {location.Volume} no longer exists there");
         }
 
         if (required is not null && required != node)

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 
@@ -37,22 +36,7 @@ internal static class DrainCommand
                 return;
             }
 
-            // Otherwise, the tasks of the first node would move to the next one.
-            IEnumerable<Node> later = found.ExceptBy(plan.NodeIds.Take(1), static n => n.Id);
-            foreach (Node node in later.Where(static n => n.Spec.Availability == NodeSpec.Types.Availability.Active))
-            {
-                await run.Client.Nodes.UpdateAsync(
-                    node.Id,
-                    static s => s.Availability = NodeSpec.Types.Availability.Pause,
-                    run.Cancellation
-                );
-            }
-
-            foreach (string id in plan.NodeIds)
-            {
-                await run.Client.Drains.StartAsync(id, run.Get(deadline), run.Cancellation);
-            }
-
+            await run.Client.Drains.StartAllAsync(plan.NodeIds, run.Get(deadline), run.Cancellation);
             if (!run.Get(detach))
             {
                 await WaitAsync(run, plan.NodeIds);

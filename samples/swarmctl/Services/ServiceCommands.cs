@@ -270,16 +270,12 @@ internal static class ServiceCommands
 
         return service.UpdateStatus?.State switch
         {
-            UpdateStatus.Types.UpdateState.Paused => "failed",
-            UpdateStatus.Types.UpdateState.RollbackPaused => "rollback failed",
-            UpdateStatus.Types.UpdateState.RollbackCompleted when IsAutomatic(service) => "rolled back",
+            UpdateStatus.Types.UpdateState.Paused => "paused after a failure",
+            UpdateStatus.Types.UpdateState.RollbackPaused => "rollback paused after a failure",
+            UpdateStatus.Types.UpdateState.RollbackCompleted when service.HasAutomaticRollback() => "rolled back",
             _ => "",
         };
     }
-
-    // Only a rollback that a user has requested keeps a previous spec.
-    private static bool IsAutomatic(Service service) =>
-        service.PreviousSpec is null && service.UpdateStatus.Message != StatusMarkers.RolledBackBeforeBackup;
 
     private static string RangeOf(Service service) => ScalingFlags.FindRange(service.Spec) ?? "";
 

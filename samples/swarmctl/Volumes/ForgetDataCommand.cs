@@ -52,11 +52,12 @@ internal static class ForgetDataCommand
 
     private static void CheckCopies(LocalVolume[] copies, bool useCopy, string? node)
     {
-        string list = string.Join(", ", copies.Select(static c => $"{c.Name} on {c.Node}"));
+        string list = string.Join(", ", copies.Select(Describe));
+        string name = copies.FirstOrDefault()?.Name ?? "";
         Cli.Require(
             copies.Length == 0 || useCopy,
             $"the task would start with another volume of the same name: {list}. If this is your current copy, add --use-copy. If its data "
-                + "is old, first delete it there: 'docker ps -aq --filter volume=NAME | xargs -r docker rm', and then 'docker volume rm NAME'"
+                + $"is old, first delete it there: 'docker ps -aq --filter volume={name} | xargs -r docker rm', and then 'docker volume rm {name}'"
         );
         Cli.Require(
             copies.Length > 0 || !useCopy,
@@ -67,6 +68,9 @@ internal static class ForgetDataCommand
             $"several nodes have a copy: {list}. Select the one with the current data with --node"
         );
     }
+
+    private static string Describe(LocalVolume copy) =>
+        $"{copy.Name} on {copy.Node}" + (copy.Slots.Count > 0 ? $" (last used by {string.Join(" and ", copy.Slots)})" : "");
 
     // The list of volumes has no original that was deleted, so the names come from the tasks.
     private static async Task<LocalVolume[]> FindCopiesAsync(Invocation run, Service service, ulong? slot, IEnumerable<LocalVolume> volumes)

@@ -9,10 +9,14 @@ namespace Swarm.Agent.Sessions;
 internal sealed class SessionConnection(int epoch, IRpcConnection connection, Action<SessionInput> onInput) : IAsyncDisposable
 {
     private readonly CancellationTokenSource _end = new();
+    private IDisposable? _stream;
 
     internal int Epoch => epoch;
 
     internal string SessionId { get; set; } = "";
+
+    /// <summary>The request of the newest session stream.</summary>
+    internal SessionRequest? LatestRequest { get; set; }
 
     internal CallInvoker Invoker => connection.Invoker;
 
@@ -31,6 +35,17 @@ internal sealed class SessionConnection(int epoch, IRpcConnection connection, Ac
 
     internal static SessionConnection Open(int epoch, IRpcConnection connection, Action<SessionInput> onInput) =>
         new(epoch, connection, onInput);
+
+    /// <summary>Closes the former session stream, because the manager has accepted this one. SwarmKit managers leave it open.</summary>
+    internal void UseStream(IDisposable stream)
+    {
+        if (_stream != stream)
+        {
+            IDisposable? former = _stream;
+            _stream = stream;
+            former?.Dispose();
+        }
+    }
 
     internal void PartEnded(SessionPart part, StatusCode status, string detail, string? errorReason = null) =>
         onInput(new SessionInput.PartEnded(epoch, part, status, detail, errorReason));

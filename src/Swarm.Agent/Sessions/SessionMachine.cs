@@ -167,12 +167,18 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
             _responseDeadline = null;
             Open(description, PickOther(), now);
         }
-        else if (_phase == Phase.Open && (_reopen || !Equals(description, _lastDescription)))
+        else if (_phase == Phase.Open && _reopen)
         {
-            // The manager accepts a new description only on a new stream. The session keeps its id. It also keeps its manager,
-            // because another manager may not respond.
+            // The session keeps its id. It also keeps its manager, because another manager may not respond.
             CloseAttempt();
             Open(description, _manager, now);
+        }
+        else if (_phase == Phase.Open && !Equals(description, _lastDescription))
+        {
+            // The manager accepts a description only on a new stream. The old stream stays open until then, so the node stays READY.
+            _lastDescription = description;
+            _responseDeadline = now + options.RpcTimeout;
+            _outputs.Add(new SessionOutput.ReplaceStream(_epoch, _sessionId, description));
         }
     }
 
@@ -211,6 +217,20 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
             ManagerPeer manager = _manager!.Value;
             managers.ObserveSuccess(manager);
             _outputs.Add(new SessionOutput.Opened(_epoch, _sessionId, manager.Address));
+        }
+        else if (_responseDeadline is not null)
+        {
+            _responseDeadline = null;
+            if (message.SessionId != _sessionId)
+            {
+                // The other streams belong to the former session.
+                _sessionId = message.SessionId;
+                FailAttempt(SessionPart.Session, StatusCode.Aborted, "the manager has replaced the session", now);
+                return;
+            }
+
+            // The manager expects a heartbeat after each new stream.
+            SendHeartbeat(now);
         }
 
         ReportChanges(message);

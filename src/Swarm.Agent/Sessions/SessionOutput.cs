@@ -15,6 +15,9 @@ internal abstract record SessionOutput
     /// <summary>Connect to a manager and open the session stream. Without a description, the manager keeps the last one.</summary>
     internal sealed record Open(int Epoch, string Manager, string SessionId, NodeDescription? Description) : SessionOutput;
 
+    /// <summary>Open a new session stream on the same connection, and ignore the former stream from now on.</summary>
+    internal sealed record ReplaceStream(int Epoch, string SessionId, NodeDescription? Description) : SessionOutput;
+
     /// <summary>Cancel all calls of the attempt and close its connection.</summary>
     internal sealed record Close(int Epoch) : SessionOutput;
 

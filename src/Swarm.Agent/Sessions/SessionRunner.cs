@@ -149,6 +149,9 @@ internal sealed partial class SessionRunner
             case SessionOutput.Open open:
                 Open(open);
                 break;
+            case SessionOutput.ReplaceStream replace:
+                OpenStream(replace.SessionId, replace.Description);
+                break;
             case SessionOutput.Close:
                 _mailbox.Observe(CloseAsync());
                 break;
@@ -201,7 +204,13 @@ internal sealed partial class SessionRunner
             return;
         }
 
-        var request = new SessionRequest { Description = open.Description, SessionId = open.SessionId };
+        OpenStream(open.SessionId, open.Description);
+    }
+
+    private void OpenStream(string sessionId, NodeDescription? description)
+    {
+        var request = new SessionRequest { Description = description, SessionId = sessionId };
+        _connection!.LatestRequest = request;
         Call(SessionPart.Session, connection => SessionAsync(connection, request));
     }
 
@@ -276,12 +285,25 @@ internal sealed partial class SessionRunner
     private static async Task<bool> SessionAsync(SessionConnection connection, SessionRequest request)
     {
         using AsyncServerStreamingCall<SessionMessage> call = connection.Dispatcher.Session(request, cancellationToken: connection.Closed);
-        while (await call.ResponseStream.MoveNext(connection.Closed))
+        try
         {
-            connection.Report(new SessionInput.MessageReceived(connection.Epoch, call.ResponseStream.Current));
+            while (await call.ResponseStream.MoveNext(connection.Closed))
+            {
+                if (!IsReplaced())
+                {
+                    connection.UseStream(call);
+                    connection.Report(new SessionInput.MessageReceived(connection.Epoch, call.ResponseStream.Current));
+                }
+            }
+        }
+        catch (Exception e) when (IsReplaced() && e is RpcException or OperationCanceledException or ObjectDisposedException)
+        {
+            // The manager or the next stream has closed this stream.
         }
 
-        return false;
+        return IsReplaced();
+
+        bool IsReplaced() => !ReferenceEquals(connection.LatestRequest, request);
     }
 
     private async Task<bool> HeartbeatAsync(SessionConnection connection, string sessionId)

@@ -32,6 +32,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
         "swarm.ext.v1.Clients",
         "swarm.ext.v1.DashboardLinks",
         "swarm.ext.v1.DataLocations",
+        "swarm.ext.v1.Drains",
         "swarm.ext.v1.Gateways",
         "swarm.ext.v1.Peer",
         "swarm.ext.v1.Rebalancing",

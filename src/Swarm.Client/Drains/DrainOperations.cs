@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
 
@@ -12,18 +14,18 @@ public class DrainOperations
     private readonly NodeOperations _nodes;
     private readonly ServiceOperations _services;
     private readonly TaskOperations _tasks;
-    private readonly TimeProvider _time;
+    private readonly ApiCalls _calls;
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected DrainOperations()
-        : this(null!, null!, null!, TimeProvider.System) { }
+        : this(null!, null!, null!, null!) { }
 
-    internal DrainOperations(NodeOperations nodes, ServiceOperations services, TaskOperations tasks, TimeProvider time)
+    internal DrainOperations(NodeOperations nodes, ServiceOperations services, TaskOperations tasks, ApiCalls calls)
     {
         _nodes = nodes;
         _services = services;
         _tasks = tasks;
-        _time = time;
+        _calls = calls;
     }
 
     /// <summary>Gets what a drain of nodes would move and stop. Changes nothing.</summary>
@@ -42,7 +44,7 @@ public class DrainOperations
         IReadOnlyList<Node> nodes = await _nodes.ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Service> services = await _services.ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<ClusterTask> tasks = await _tasks.ListAsync(cancellationToken: cancellationToken);
-        return DrainPlan.Of(ids, deadline, nodes, services, tasks, _time.GetUtcNow());
+        return DrainPlan.Of(ids, deadline, nodes, services, tasks, _calls.Time.GetUtcNow());
     }
 
     /// <summary>Starts to drain a node. Its tasks leave it as <see cref="DrainOrder"/> describes, and it gets no new ones.</summary>
@@ -65,6 +67,29 @@ public class DrainOperations
             cancellationToken
         );
 
+    /// <summary>Starts to drain several nodes in one transaction, so that no task moves from one of them to another.</summary>
+    /// <param name="ids">The ids of the nodes.</param>
+    /// <param name="deadline">See <see cref="StartAsync"/>.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Completes when the drains have started.</returns>
+    /// <remarks>With a SwarmKit manager as the leader, the nodes are drained one after the other.</remarks>
+    /// <exception cref="SwarmException">A node does not exist, the deadline is out of range, or the call failed.</exception>
+    public virtual async Task StartAllAsync(IEnumerable<string> ids, TimeSpan? deadline = null, CancellationToken cancellationToken = default)
+    {
+        var request = new Api.Ext.StartDrainsRequest { NodeIds = { ids }, Deadline = deadline?.ToDuration() };
+        try
+        {
+            await ApiCalls.CallAsync(_calls.Drains.StartAsync(request, cancellationToken: cancellationToken));
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
+        {
+            foreach (string id in request.NodeIds)
+            {
+                await StartAsync(id, deadline, cancellationToken);
+            }
+        }
+    }
+
     /// <summary>Waits until no task runs on a drained node, or until the node is DOWN.</summary>
     /// <param name="id">The id of the node.</param>
     /// <param name="progress">Receives a sentence for each step of a task, and one at the end.</param>
@@ -72,5 +97,5 @@ public class DrainOperations
     /// <returns>Completes at the end of the drain.</returns>
     /// <exception cref="SwarmException">FailedPrecondition: the node is not drained. Other codes: a call failed.</exception>
     public virtual Task WaitAsync(string id, IProgress<string>? progress = null, CancellationToken cancellationToken = default) =>
-        new DrainWaiter(_nodes, _tasks, _time, progress).WaitAsync(id, cancellationToken);
+        new DrainWaiter(_nodes, _tasks, _calls.Time, progress).WaitAsync(id, cancellationToken);
 }

@@ -141,7 +141,7 @@ internal static class EventDescriber
             string message = node.Status?.Message is { Length: > 0 } text ? $" ({text})" : "";
             if (node.Status?.Message == StatusMarkers.NodeReconnecting)
             {
-                message = " (its session has ended. A node also opens a new session when its volumes or plugins change)";
+                message = " (its connection has ended, and its tasks continue)";
             }
 
             yield return (state.ToString().ToLowerInvariant(), $"is {state.ToString().ToUpperInvariant()}{message}");
@@ -169,13 +169,9 @@ internal static class EventDescriber
             yield return ("problem", problem.Length > 0 ? $"reports a problem: {problem}" : "has solved its problem");
         }
 
-        if (!Equals(GetUserAnnotations(old), GetUserAnnotations(node)))
+        if (!Equals(DrainDeadline.GetUserAnnotations(old), DrainDeadline.GetUserAnnotations(node)))
         {
             yield return ("update", "has new labels");
         }
     }
-
-    // A drain keeps its deadline in labels.
-    private static Annotations GetUserAnnotations(Node node) =>
-        DrainDeadline.With(node.Spec ?? new NodeSpec(), null, null).Annotations ?? new Annotations();
 }

@@ -22,13 +22,13 @@ internal static class DataNotes
             let rule = LocalVolumes.MustStay(spec, volume.Key.Source)
                 ? "A task runs only on the node with its data"
                 : "A task prefers its node, but starts elsewhere without its data if necessary"
-            select $"the volume {volume.Key.Source} {place} {ListNodes(volume)}. {rule}",
+            select $"the volume {volume.Key.Source} {place} {ListNodes(volume)}. {rule}{DescribeCopies(spec, volume, nodes)}",
         ];
 
     /// <summary>Gets advice for a task that waits for the node with its data.</summary>
     public static string Advise(ClusterTask task)
     {
-        string first = task.Status.Err.StartsWith("its data was on", StringComparison.Ordinal)
+        string first = task.Status.Err.StartsWith(StatusMarkers.DataWasOn, StringComparison.Ordinal)
             ? "Drain this node, so that the task cannot start too early. Then restore the volume or mount its disk, and activate the node"
             : "Make this node available again: start it, or run \"swarmctl node activate\" if it is drained or paused";
         return $"{first}. If the data is lost, or if you have copied it to another node, run "
@@ -100,6 +100,19 @@ internal static class DataNotes
         where !source.Contains(".Service.", StringComparison.Ordinal)
         select $"{spec.Annotations.Name} and {other.Spec.Annotations.Name} will both write to the volume {source}. "
             + "Two databases would damage it: remove the old one first";
+
+    private static string DescribeCopies(ServiceSpec spec, IEnumerable<DataLocation> locations, IEnumerable<Node> nodes)
+    {
+        string[] others =
+        [
+            .. from node in nodes
+            where !locations.Any(l => l.NodeId == node.Id || DataLocationRecords.HasJoinedAgainAs(l, node))
+            where locations.Any(l => LocalVolumes.MustStay(spec, l.Source) && EngineVolumes.Has(node, l.Volume) == true)
+            orderby NameText.Of(node)
+            select NameText.Of(node),
+        ];
+        return others.Length == 0 ? "" : $". Another volume with this name is on {NameText.List(others)}, and is not used";
+    }
 
     // At zero, all locations can be needed again.
     private static bool IsNeeded(DataLocation location, ServiceSpec spec) =>

@@ -110,8 +110,7 @@ public sealed record ServiceProgress(
         bool isMissing
     )
     {
-        // A rollback that a user requested keeps the other spec as the previous spec. An automatic rollback has none.
-        bool isAutomatic = service.PreviousSpec is null && service.UpdateStatus?.Message != StatusMarkers.RolledBackBeforeBackup;
+        bool isAutomatic = service.HasAutomaticRollback();
         State update = service.UpdateStatus?.State ?? State.Unknown;
         switch (update)
         {

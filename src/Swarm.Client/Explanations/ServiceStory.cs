@@ -76,7 +76,7 @@ public sealed record ServiceStory(
             progress,
             Summarize(service, progress),
             slots.Length == 0 && missing.Count > 0 ? explainer.GetAdvice(missing) : GetAdvice(service, progress, own, slots),
-            slots,
+            progress.Phase == ServicePhase.Paused ? WithoutAdviceForTheUpdate(service, own, slots) : slots,
             missing
         )
         {
@@ -217,6 +217,23 @@ public sealed record ServiceStory(
                 ServicePhase.Paused => $"Correct the service {how}{retry}",
                 _ => "",
             };
+    }
+
+    // The advice for the service already leads to the failed task of its update.
+    private static SlotStory[] WithoutAdviceForTheUpdate(Service service, ClusterTask[] tasks, SlotStory[] slots)
+    {
+        if (ServiceFailures.FindCause(service, tasks) is null)
+        {
+            return slots;
+        }
+
+        HashSet<string> repeated =
+        [
+            .. from task in tasks
+            where task.ObservedState() is TaskState.Failed or TaskState.Rejected && ServiceProgress.IsCurrent(service, task)
+            select Client.Advice.ForFailure(task),
+        ];
+        return Array.ConvertAll(slots, s => repeated.Contains(s.Advice) ? s with { Advice = "" } : s);
     }
 
     private static string AdviseCheck(Service service, IEnumerable<ClusterTask> tasks, SlotStory[] slots)

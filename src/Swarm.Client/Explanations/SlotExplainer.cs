@@ -36,7 +36,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         if (RestartBackoff.IsCrashLoop(task, now))
         {
             condition = SlotCondition.CrashLoop;
-            summary += string.Create(CultureInfo.InvariantCulture, $". It was restarted {restarts} times in a row");
+            summary = string.Create(CultureInfo.InvariantCulture, $"was restarted {restarts} times in a row. Its newest task {summary}");
         }
 
         Node? draining = condition == SlotCondition.Starting ? null : FindDrainingNode(slot, task);

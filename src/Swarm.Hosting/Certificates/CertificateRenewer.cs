@@ -59,6 +59,9 @@ internal sealed class CertificateRenewer(
     /// <summary>Gets the function that finds a replacement for a certificate that is not valid now, without the managers. It can return null.</summary>
     public Func<CancellationToken, Task<NodeCredentials?>> FindValid { get; init; } = static _ => Task.FromResult<NodeCredentials?>(null);
 
+    /// <summary>Gets the function that checks whether the node's own log has a leader, and contains no demotion of the node.</summary>
+    public Func<bool> IsManagerInOwnLog { get; init; } = static () => false;
+
     /// <summary>Gets or sets whether the certificate is not stored. Then the node renews it as soon as it has a session.</summary>
     public bool IsTemporary { get; set; }
 
@@ -258,11 +261,11 @@ internal sealed class CertificateRenewer(
         HostingLog.NotRenewed(logger, credentials.Current!.NotAfter, GoDuration.Format(RenewalSchedule.RetryAfter(_failures)), reason);
 
     // The role can change twice during a renewal. With the certificate of a worker, a manager would delete its log, although the other
-    // managers need its vote.
+    // managers need its vote. And a manager that has forced a new cluster by mistake demotes all others, whose group still works.
     private bool IsOutdated(NodeCredentials renewed)
     {
         NodeRole current = credentials.Current!.Role;
-        return renewed.Role != current && _roleSinceRequest == current;
+        return renewed.Role != current && (_roleSinceRequest == current || (current == NodeRole.Manager && IsManagerInOwnLog()));
     }
 
     // Called before each call, because the managers can change during a renewal. This node's own manager can also be one of them.

@@ -359,6 +359,7 @@ internal sealed class NodeLifeRunner : IDisposable
             // The node that created the cluster has a file with the old root key. The log contains the new one.
             RootReplacing = dependencies.Identity.RemoveRootKey,
             FindValid = cancel => _entry.FindValidAsync(Manager?.Writer.Committed, cancel),
+            IsManagerInOwnLog = () => _manager.HasLeader && _manager.IsManagerInOwnLog,
             IsTemporary = _entry.HasTemporaryCertificate,
             Renewed = () =>
             {

@@ -72,6 +72,10 @@ internal sealed class ManagerRunner(
         && manager.Writer.Committed.Get<Node>(context.Credentials.Current?.NodeId ?? "")?.Spec?.DesiredRole == NodeRole.Worker
         && managers.Others.Count > 0;
 
+    /// <summary>Gets whether the log of the manager part says that this node must stay a manager.</summary>
+    public bool IsManagerInOwnLog =>
+        _running?.Manager.Writer.Committed.Get<Node>(context.Current.NodeId)?.Spec?.DesiredRole == NodeRole.Manager;
+
     private SwarmNodeDependencies Dependencies => context.Dependencies;
 
     /// <summary>Connects to the manager part without a network and without TLS. Null if it is not running. Thread-safe.</summary>

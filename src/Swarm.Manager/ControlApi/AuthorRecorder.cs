@@ -111,7 +111,7 @@ internal sealed class AuthorRecorder(ServerCallContext context)
     }
 
     private static Annotations GetUserAnnotations(IStoreObject o) =>
-        (o is Node { Spec: { } spec } ? DrainDeadline.With(spec, null, null).Annotations : o.GetAnnotations()) ?? new Annotations();
+        o is Node node ? DrainDeadline.GetUserAnnotations(node) : o.GetAnnotations() ?? new Annotations();
 
     private static string? Compare<T>(string name, T before, T after)
         where T : struct, System.Enum => before.Equals(after) ? null : $"{name}: {after.ToString().ToLowerInvariant()}";

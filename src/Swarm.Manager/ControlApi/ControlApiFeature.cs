@@ -24,5 +24,6 @@ internal sealed class ControlApiFeature : ManagerFeature
         );
         manager.LeaderServices.Add(Control.BindService(control).With(manager.SecondCluster, new TraceFilter(manager.Time)));
         manager.LeaderServices.Add(Api.Ext.Revisions.BindService(new RevisionService(manager.Writer, manager.Admission)));
+        manager.LeaderServices.Add(Api.Ext.Drains.BindService(new DrainService(manager.Writer)));
     }
 }

@@ -25,6 +25,12 @@ internal sealed class DataLocationService(StoreWriter writer) : DataLocations.Da
         "cannot use the copy of the volume {0}, so nothing has changed. Its node must report it, and exactly one waiting task must need it"
     );
 
+    public static readonly SpecRule CopyIsFree = new(
+        "data-copy-free",
+        SwarmErrorCode.FailedPrecondition,
+        "{0} uses this volume, so nothing has changed. Two tasks must not write to one volume: copy the data to another node"
+    );
+
     /// <summary>Removes the locations of the tasks that wait for their data, or moves them to copies. Tasks that run keep theirs.</summary>
     public static ForgetDataResponse Forget(IStoreTransaction tx, ForgetDataRequest request)
     {
@@ -55,6 +61,7 @@ internal sealed class DataLocationService(StoreWriter writer) : DataLocations.Da
                 }
                 else
                 {
+                    ReleaseCopy(tx, request.ServiceId, id, location, node);
                     DataLocationController.Move(tx, id, location, node);
                 }
             }
@@ -80,4 +87,21 @@ internal sealed class DataLocationService(StoreWriter writer) : DataLocations.Da
             },
             context.CancellationToken
         );
+
+    // The copy can be the volume of a slot that was removed. If this slot returns, it must not get the same volume.
+    private static void ReleaseCopy(IStoreTransaction tx, string serviceId, string id, DataLocation location, Node node)
+    {
+        ServiceSpec spec = tx.Get<Service>(serviceId)!.Spec;
+        foreach (Resource record in tx.ResourcesByKind(DataLocationRecords.Kind).Where(r => r.Id != id).ToList())
+        {
+            DataLocation? other = DataLocationRecords.Read(record);
+            if (other?.Service == location.Service && other.Volume == location.Volume && other.NodeId == node.Id)
+            {
+                bool isUsed = tx.TasksByService(serviceId)
+                    .Any(t => t.IsActive() && DataLocationRecords.GetId(spec, t, other.Source) == record.Id);
+                CopyIsFree.Require(!isUsed, $"{other.Service}.{other.Slot}");
+                tx.Remove<Resource>(record.Id);
+            }
+        }
+    }
 }

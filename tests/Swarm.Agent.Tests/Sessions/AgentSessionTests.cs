@@ -106,7 +106,8 @@ public sealed class AgentSessionTests
         _world.Until(() => _manager.Sessions.Count == 2, "the session to be opened again");
         Assert.Equal(_manager.Sessions[0].Id, _manager.Session.Request.SessionId);
         Assert.DoesNotContain(_world.Observer.Events, static text => text.StartsWith("lost", StringComparison.Ordinal));
-        _world.UntilReported("t1", TaskState.Running);
+        _world.For(TimeSpan.FromSeconds(10));
+        Assert.Single(_manager.Calls, static call => call == "Assignments");
     }
 
     [Fact]

@@ -170,7 +170,7 @@ public sealed class SessionMachineTests
     }
 
     [Fact]
-    public void Step_DescriptionChanged_ReopensWithTheSameSessionId()
+    public void Step_DescriptionChanged_ReplacesOnlyTheStream()
     {
         int epoch = Opened();
         Step(new SessionInput.HeartbeatAcknowledged(epoch, TimeSpan.FromSeconds(60)));
@@ -182,10 +182,25 @@ public sealed class SessionMachineTests
         var changed = new NodeDescription { Hostname = "host-2" };
         IReadOnlyList<SessionOutput> outputs = Step(new SessionInput.Described(changed));
 
-        Assert.Equal(epoch, Assert.IsType<SessionOutput.Close>(outputs[0]).Epoch);
-        var open = Assert.IsType<SessionOutput.Open>(outputs[1]);
-        Assert.Equal(("s1", changed), (open.SessionId, open.Description));
-        Assert.NotEqual(epoch, open.Epoch);
+        Assert.Equal(new SessionOutput.ReplaceStream(epoch, "s1", changed), Assert.Single(outputs));
+        Assert.IsType<SessionOutput.SendHeartbeat>(Assert.Single(Step(new SessionInput.MessageReceived(epoch, Message("s1")))));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Step_TheNewStreamHasAnotherSessionOrNoResponse_ConnectsAgain(bool responds)
+    {
+        int epoch = Opened();
+        Step(new SessionInput.HeartbeatAcknowledged(epoch, TimeSpan.FromSeconds(60)));
+        Step(new SessionInput.Described(new NodeDescription { Hostname = "host-2" }));
+
+        IReadOnlyList<SessionOutput> outputs = responds
+            ? Step(new SessionInput.MessageReceived(epoch, Message("s2")))
+            : TickAt(_machine.NextDue!.Value - _now);
+
+        Assert.IsType<SessionOutput.Close>(outputs[0]);
+        Assert.IsType<SessionOutput.Lost>(outputs[1]);
     }
 
     [Fact]

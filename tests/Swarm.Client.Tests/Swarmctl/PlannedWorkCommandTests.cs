@@ -151,15 +151,16 @@ public sealed class PlannedWorkCommandTests
         });
         Assert.Contains("node-2 (db.2)", (await manager.CtlAsync("volume", "ls")).Output, StringComparison.Ordinal);
 
-        (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("rows on node-2. If this is your current copy");
+        (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("rows on node-2 (last used by db.2). If this is your");
+        (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("'docker volume rm rows'");
         (await manager.CtlAsync("service", "forget-data", "db", "--use-copy", "--slot", "7")).FailedWith(
             "no task of service db in slot 7 waits"
         );
     }
 
     [Theory]
-    [InlineData(UpdateStatus.Types.UpdateState.Paused, "failed")]
-    [InlineData(UpdateStatus.Types.UpdateState.RollbackPaused, "rollback failed")]
+    [InlineData(UpdateStatus.Types.UpdateState.Paused, "paused after a failure")]
+    [InlineData(UpdateStatus.Types.UpdateState.RollbackPaused, "rollback paused after a failure")]
     [InlineData(UpdateStatus.Types.UpdateState.RollbackCompleted, "rolled back")]
     public async Task Update_HasFailed_IsListed(UpdateStatus.Types.UpdateState state, string text)
     {

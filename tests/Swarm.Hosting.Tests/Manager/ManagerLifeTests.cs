@@ -174,11 +174,6 @@ public sealed class ManagerLifeTests : IAsyncDisposable
                     TestContext.Current.CancellationToken
                 );
 
-            // A node that opens its session with the new cluster follows that cluster.
-            await _kit.WaitUntilAsync("the others have new sessions", () =>
-                nodes[1..].All(n => n.Status.SessionManager.Length > 0 && n.Status.SessionManager != places[0].Address)
-            );
-
             // The operator assumed that the other managers were lost.
             SwarmNode alone = await _kit.StartAsync(places[0], o => o.ForceNewCluster = true);
             await _kit.WaitUntilAsync("it leads alone", () =>

@@ -159,6 +159,33 @@ public sealed class LocalDataTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Forget_TheCopyIsTheVolumeOfAnotherSlot_OnlyOneSlotEverGetsIt()
+    {
+        Start();
+        _world.Edit(Db, static s => s.Annotations.Labels[LocalVolumes.StayLabel] = "true");
+        _world.Scale(Db, 2);
+        _world.Advance(5);
+        Report("n2", "e2", "rows");
+        Assert.Equal("n2", _world.MustRunIn(Db, 2).NodeId);
+        _world.Drain("n1");
+        _world.Advance(20);
+        var request = new Api.Ext.ForgetDataRequest { ServiceId = Db, Copies = { ["rows"] = "n2" } };
+        SpecRule rule = DataLocationService.CopyIsFree;
+        _world.Do(tx => rule.Rejects(() => DataLocationService.Forget(tx, request)));
+
+        _world.Scale(Db, 0);
+        _world.Advance(20);
+        _world.Scale(Db, 1);
+        _world.Advance(20);
+        _world.Do(tx => DataLocationService.Forget(tx, request));
+        AssertRunsOn("n2");
+        AddNode("n3", "e3", "");
+        _world.Scale(Db, 2);
+        _world.Advance(20);
+        Assert.Equal("n3", _world.MustRunIn(Db, 2).NodeId);
+    }
+
+    [Fact]
     public void Forget_TheTaskRuns_IsRejected()
     {
         Start();

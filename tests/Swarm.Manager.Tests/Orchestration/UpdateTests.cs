@@ -84,7 +84,26 @@ public sealed partial class UpdateTests : IAsyncDisposable
         Assert.Equal(3, Updated(id, "web:1"));
         _world.OnPrepare = static _ => TaskState.Ready;
         _world.Advance(15);
-        Assert.Equal(1, Updated(id, "missing"));
+        Assert.Equal(3, Updated(id, "web:1"));
+    }
+
+    [Fact]
+    public void Update_IsPausedWhileTheNextTaskIsPrepared_TheOldTaskRunsOn()
+    {
+        string id = Start(2);
+        string old = _world.MustRunIn(id, 2).Id;
+        _world.OnPrepare = static t => t.Slot == 2 ? TaskState.Preparing : TaskState.Ready;
+        Update(id, "web:2");
+        _world.Advance(1);
+        Assert.Equal(3, _world.MustRun(id).Count());
+
+        _world.Report(_world.MustRunIn(id, 1).Id, TaskState.Failed);
+        _world.OnPrepare = static _ => TaskState.Ready;
+        _world.Advance(30);
+
+        Assert.Equal(State.Paused, _world.Service(id).UpdateStatus.State);
+        Assert.Equal(old, _world.MustRunIn(id, 2).Id);
+        Assert.False(_world.MustRunIn(id, 2).IsBeingReplaced());
     }
 
     [Fact]

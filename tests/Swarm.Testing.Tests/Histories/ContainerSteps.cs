@@ -21,6 +21,7 @@ internal static class ContainerSteps
         new("promote canaries", 2, Promote),
         new("a container crashes", 6, Crash),
         new("give up data", 2, static history => history.Pick(FindWaiting(history)) is { } task && Forget(history, task)),
+        new("copy data", 2, Copy),
     ];
 
     public static IReadOnlyList<Operation> Faults { get; } =
@@ -110,6 +111,37 @@ internal static class ContainerSteps
     {
         history.Rules.GiveUp(task);
         history.TryCall(() => history.Client.Services.ForgetDataAsync(task.ServiceId, task.Slot), SwarmErrorCode.FailedPrecondition);
+        return true;
+    }
+
+    private static bool Copy(HistoryCluster history)
+    {
+        if (
+            history.Pick(FindWaiting(history)) is not { } task
+            || history.Pick(history.Cluster.Nodes.Where(n => n.IsUp && history.Disks.ContainsKey(n.Name))) is not { } node
+        )
+        {
+            return false;
+        }
+
+        // The node must report the copy first.
+        string volume = SimulatedEngine.GetVolumes(task).Single();
+        EngineDisk disk = history.Disks[node.Name];
+        disk.Volumes.Add(volume);
+        history.RunFor(TimeSpan.FromSeconds(25));
+        var copies = new Dictionary<string, string> { [volume] = node.Node!.NodeId };
+        history.Rules.GiveUp(task);
+        if (
+            history.TryCall(
+                () => history.Client.Services.ForgetDataAsync(task.ServiceId, task.Slot, copies),
+                SwarmErrorCode.FailedPrecondition
+            )
+        )
+        {
+            history.Rules.UseCopy(task, disk);
+            history.Count("uses a copy");
+        }
+
         return true;
     }
 

@@ -30,8 +30,14 @@ internal sealed class PlannedWorkRules(HistoryCluster history, StoreWriter write
 
     public void Dispose() => _feed.Dispose();
 
+    /// <summary>Reads all entries from now on.</summary>
+    public FeedReader Follow() => writer.Feed.Subscribe(int.MaxValue);
+
     /// <summary>Allows the task of a slot to start without its data.</summary>
     public void GiveUp(ClusterTask task) => _data.Remove(SimulatedEngine.GetVolumes(task).Single());
+
+    /// <summary>Requires the task of a slot to start on the disk with the copy of its data.</summary>
+    public void UseCopy(ClusterTask task, EngineDisk disk) => _data[SimulatedEngine.GetVolumes(task).Single()] = disk;
 
     public void OnStart(ClusterTask task, EngineDisk disk)
     {

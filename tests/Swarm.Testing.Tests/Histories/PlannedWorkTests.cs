@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Testing.Tests.Histories;
 
@@ -49,7 +50,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     public void Drain_OfAllNodes_SaysWhyTheTasksStillRun()
     {
         string[] all = [.. _history.State.All<Node>().Select(static n => n.Id)];
-        Array.ForEach(all, id => Call(() => Client.Drains.StartAsync(id)));
+        _history.TryCall(() => Client.Drains.StartAllAsync(all));
         _history.RunFor(TimeSpan.FromMinutes(1));
 
         Assert.Equal(3, _history.Disks["node-1"].Running.Count);
@@ -57,6 +58,27 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         Assert.StartsWith("No other node is active, so web.1, web.2 cannot move.", warning, StringComparison.Ordinal);
         string summary = Call(() => Client.Services.ExplainAsync("web")).Slots[0].Summary;
         Assert.Contains("The previous task still runs on node-1", summary, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Drain_OfSeveralNodes_OneIsUnknown_ChangesNone()
+    {
+        Assert.False(_history.TryCall(() => Client.Drains.StartAllAsync([_node, "unknown"]), SwarmErrorCode.NotFound));
+        Assert.Equal(NodeSpec.Types.Availability.Active, _history.State.Get<Node>(_node)!.Spec.Availability);
+    }
+
+    [Fact]
+    public void Node_GetsAVolume_ReportsItAndStaysReady()
+    {
+        using Store.FeedReader feed = _history.Rules.Follow();
+        _history.Disks["node-1"].Volumes.Add("new");
+        _history.RunFor(TimeSpan.FromMinutes(1));
+
+        Assert.True(EngineVolumes.Has(_history.State.Get<Node>(_node)!, "new"));
+        while (feed.TryRead(out Store.FeedItem? entry))
+        {
+            Assert.Equal(NodeStatus.Types.State.Ready, entry.View.Get<Node>(_node)!.Status.State);
+        }
     }
 
     [Fact]
@@ -95,6 +117,11 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
 
         IReadOnlyList<LocalVolume> volumes = Call(() => Client.Volumes.ListLocalAsync());
         Assert.Equal(["rows node-1 ", "rows node-2 db.1"], volumes.Select(static v => $"{v.Name} {v.Node} {string.Concat(v.Slots)}"));
+        Assert.EndsWith(
+            "Another volume with this name is on node-1, and is not used",
+            Assert.Single(Call(() => Client.Services.ExplainAsync("db")).Data),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

@@ -62,7 +62,8 @@ internal static class SlotPlanner
         ClusterTask? kept = slot.Runnable.Length == 1 ? null : successor ?? KeepWhileStarting(service, slot, main, early, head);
         if (FindSurplus(slot, main, kept) is { } surplus)
         {
-            return new SlotDecision(info, main, Write(surplus, TaskState.Shutdown), null);
+            ClusterTask stopped = PullBeforeStop.MustWithdraw(service, main, surplus, head) ? main : surplus;
+            return new SlotDecision(info, main, Write(stopped, TaskState.Shutdown), null);
         }
 
         if (RestartSupervisor.EndedByItself(main) ? !early : main.ObservedState().IsTerminal() || NodeDrain.MustLeave(main, head))
