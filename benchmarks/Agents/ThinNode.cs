@@ -107,17 +107,21 @@ internal sealed class ThinNode : IDisposable
         while (await call.ResponseStream.MoveNext()) { }
     }
 
-    private static async Task FollowNetworksAsync(GrpcChannel channel, string sessionId)
+    private static async Task FollowNodeStreamAsync(GrpcChannel channel, string sessionId)
     {
-        using var call = new Networks.NetworksClient(channel).Follow();
-        await call.RequestStream.WriteAsync(new FollowNetworksRequest { SessionId = sessionId });
+        using var call = new NodeStream.NodeStreamClient(channel).Follow();
+        await call.RequestStream.WriteAsync(new() { Requests = new() });
+        await call.RequestStream.WriteAsync(new() { Networks = new() { SessionId = sessionId } });
         while (await call.ResponseStream.MoveNext())
         {
-            await call.RequestStream.WriteAsync(new FollowNetworksRequest { Applied = call.ResponseStream.Current.Number });
+            if (call.ResponseStream.Current.Networks is { } changes)
+            {
+                await call.RequestStream.WriteAsync(new() { Networks = new() { Applied = changes.Number } });
+            }
         }
     }
 
-    // The end of these streams does not end the session.
+    // The end of this stream does not end the session.
     private static async Task RepeatAsync(Func<Task> follow, CancellationToken closed)
     {
         for (int seconds = 1; ; seconds = Math.Min(2 * seconds, 16))
@@ -196,13 +200,7 @@ internal sealed class ThinNode : IDisposable
         ];
         if (!_group.Settings.IsSwarmKit)
         {
-            parts.Add(
-                RepeatAsync(
-                    () => DiscardAsync(new NodeRequests.NodeRequestsClient(channel).Follow(new FollowNodeRequestsRequest())),
-                    closed.Token
-                )
-            );
-            parts.Add(RepeatAsync(() => FollowNetworksAsync(channel, _sessionId), closed.Token));
+            parts.Add(RepeatAsync(() => FollowNodeStreamAsync(channel, _sessionId), closed.Token));
         }
 
         Task ended = await Task.WhenAny(parts);

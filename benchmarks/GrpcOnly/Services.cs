@@ -153,8 +153,7 @@ internal static class OpenStreams
         (string Service, string Name)[] methods =
         [
             ("docker.swarmkit.v1.LogBroker", "ListenSubscriptions"),
-            ("swarm.ext.v1.NodeRequests", "Follow"),
-            ("swarm.ext.v1.Networks", "Follow"),
+            ("swarm.ext.v1.NodeStream", "Follow"),
         ];
         foreach ((string service, string name) in methods)
         {

@@ -121,6 +121,7 @@ public static class MethodRoles
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ManagerLocator/", "Exchange");
         Add(table, Nodes, "/swarm.ext.v1.Networks/", "Follow");
         Add(table, Nodes, "/swarm.ext.v1.NodeRequests/", "Follow", "ServeExec", "ServeImages", "ReportUsage");
+        Add(table, Nodes, "/swarm.ext.v1.NodeStream/", "Follow");
         Add(table, Everyone, "/swarm.ext.v1.Peer/", "Capabilities");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.RaftLink/", "Messages");
         Add(table, Readers, "/swarm.ext.v1.Rebalancing/", "GetPlan", "GetStatus");

@@ -429,9 +429,11 @@ public sealed class SwarmManager : IAsyncDisposable
         manager.Parts.Add(new NetworkKeyManager(Writer, _issuer, manager.CreateMailbox("network-keys"), keyLogger));
 
         ILogger logger = manager.CreateLogger<NetworksService>();
-        var networks = new NetworksService(Writer, _dispatcher, manager.Options.NetworkStreams, manager.CreateMailbox("networks"), logger);
+        Mailbox mailbox = manager.CreateMailbox("networks");
+        var networks = new NetworksService(Writer, _dispatcher, manager.Options.NetworkStreams, mailbox, logger);
         manager.Parts.Add(networks);
         manager.LeaderServices.Add(networks.Bind());
+        manager.LeaderServices.Add(Ext.NodeStream.BindService(new NodeStreamService(manager.NodeRequests, networks, mailbox)));
         manager.LeaderServices.Add(
             ResourceAllocator.BindService(new ResourceAllocatorService(Writer, manager.Options.MaxNetworkAttachments))
         );

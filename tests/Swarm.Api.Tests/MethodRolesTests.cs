@@ -44,7 +44,7 @@ public sealed class MethodRolesTests
             ("Claims", "List" or "ListWork") => Nodes | Readers,
             ("SharedData" or "SharedKeys", _) => Nodes,
             ("Departure", _) or ("Claims", "Renew" or "Follow") or ("Networks", "Follow") => AllowedCallers.Worker | AllowedCallers.Manager,
-            ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "Scaling", _) => Nodes,
+            ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "NodeStream" or "Scaling", _) => Nodes,
             ("Control", var name) => name.StartsWith("Get", StringComparison.Ordinal) || name.StartsWith("List", StringComparison.Ordinal)
                 ? Readers
                 : Writers,

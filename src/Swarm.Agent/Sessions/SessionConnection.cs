@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
+using Grpc.Core.Interceptors;
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.Rpc;
 
 namespace Swarm.Agent.Sessions;
@@ -18,7 +20,7 @@ internal sealed class SessionConnection(int epoch, IRpcConnection connection, Ac
     /// <summary>The request of the newest session stream.</summary>
     internal SessionRequest? LatestRequest { get; set; }
 
-    internal CallInvoker Invoker => connection.Invoker;
+    internal CallInvoker Invoker { get; private set; } = connection.Invoker;
 
     internal Dispatcher.DispatcherClient Dispatcher { get; } = new(connection.Invoker);
 
@@ -28,13 +30,16 @@ internal sealed class SessionConnection(int epoch, IRpcConnection connection, Ac
 
     internal LogBroker.LogBrokerClient LogBroker { get; } = new(connection.Invoker);
 
-    internal Api.Ext.NodeRequests.NodeRequestsClient Requests { get; } = new(connection.Invoker);
+    internal Api.Ext.NodeRequests.NodeRequestsClient Requests => new(Invoker);
 
     /// <summary>Cancelled when the session ends.</summary>
     internal CancellationToken Closed => _end.Token;
 
     internal static SessionConnection Open(int epoch, IRpcConnection connection, Action<SessionInput> onInput) =>
         new(epoch, connection, onInput);
+
+    /// <summary>Lets the requests for the node and the content of its networks share one stream.</summary>
+    internal void ShareStream(Mailbox mailbox) => Invoker = Invoker.Intercept(new NodeStreamInterceptor(Invoker, mailbox, Closed));
 
     /// <summary>Closes the former session stream, because the manager has accepted this one. SwarmKit managers leave it open.</summary>
     internal void UseStream(IDisposable stream)

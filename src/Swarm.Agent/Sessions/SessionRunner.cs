@@ -166,6 +166,11 @@ internal sealed partial class SessionRunner
                 break;
             case SessionOutput.Opened opened:
                 _connection!.SessionId = opened.SessionId;
+                if (_options.Networks is not null)
+                {
+                    _connection.ShareStream(_mailbox);
+                }
+
                 LogOpened(_logger, opened.SessionId, opened.Manager);
                 _events.OnOpened(_connection, opened.Manager);
                 break;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using System.Threading.Channels;
 using Swarm.Core;
 
 namespace Swarm.Hosting;
@@ -22,60 +23,68 @@ internal sealed class AddressWatch(NodeContext context, ManagerAddress manager, 
     /// <param name="stopping">Cancelled when the node stops its parts. The next start selects the address again.</param>
     public async Task RunAsync(CancellationToken stopping)
     {
-        while (!stopping.IsCancellationRequested)
+        bool isLocal = context.Peers is null && IPEndPoint.TryParse(context.Options.Listen, out IPEndPoint? listen) && IPAddress.IsLoopback(listen.Address);
+        if (context.Configured.Advertise.Length > 0 || isLocal)
         {
-            try
+            return;
+        }
+
+        Channel<bool> changes = Channel.CreateBounded<bool>(1);
+        Action? endWatch = context.Dependencies.Network.WatchAddresses(() => changes.Writer.TryWrite(true));
+        try
+        {
+            while (true)
             {
+                // The delay also combines the many changes of a machine that starts containers.
                 await Task.Delay(Interval, context.Time, stopping);
-                await CheckAsync(stopping);
+                changes.Reader.TryRead(out _);
+                if (await CheckAsync(stopping) && endWatch is not null)
+                {
+                    await changes.Reader.WaitToReadAsync(stopping);
+                }
             }
-            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
-            {
-                return;
-            }
-            catch (Exception e)
-            {
-                HostingLog.AddressNotChecked(context.Logger, e.Message);
-            }
+        }
+        catch (Exception) when (stopping.IsCancellationRequested)
+        {
+            // The node stops its parts.
+        }
+        finally
+        {
+            endWatch?.Invoke();
         }
     }
 
-    private async Task CheckAsync(CancellationToken stopping)
+    // Returns false if the check must be repeated, also without another change.
+    private async Task<bool> CheckAsync(CancellationToken stopping)
     {
-        string selected = GetSelected();
-        bool isLost = IsLost(selected);
-        bool isFormerBack = _former.Length > 0 && !IsLost(_former);
-        if (selected.Length == 0 || !(isLost || isFormerBack))
+        try
         {
-            return;
+            string selected = GetSelected();
+            bool isLost = IsLost(selected);
+            bool isFormerBack = _former.Length > 0 && !IsLost(_former);
+            if (selected.Length == 0 || !(isLost || isFormerBack))
+            {
+                return true;
+            }
+
+            string? found = await FindAsync(stopping);
+            if (found is not null && found != selected && !stopping.IsCancellationRequested && (isLost || found == _former))
+            {
+                _former = found == _former ? "" : selected;
+                changed();
+            }
+        }
+        catch (Exception e) when (!stopping.IsCancellationRequested)
+        {
+            HostingLog.AddressNotChecked(context.Logger, e.Message);
         }
 
-        string? found = await FindAsync(stopping);
-        if (found is null || found == selected || stopping.IsCancellationRequested)
-        {
-            return;
-        }
-
-        if (found == _former)
-        {
-            _former = "";
-            changed();
-        }
-        else if (isLost)
-        {
-            _former = selected;
-            changed();
-        }
+        return false;
     }
 
-    // Empty if the user has selected the address.
+    // Empty on a worker without peers.
     private string GetSelected()
     {
-        if (context.Configured.Advertise.Length > 0)
-        {
-            return "";
-        }
-
         if (context.Peers is not null)
         {
             return context.Options.Advertise;

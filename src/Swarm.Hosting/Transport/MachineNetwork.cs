@@ -26,6 +26,26 @@ internal sealed class MachineNetwork
     /// <summary>Gets the function that finds the address with which this machine reaches another machine. Null if there is no route.</summary>
     public Func<IPAddress, IPAddress?> FindSource { get; init; } = FindSourceByRoute;
 
+    /// <summary>
+    /// Gets the function that calls an action, on any thread, after the addresses of this machine have changed. It returns the action that ends
+    /// this, or null if the operating system does not report changes.
+    /// </summary>
+    public Func<Action, Action?> WatchAddresses { get; init; } = WatchNetworkChanges;
+
+    private static Action? WatchNetworkChanges(Action changed)
+    {
+        NetworkAddressChangedEventHandler handler = (_, _) => changed();
+        try
+        {
+            NetworkChange.NetworkAddressChanged += handler;
+            return () => NetworkChange.NetworkAddressChanged -= handler;
+        }
+        catch (Exception e) when (e is NetworkInformationException or SocketException or PlatformNotSupportedException)
+        {
+            return null;
+        }
+    }
+
     // This sends no packet, so the port has no meaning.
     private static IPAddress? FindSourceByRoute(IPAddress peer)
     {

@@ -27,7 +27,6 @@ internal sealed class ServiceDeclarer(
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan FoundersTimeout = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan FoundersInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RollbackInterval = TimeSpan.FromSeconds(2);
 
     private SwarmManager? _followed;
@@ -39,13 +38,27 @@ internal sealed class ServiceDeclarer(
     /// <summary>Waits for the hosts with which this node has created the cluster. Otherwise all replicas would start on this host.</summary>
     public async Task WaitForFoundersAsync(SwarmNode node, CancellationToken cancellationToken)
     {
-        long started = time.GetTimestamp();
-        while (declarations.Any() && CountReady() < node.Founders && time.GetElapsedTime(started) < FoundersTimeout)
+        if (!declarations.Any() || node.Manager?.Writer is not { } writer || AreReady())
         {
-            await Task.Delay(FoundersInterval, time, cancellationToken);
+            return;
         }
 
-        int? CountReady() => node.Manager?.Writer.Committed.All<Node>().Count(static n => n.Status?.State == NodeState.Ready);
+        using FeedReader feed = writer.Feed.Subscribe(capacity: 1);
+        using var timeout = new CancellationTokenSource(FoundersTimeout, time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
+        try
+        {
+            while (!AreReady() && await feed.WaitAsync(end.Token))
+            {
+                feed.TryRead(out _);
+            }
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            // The missing hosts get their replicas later.
+        }
+
+        bool AreReady() => writer.Committed.All<Node>().Count(static n => n.Status?.State == NodeState.Ready) >= node.Founders;
     }
 
     /// <summary>Writes all declared services that win against the services in the cluster.</summary>

@@ -53,18 +53,24 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
     /// <summary>Starts to process changes of the store.</summary>
     public void Start() => _runner.Start();
 
-    public ServerServiceDefinition Bind() => ServerServiceDefinition.CreateBuilder().AddMethod(NetworkMethods.Follow, FollowAsync).Build();
+    public ServerServiceDefinition Bind() =>
+        ServerServiceDefinition
+            .CreateBuilder()
+            .AddMethod(NetworkMethods.Follow, (requests, responses, context) => FollowAsync(requests, responses, context, context.CancellationToken))
+            .Build();
 
     public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
-    private async Task FollowAsync(
+    /// <summary>Serves one node until the token is cancelled.</summary>
+    public async Task FollowAsync(
         IAsyncStreamReader<FollowNetworksRequest> requests,
         IServerStreamWriter<EncodedNetworkChanges> responses,
-        ServerCallContext context
+        ServerCallContext context,
+        CancellationToken cancellationToken
     )
     {
         string nodeId = context.GetCaller().NodeId;
-        if (!await requests.MoveNext(context.CancellationToken))
+        if (!await requests.MoveNext(cancellationToken))
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, "the first request must contain the id of the session");
         }
@@ -87,10 +93,10 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
                     stream,
                     requests,
                     (request, time) => OnRequest(stream, nodeId, request, time),
-                    context.CancellationToken
+                    cancellationToken
                 );
             },
-            context.CancellationToken
+            cancellationToken
         );
     }
 

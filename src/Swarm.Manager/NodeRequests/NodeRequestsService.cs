@@ -44,13 +44,21 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
         FollowNodeRequestsRequest request,
         IServerStreamWriter<NodeRequest> responseStream,
         ServerCallContext context
+    ) => FollowAsync(request, responseStream, context, context.CancellationToken);
+
+    /// <summary>Sends the requests for one node until the token is cancelled.</summary>
+    public Task FollowAsync(
+        FollowNodeRequestsRequest request,
+        IServerStreamWriter<NodeRequest> responses,
+        ServerCallContext context,
+        CancellationToken cancellationToken
     )
     {
         string nodeId = context.GetCaller().NodeId;
         return _runner.ServeAsync(
-            responseStream,
+            responses,
             (stream, now) => _machine.Follow(stream, nodeId, now, request.HasScaledServices),
-            context.CancellationToken
+            cancellationToken
         );
     }
 

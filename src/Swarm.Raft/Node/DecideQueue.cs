@@ -26,7 +26,7 @@ internal sealed class DecideQueue
     private ulong _lastLeadingTerm;
     private int _ticksSinceLeading = int.MaxValue;
     private bool _campaignRequested;
-    private bool _isTicking = true;
+    private int _ticksPerWake = 1;
 
     internal DecideQueue(RaftNode node, RawNode core)
     {
@@ -176,17 +176,28 @@ internal sealed class DecideQueue
         }
 
         _node.Snapshots.TakeIfFollowerNeedsOne();
-        bool needsTicks = !_core.LeadsAlone || _reads.HasWaiting() || _ticksSinceLeading < 2 * _options.ElectionTicks;
-        if (needsTicks != _isTicking)
+        int ticks = GetTicksPerWake();
+        if (ticks != _ticksPerWake)
         {
-            _isTicking = needsTicks;
+            _ticksPerWake = ticks;
             SetTimer();
         }
     }
 
+    // 0 means never. A leader without other members needs the time only for the timeouts of reads that wait for the apply queue.
+    private int GetTicksPerWake()
+    {
+        if (!_core.LeadsAlone || _reads.HasRequested || _ticksSinceLeading < 2 * _options.ElectionTicks)
+        {
+            return 1;
+        }
+
+        return _reads.HasConfirmed ? _options.ElectionTicks : 0;
+    }
+
     private void SetTimer()
     {
-        TimeSpan interval = _isTicking ? TickInterval : Timeout.InfiniteTimeSpan;
+        TimeSpan interval = _ticksPerWake > 0 ? _ticksPerWake * TickInterval : Timeout.InfiniteTimeSpan;
         _timer!.Change(interval, interval);
     }
 

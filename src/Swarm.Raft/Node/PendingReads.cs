@@ -19,8 +19,11 @@ internal sealed class PendingReads(int retryTicks, int giveUpTicks, ulong firstI
     private readonly List<ulong> _due = [];
     private ulong _lastId = firstId;
 
-    /// <summary>Gets whether <see cref="Tick"/> has work.</summary>
-    internal bool HasWaiting() => _requested.Count > 0 || _confirmed.Count > 0;
+    /// <summary>Gets whether reads wait for their index.</summary>
+    internal bool HasRequested => _requested.Count > 0;
+
+    /// <summary>Gets whether reads can still wait until their index is applied.</summary>
+    internal bool HasConfirmed => _confirmed.Count > 0;
 
     /// <summary>Sends a request for some reads.</summary>
     internal void Request(RawNode node, List<TaskCompletionSource> reads) => Request(node, new Batch(reads));

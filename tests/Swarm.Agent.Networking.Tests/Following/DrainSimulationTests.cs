@@ -43,6 +43,16 @@ public sealed class DrainSimulationTests
     }
 
     [Fact]
+    public void Leader_HasNoSharedStream_TheNetworksUseTheirOwn()
+    {
+        var world = new DrainWorld(seed: 1, Nodes, sharesStream: false);
+        string[] tasks = StartTasks(world);
+        StopTasks(world, tasks, seed: 1, static _ => { });
+
+        Assert.Empty(world.StoppedTooEarly);
+    }
+
+    [Fact]
     public async Task Node_ShutsDown_ItsTasksLeaveTheBalancersFirst()
     {
         var world = new DrainWorld(seed: 4, Nodes);

@@ -34,7 +34,7 @@ internal sealed class DrainWorld
     private readonly Mailbox _test;
     private readonly SimulatedNetworks[] _networks;
 
-    public DrainWorld(ulong seed, int nodes)
+    public DrainWorld(ulong seed, int nodes, bool sharesStream = true)
     {
         _loop = new SimulationLoop(seed);
         var issuer = new SimulatedCertificateIssuer(_loop.ForkRandom());
@@ -45,7 +45,7 @@ internal sealed class DrainWorld
         var log = new FaultyProposer(manager.Create("log"), seed, new FaultyProposerOptions { FaultyTerms = 0 });
         _loseLeadership = log.LoseLeadership;
         _writer = new StoreWriter(new StoreWriterOptions(), log, [], manager.Create("store"), seed);
-        Serve(manager, seed);
+        Serve(manager, seed, sharesStream);
         _writer.Start();
         Write(transaction =>
         {
@@ -139,7 +139,7 @@ internal sealed class DrainWorld
         }
     }
 
-    private void Serve(SimulatedHost manager, ulong seed)
+    private void Serve(SimulatedHost manager, ulong seed, bool sharesStream)
     {
         Mailbox services = manager.Create("services");
         var ids = new SeededIdGenerator(_loop.ForkRandom());
@@ -153,6 +153,7 @@ internal sealed class DrainWorld
             seed
         );
         var networks = new NetworksService(_writer, dispatcher, new NetworkStreamOptions(), manager.Create("networks"));
+        var requests = new NodeRequestsService(_writer, new NodeRequestOptions(), manager.Create("requests"), ids);
         _rpc.AddHost("manager", services)
             .Listen(
                 ManagerAddress,
@@ -160,13 +161,14 @@ internal sealed class DrainWorld
                     Dispatcher.BindService(dispatcher),
                     Departure.BindService(new NodeShutdownService(dispatcher)),
                     Api.Ext.Peer.BindService(new PeerService("", [NodeShutdown.Feature])),
-                    networks.Bind(),
+                    sharesStream ? Api.Ext.NodeStream.BindService(new NodeStreamService(requests, networks, services)) : networks.Bind(),
                 ],
                 new NodeCredentialsSource(_ca.IssueCredentials("manager", NodeRole.Manager, "cluster", Validity, _loop.Now)),
                 services
             );
         dispatcher.Start();
         networks.Start();
+        requests.Start();
     }
 
     private SwarmAgent StartAgent(SimulatedHost host, int number)

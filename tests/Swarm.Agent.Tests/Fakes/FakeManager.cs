@@ -163,6 +163,13 @@ internal sealed class FakeManager(string address) : CallInvoker
         CallOptions options
     )
     {
+        if (typeof(TRequest) == typeof(Api.Ext.NodeStreamRequest))
+        {
+            var part = new Rpc.Internal.StreamPart<TResponse, TRequest>(static _ => Task.CompletedTask);
+            part.End(new RpcException(new Status(StatusCode.Unimplemented, "unknown service")));
+            return new(part, part, NoHeaders(), static () => Status.DefaultSuccess, static () => [], static () => { });
+        }
+
         Calls.Add(method.Name);
         var exec = new FakeExecCall();
         Execs.Add(exec);

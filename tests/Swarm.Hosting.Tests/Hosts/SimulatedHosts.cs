@@ -252,6 +252,7 @@ internal sealed class SimulatedHosts : IDisposable
     private void ChangeAddress(SimulatedMachine machine)
     {
         machine.Address = IPAddress.Parse($"10.0.1.{++_addresses}");
+        machine.OnAddressChanged?.Invoke();
         foreach (SimulatedMachine other in Machines.Where(m => m != machine))
         {
             _connections.Break(machine.Name, other.Name);
@@ -374,6 +375,11 @@ internal sealed class SimulatedHosts : IDisposable
                 GetAddresses = () => [machine.Address],
                 HasAddress = address =>
                     machine.HidesAddresses ? throw new IOException("no file descriptors") : address.Equals(machine.Address),
+                WatchAddresses = changed =>
+                {
+                    machine.OnAddressChanged = changed;
+                    return static () => { };
+                },
             }
         );
         node.Services.AddSingleton(

@@ -24,6 +24,8 @@ internal sealed class SimulatedMachine(int number)
     /// <summary>Gets or sets whether the operating system fails when the program requests the addresses of the machine.</summary>
     public bool HidesAddresses { get; set; }
 
+    public Action? OnAddressChanged { get; set; }
+
     public MachineDirectory Directory { get; set; } = MachineDirectory.Create();
 
     public SimulatedHost Host { get; set; } = null!;

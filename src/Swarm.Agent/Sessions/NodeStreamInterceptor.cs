@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Agent.Sessions;
+
+/// <summary>
+/// Makes the calls <c>NodeRequests.Follow</c> and <c>Networks.Follow</c> of one session on one stream. If one of them ends, both end, and
+/// their callers open them again. Thread-safe.
+/// </summary>
+/// <param name="manager">Calls the manager.</param>
+/// <param name="mailbox">Reads the stream.</param>
+/// <param name="closed">Cancelled when the session ends.</param>
+internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox, CancellationToken closed) : Interceptor
+{
+    private readonly Lock _gate = new();
+    private SharedCall? _current;
+
+    public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
+        TRequest request,
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation
+    )
+    {
+        if (request is not FollowNodeRequestsRequest first || GetCall() is not { } call)
+        {
+            return continuation(request, context);
+        }
+
+        mailbox.Post(() => call.StartRequestsAsync(first));
+        var part = (StreamPart<TResponse, TRequest>)(object)call.Requests;
+        return new(part, Task.FromResult(Metadata.Empty), GetStatus, GetTrailers, call.Dispose);
+    }
+
+    public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncDuplexStreamingCallContinuation<TRequest, TResponse> continuation
+    )
+    {
+        if (typeof(TRequest) != typeof(FollowNetworksRequest) || GetCall() is not { } call)
+        {
+            return continuation(context);
+        }
+
+        var part = (StreamPart<TResponse, TRequest>)(object)call.Networks;
+        return new(part, part, Task.FromResult(Metadata.Empty), GetStatus, GetTrailers, call.Dispose);
+    }
+
+    // The callers get the status from the exception of their reader.
+    private static Status GetStatus() => Status.DefaultSuccess;
+
+    private static Metadata GetTrailers() => Metadata.Empty;
+
+    // Null if the leader has no shared stream.
+    private SharedCall? GetCall()
+    {
+        lock (_gate)
+        {
+            if (_current is { IsUnsupported: true })
+            {
+                return null;
+            }
+
+            if (_current is null or { HasEnded: true })
+            {
+                _current = new SharedCall(new NodeStream.NodeStreamClient(manager).Follow(cancellationToken: closed), closed);
+                mailbox.Post(_current.ReadAsync);
+            }
+
+            return _current;
+        }
+    }
+
+    private sealed class SharedCall : IDisposable
+    {
+        private readonly AsyncDuplexStreamingCall<NodeStreamRequest, NodeStreamResponse> _call;
+        private readonly CancellationToken _closed;
+        private volatile bool _hasEnded;
+        private volatile bool _isUnsupported;
+
+        public SharedCall(AsyncDuplexStreamingCall<NodeStreamRequest, NodeStreamResponse> call, CancellationToken closed)
+        {
+            _call = call;
+            _closed = closed;
+            var writer = new SharedStreamWriter<NodeStreamRequest>(call.RequestStream);
+            Requests = new(message => writer.WriteAsync(new() { Requests = message }));
+            Networks = new(message => writer.WriteAsync(new() { Networks = message }));
+        }
+
+        public StreamPart<NodeRequest, FollowNodeRequestsRequest> Requests { get; }
+
+        public StreamPart<NetworkChanges, FollowNetworksRequest> Networks { get; }
+
+        public bool HasEnded => _hasEnded;
+
+        public bool IsUnsupported => _isUnsupported;
+
+        public async Task StartRequestsAsync(FollowNodeRequestsRequest first)
+        {
+            try
+            {
+                await Requests.WriteAsync(first);
+            }
+            catch (Exception e) when (e is RpcException or InvalidOperationException or IOException or OperationCanceledException)
+            {
+                // The call has ended. The reader gets the reason.
+            }
+        }
+
+        public async Task ReadAsync()
+        {
+            try
+            {
+                while (await _call.ResponseStream.MoveNext(_closed))
+                {
+                    await DeliverAsync(_call.ResponseStream.Current);
+                }
+
+                End(null);
+            }
+            catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+            {
+                _isUnsupported = true;
+                End(new RpcException(new Status(StatusCode.Unavailable, "the leader has no shared stream, so each call gets its own")));
+            }
+            catch (Exception e)
+            {
+                End(e);
+            }
+        }
+
+        public void Dispose()
+        {
+            End(new RpcException(new Status(StatusCode.Unavailable, "the other call on the shared stream has ended")));
+            _call.Dispose();
+        }
+
+        private Task DeliverAsync(NodeStreamResponse response)
+        {
+            if (response.Networks is { } encoded)
+            {
+                var changes = new NetworkChanges { Number = encoded.Number, IsComplete = encoded.IsComplete };
+                changes.Changes.AddRange(encoded.Changes.Select(NetworkChange.Parser.ParseFrom));
+                return Networks.DeliverAsync(changes, _closed);
+            }
+
+            // A newer manager can have more parts.
+            return response.Request is { } request ? Requests.DeliverAsync(request, _closed) : Task.CompletedTask;
+        }
+
+        private void End(Exception? error)
+        {
+            _hasEnded = true;
+            Requests.End(error);
+            Networks.End(error);
+        }
+    }
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.ExceptionServices;
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Manager;
+
+/// <summary>The gRPC service that carries the requests for a node and the content of its networks on one stream. Thread-safe.</summary>
+internal sealed class NodeStreamService(NodeRequestsService nodeRequests, NetworksService networks, Mailbox mailbox)
+    : NodeStream.NodeStreamBase
+{
+    public override Task Follow(
+        IAsyncStreamReader<NodeStreamRequest> requestStream,
+        IServerStreamWriter<NodeStreamResponse> responseStream,
+        ServerCallContext context
+    ) => mailbox.RunAsync(() => FollowAsync(requestStream, new SharedStreamWriter<NodeStreamResponse>(responseStream), context));
+
+    private async Task FollowAsync(
+        IAsyncStreamReader<NodeStreamRequest> requests,
+        SharedStreamWriter<NodeStreamResponse> responses,
+        ServerCallContext context
+    )
+    {
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        CancellationToken ended = end.Token;
+        var requestPart = new StreamPart<FollowNodeRequestsRequest, NodeRequest>(m => responses.WriteAsync(new() { Request = m }));
+        var networkPart = new StreamPart<FollowNetworksRequest, EncodedNetworkChanges>(m => responses.WriteAsync(new() { Networks = m }));
+        Task? followsRequests = null;
+        Task? followsNetworks = null;
+        Exception? cause = null;
+
+        await RunPartAsync(ReadAsync());
+        await (followsRequests ?? Task.CompletedTask);
+        await (followsNetworks ?? Task.CompletedTask);
+        if (cause is not null)
+        {
+            ExceptionDispatchInfo.Throw(cause);
+        }
+
+        async Task ReadAsync()
+        {
+            while (await requests.MoveNext(ended))
+            {
+                if (requests.Current.Networks is { } request)
+                {
+                    followsNetworks ??= RunPartAsync(networks.FollowAsync(networkPart, networkPart, context, ended));
+                    await networkPart.DeliverAsync(request, ended);
+                }
+                else if (requests.Current.Requests is { } first)
+                {
+                    followsRequests ??= RunPartAsync(nodeRequests.FollowAsync(first, requestPart, context, ended));
+                }
+            }
+        }
+
+        // The first part that ends decides the status, and ends the others.
+        async Task RunPartAsync(Task part)
+        {
+            try
+            {
+                await part;
+            }
+            catch (Exception e)
+            {
+                cause = ended.IsCancellationRequested ? cause : e;
+            }
+
+            end.Cancel();
+        }
+    }
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using System.Runtime.ExceptionServices;
+using System.Threading.Channels;
+using Grpc.Core;
+
+namespace Swarm.Rpc.Internal;
+
+/// <summary>One of several streams that share a gRPC call. It can have one reader and one writer, on any threads.</summary>
+/// <typeparam name="TRead">The messages that this side receives.</typeparam>
+/// <typeparam name="TWrite">The messages that this side sends.</typeparam>
+/// <param name="write">Writes a message to the shared call.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class StreamPart<TRead, TWrite>(Func<TWrite, Task> write)
+    : IAsyncStreamReader<TRead>,
+        IServerStreamWriter<TWrite>,
+        IClientStreamWriter<TWrite>
+{
+    private readonly Channel<TRead> _received = Channel.CreateBounded<TRead>(1);
+    private volatile Exception? _error;
+
+    /// <inheritdoc/>
+    public TRead Current { get; private set; } = default!;
+
+    /// <inheritdoc/>
+    public WriteOptions? WriteOptions { get; set; }
+
+    /// <summary>Passes a message to the reader. Waits while the reader has not taken the previous message.</summary>
+    public async Task DeliverAsync(TRead message, CancellationToken cancellationToken)
+    {
+        while (!_received.Writer.TryWrite(message) && await _received.Writer.WaitToWriteAsync(cancellationToken))
+        {
+            // The reader has made room.
+        }
+    }
+
+    /// <summary>Ends the received messages.</summary>
+    /// <param name="error">What the reader gets after the last message. Null for a normal end.</param>
+    public void End(Exception? error)
+    {
+        _error ??= error;
+        _received.Writer.TryComplete();
+    }
+
+    /// <inheritdoc/>
+    public async Task<bool> MoveNext(CancellationToken cancellationToken)
+    {
+        if (await _received.Reader.WaitToReadAsync(cancellationToken) && _received.Reader.TryRead(out TRead? message))
+        {
+            Current = message;
+            return true;
+        }
+
+        if (_error is { } error)
+        {
+            ExceptionDispatchInfo.Throw(error);
+        }
+
+        return false;
+    }
+
+    /// <inheritdoc/>
+    public Task WriteAsync(TWrite message) => write(message);
+
+    /// <inheritdoc/>
+    public Task WriteAsync(TWrite message, CancellationToken cancellationToken) => write(message);
+
+    /// <summary>Does nothing: the other parts still need the call.</summary>
+    public Task CompleteAsync() => Task.CompletedTask;
+}
