@@ -9,7 +9,8 @@
 #                             claims, and then the same work with wolverine, hangfire, orleans and akka (default: all, 10000 keys, 3 s for each
 #                             round of jobs). It installs PostgreSQL, and starts a temporary server
 #   embedded                  a small web application without a node, with a node and with Orleans: start, memory and idle CPU time (4 minutes)
-#   nodes [SWARMKIT]          1,000 nodes join, idle and run 10,000 tasks: on swarmd, on GrpcOnly, and on this swarmd of SwarmKit (6 minutes)
+#   nodes [SWARMKIT]          1,000 nodes join, idle and run 10,000 tasks: on the native swarmd, on the usual one, on this swarmd of SwarmKit,
+#                             and on GrpcOnly (15 minutes)
 #   writes                    writes per second on three processes of swarmd, etcd and GrpcOnly. It downloads Debian's etcd (3 minutes)
 #   scheduler [OPTION...]     BenchmarkDotNet measures the scheduler. The options are its own, for example --job short
 #   raft-parts [OPTION...]    the same for Raft: commits, appends, encryption and recovery
@@ -75,11 +76,13 @@ bench_embedded() {
 }
 
 bench_nodes() {
+  need_native "$architecture_here" && publish_native swarmd "$architecture_here" artifacts/aot/swarmd || exit 1
   build_with_dotnet samples/swarmd
   build_with_dotnet benchmarks/GrpcOnly
   # The configuration of a machine can prefer a key exchange that costs twice as much.
   export OPENSSL_CONF=/dev/null
-  build_and_run benchmarks/Agents compare-nodes --swarmd artifacts/bin/swarmd/release/swarmd ${1:+--swarmkit "$1"} --grpc-only "$grpc_only"
+  build_and_run benchmarks/Agents compare-nodes --native artifacts/aot/swarmd/swarmd --swarmd artifacts/bin/swarmd/release/swarmd \
+    ${1:+--swarmkit "$1"} --grpc-only "$grpc_only"
 }
 
 bench_writes() {

@@ -14,6 +14,7 @@ internal sealed class ScaleOptions
 
         Options:
           --swarmd PATH     the swarmd of this project
+          --native PATH     the same, published with NativeAOT
           --swarmkit PATH   the swarmd of SwarmKit
           --grpc-only PATH  the program GrpcOnly. It supports the steps join, idle and create
           --managers N      the number of managers (default: 1)
@@ -87,6 +88,11 @@ internal sealed class ScaleOptions
                         "--swarmkit" => ProgramKind.SwarmKit,
                         _ => ProgramKind.GrpcOnly,
                     };
+                    break;
+                case "--native":
+                    options.Program = Value();
+                    options.Kind = ProgramKind.Swarm;
+                    options.Name = "native";
                     break;
                 case "--managers":
                     options.Managers = Number(Value());
