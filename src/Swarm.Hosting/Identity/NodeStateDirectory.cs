@@ -28,6 +28,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     private const string LockName = "lock";
     private const string ServiceDirectory = "/var/lib/swarmd";
     private readonly FileStream _lock;
+    private readonly DirectoryLock _directoryLock;
     private readonly bool _isCreated;
     private readonly CertificateDirectory _certificates;
 
@@ -56,7 +57,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
             );
         }
 
-        _lock = Lock(Path);
+        _lock = Lock(Path, out _directoryLock);
         _certificates = new CertificateDirectory(File("certificates"), issuer);
     }
 
@@ -170,7 +171,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
             RemoveUnused();
         }
 
-        _lock.Dispose();
+        _directoryLock.Dispose();
     }
 
     // Call this while the directory is locked, so that no other node starts to use it.
@@ -217,11 +218,13 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         }
     }
 
-    private static FileStream Lock(string path)
+    private static FileStream Lock(string path, out DirectoryLock directory)
     {
         try
         {
-            return SafeFile.OpenLocked(System.IO.Path.Combine(path, LockName), FileMode.OpenOrCreate);
+            FileStream file = SafeFile.OpenLocked(System.IO.Path.Combine(path, LockName), FileMode.OpenOrCreate);
+            directory = new DirectoryLock(path, file);
+            return file;
         }
         catch (UnauthorizedAccessException e)
         {

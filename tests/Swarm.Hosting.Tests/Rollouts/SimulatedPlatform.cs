@@ -370,7 +370,7 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
                 Resolve = (_, _) => Task.FromResult(pod.IsIsolated ? [] : Resolve()),
                 GetAddresses = () => [pod.Address],
                 HasAddress = pod.Address.Equals,
-WatchAddresses = static _ => static () => { },
+                WatchAddresses = static _ => static () => { },
                 FindSource = _ => pod.Address,
             }
         );

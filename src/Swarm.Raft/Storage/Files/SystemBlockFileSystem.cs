@@ -114,16 +114,18 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
         try
         {
             // On Unix, FileShare.None uses flock. This lock ends with the process, also after a crash.
-            return OpenAs(DiskOperation.Lock, path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            SystemBlockFile file = OpenAs(DiskOperation.Lock, path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            return new DirectoryLock(Path.GetDirectoryName(Path.GetFullPath(path))!, file);
         }
-        catch (LogIOException e)
+        catch (IOException e)
         {
+            var known = e as LogIOException;
             throw new LogIOException(
                 DiskOperation.Lock,
                 path,
                 0,
-                $"{e.Reason}. The directory is already in use, by this process or by another one. Stop the other user first",
-                e.ErrorNumber,
+                $"{known?.Reason ?? e.Message}. The directory is already in use, by this process or by another one. Stop the other user first",
+                known?.ErrorNumber ?? e.HResult,
                 e
             );
         }

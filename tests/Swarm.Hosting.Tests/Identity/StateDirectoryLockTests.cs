@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+using Swarm.Raft.Storage;
+using Swarm.Rpc;
+
+namespace Swarm.Hosting.Tests;
+
+/// <summary>Tests that two users never share a directory, also without its lock file. .NET has a switch with the same effect.</summary>
+[Needs(TestMachine.Linux)]
+public sealed class StateDirectoryLockTests : IDisposable
+{
+    private readonly TemporaryDirectory _temporary = new();
+
+    public void Dispose() => _temporary.Dispose();
+
+    [Fact]
+    public void Node_ItsLockFileIsDeleted_ASecondNodeIsRejected()
+    {
+        string path = _temporary.At("node");
+        using var first = new NodeStateDirectory(path, new OperatingSystemCertificateIssuer());
+        File.Delete(Path.Combine(path, "lock"));
+
+        SwarmException e = Assert.Throws<SwarmException>(() => new NodeStateDirectory(path, new OperatingSystemCertificateIssuer()));
+
+        Assert.Contains("is in use by another node", e.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Log_ItsLockFileIsDeleted_ASecondUserIsRejected()
+    {
+        string path = Path.Combine(Directory.CreateDirectory(_temporary.At("raft")).FullName, "lock");
+        using IDisposable first = SystemBlockFileSystem.Instance.Lock(path);
+        File.Delete(path);
+
+        Assert.Throws<LogIOException>(() => SystemBlockFileSystem.Instance.Lock(path));
+    }
+}
