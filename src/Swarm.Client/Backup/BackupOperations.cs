@@ -101,7 +101,22 @@ public class BackupOperations
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         options ??= new RestoreBackupOptions();
-        return await new CallRetry(_calls.Time).RunAsync(() => RestoreOnceAsync(path, options, cancellationToken), cancellationToken);
+        int attempts = 0;
+        return await new CallRetry(_calls.Time).RunAsync(AttemptAsync, cancellationToken);
+
+        async Task<RestoreSummary> AttemptAsync()
+        {
+            try
+            {
+                attempts++;
+                return await RestoreOnceAsync(path, options, cancellationToken);
+            }
+            catch (SwarmException e) when (attempts > 1 && e.Reason == RetryProtocol.RestoreRunsReason)
+            {
+                // The manager has not noticed the interruption yet, or it completes the earlier attempt.
+                throw new SwarmException(SwarmErrorCode.Unavailable, $"the connection was lost, and {e.Message}", e);
+            }
+        }
     }
 
     private async Task<RestoreSummary> RestoreOnceAsync(string path, RestoreBackupOptions options, CancellationToken cancellationToken)

@@ -90,7 +90,10 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
     {
         if (Interlocked.Exchange(ref _restoring, 1) != 0)
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "another restore is in progress. Wait until it is complete");
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "another restore is in progress. Wait until it is complete")
+            {
+                Reason = RetryProtocol.RestoreRunsReason,
+            };
         }
 
         try

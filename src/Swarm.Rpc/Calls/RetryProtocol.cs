@@ -16,4 +16,7 @@ public static class RetryProtocol
 
     /// <summary>Like <see cref="NoLeaderReason"/>, but the manager knows that the quorum is lost.</summary>
     public const string NoQuorumReason = "no-quorum";
+
+    /// <summary>The reason of a rejected restore while another one runs. That can be an interrupted attempt of the same caller.</summary>
+    public const string RestoreRunsReason = "restore-runs";
 }

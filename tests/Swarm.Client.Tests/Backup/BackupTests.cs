@@ -38,6 +38,19 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task Restore_TheManagerNoticesTheInterruptionLate_WaitsForItsOwnEarlierAttempt()
+    {
+        await using TestManager from = await OldClusterAsync(1);
+        await using TestManager to = await NewClusterAsync();
+        await from.Client.Backups.SaveAsync(Path, null, Cancellation);
+        var client = new SwarmClient(to.Invoker.Intercept(new InterruptingInterceptor(1, streams: 1) { IsNoticedLate = true }));
+
+        RestoreSummary summary = await client.Backups.RestoreAsync(Path, cancellationToken: Cancellation);
+
+        Assert.Equal(RandomStore.Content(from.Writer.Committed).Count, (int)summary.Restored);
+    }
+
+    [Fact]
     public async Task Restore_ServiceThatWasRolledBack_HasNoFailedUpdate()
     {
         await using TestManager from = await OldClusterAsync(1);

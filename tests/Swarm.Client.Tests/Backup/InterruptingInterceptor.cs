@@ -11,6 +11,11 @@ namespace Swarm.Client.Tests.Backup;
 internal sealed class InterruptingInterceptor(int messages, bool quietly = false, int streams = int.MaxValue) : Interceptor
 {
     private int _streams;
+    private int _laterCalls;
+    private IDisposable? _unnoticed;
+
+    /// <summary>Gets whether the server notices a lost request stream only after the next attempt.</summary>
+    public bool IsNoticedLate { get; init; }
 
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
         TRequest request,
@@ -33,18 +38,32 @@ internal sealed class InterruptingInterceptor(int messages, bool quietly = false
         AsyncClientStreamingCallContinuation<TRequest, TResponse> continuation
     )
     {
-        AsyncClientStreamingCall<TRequest, TResponse> call = continuation(context);
         if (_streams >= streams)
         {
-            return call;
+            if (++_laterCalls == 2)
+            {
+                _unnoticed?.Dispose();
+            }
+
+            return continuation(context);
         }
 
-        var answer = new TaskCompletionSource<TResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
-        return new AsyncClientStreamingCall<TRequest, TResponse>(new CutWriter<TRequest>(call.RequestStream, NextLimit(), () =>
-            {
-                call.Dispose();
-                answer.SetException(Lost());
-            }), answer.Task, call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
+        AsyncClientStreamingCall<TRequest, TResponse> call = continuation(context);
+
+        var lost = new TaskCompletionSource<TResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Action close = IsNoticedLate ? () => _unnoticed = call : call.Dispose;
+        var requests = new CutWriter<TRequest>(call.RequestStream, NextLimit(), () => lost.SetException(Lost()));
+
+        // The server can also respond before the interruption.
+        Task<TResponse> response = Task.WhenAny(lost.Task, call.ResponseAsync).Unwrap();
+        return new AsyncClientStreamingCall<TRequest, TResponse>(
+            requests,
+            response,
+            call.ResponseHeadersAsync,
+            call.GetStatus,
+            call.GetTrailers,
+            close
+        );
     }
 
     private int NextLimit() => _streams++ < streams ? messages : int.MaxValue;
