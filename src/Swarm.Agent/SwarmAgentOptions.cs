@@ -9,6 +9,11 @@ namespace Swarm.Agent;
 /// <summary>Options for <see cref="SwarmAgent"/>. The agent validates them when it is created. Do not change them after that.</summary>
 public sealed class SwarmAgentOptions
 {
+    /// <summary>The reason of the error that the agent reports while it knows no manager.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string NoManagerReason = "no-manager-known";
+
     /// <summary>The id of this node. It must match the certificate of the node.</summary>
     /// <value>No default. Required.</value>
     public string NodeId { get; set; } = "";

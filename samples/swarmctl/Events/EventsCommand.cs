@@ -39,6 +39,8 @@ internal static class EventsCommand
             "update-started",
             "update-completed",
             "update-paused",
+            "canary-waits",
+            "canary-promoted",
             "rollback-started",
             "rollback-completed",
             "rollback-paused",

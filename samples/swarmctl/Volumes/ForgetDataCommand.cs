@@ -57,11 +57,12 @@ internal static class ForgetDataCommand
         Cli.Require(
             copies.Length == 0 || useCopy,
             $"the task would start with another volume of the same name: {list}. If this is your current copy, add --use-copy. If its data "
-                + $"is old, first delete it there: 'docker ps -aq --filter volume={name} | xargs -r docker rm', and then 'docker volume rm {name}'"
+                + $"is old, first delete it there: 'docker ps -aq --filter volume={name} | xargs -r docker rm', and then 'docker volume rm {name}'. "
+                + "The node reports this within 20 s"
         );
         Cli.Require(
             copies.Length > 0 || !useCopy,
-            $"{(node is null ? "no other node has a" : $"{node} has no")} copy of the volume. Wait until 'swarmctl volume ls' shows it"
+            $"{(node is null ? "no other node has a" : $"{node} has no")} copy of the volume, apart from the original. 'swarmctl volume ls' shows a new one within 20 s"
         );
         Cli.Require(
             copies.DistinctBy(static c => c.Name).Count() == copies.Length,

@@ -194,7 +194,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         {
             _phase = Phase.Opening;
             _manager = null;
-            FailAttempt(SessionPart.Session, StatusCode.Unavailable, "no manager address is known", now);
+            FailAttempt(SessionPart.Session, StatusCode.Unavailable, "no manager address is known", now, SwarmAgentOptions.NoManagerReason);
             return;
         }
 

@@ -74,7 +74,11 @@ public class DrainOperations
     /// <returns>Completes when the drains have started.</returns>
     /// <remarks>With a SwarmKit manager as the leader, the nodes are drained one after the other.</remarks>
     /// <exception cref="SwarmException">A node does not exist, the deadline is out of range, or the call failed.</exception>
-    public virtual async Task StartAllAsync(IEnumerable<string> ids, TimeSpan? deadline = null, CancellationToken cancellationToken = default)
+    public virtual async Task StartAllAsync(
+        IEnumerable<string> ids,
+        TimeSpan? deadline = null,
+        CancellationToken cancellationToken = default
+    )
     {
         var request = new Api.Ext.StartDrainsRequest { NodeIds = { ids }, Deadline = deadline?.ToDuration() };
         try

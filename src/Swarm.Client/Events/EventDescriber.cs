@@ -42,6 +42,8 @@ internal static class EventDescriber
         IEnumerable<(string Action, string Text)> found = (change.Kind, o) switch
         {
             (ObjectChangeKind.Created, Node) => [("create", "joined the cluster")],
+            (ObjectChangeKind.Created, ClusterTask { Status.State: TaskState.Pending } task)
+                when TaskReasons.Of(task) is { Length: > 0 } reason => [("create", "was created"), ("wait", $"waits: {reason}")],
             (ObjectChangeKind.Created, _) => [("create", "was created")],
             (ObjectChangeKind.Removed, ClusterTask { DesiredState: < TaskState.Remove, Status.State: >= TaskState.Complete }) =>
             [
@@ -78,7 +80,7 @@ internal static class EventDescriber
         string action = state.ToString().ToLowerInvariant();
         if (old.DesiredState <= TaskState.Complete && task.DesiredState > TaskState.Complete && !state.IsTerminal())
         {
-            yield return ("stop", task.NodeId.Length > 0 ? $"must stop on {node}" : "is no longer needed");
+            yield return ("stop", state >= TaskState.Starting ? $"must stop on {node}" : "no longer needs a task that has not started");
         }
 
         if (state != old.ObservedState())
@@ -88,6 +90,7 @@ internal static class EventDescriber
             {
                 TaskState.Assigned => $"is assigned to {node}",
                 TaskState.Running => $"runs on {node}",
+                TaskState.Shutdown when old.ObservedState() < TaskState.Starting => "has withdrawn a task that had not started",
                 _ when state.IsTerminal() => $"{AttemptExplainer.EndOf(task)} on {node}{reason}",
                 _ => null,
             };
@@ -111,6 +114,15 @@ internal static class EventDescriber
                 "update",
                 hasScaled ? $"has scaled from {old.Spec.Replicated?.Replicas} to {service.Spec.Replicated.Replicas}" : "has a new spec"
             );
+        }
+
+        if (Canaries.AreWaiting(service) && !Canaries.AreWaiting(old))
+        {
+            yield return ("canary-waits", "has started its canaries, and waits for their promotion");
+        }
+        else if (Canaries.AreActive(old) && service.UpdateStatus?.Message == StatusMarkers.CanariesPromoted)
+        {
+            yield return ("canary-promoted", "has promoted its canaries");
         }
 
         UpdateState state = service.UpdateStatus?.State ?? UpdateState.Unknown;

@@ -18,6 +18,7 @@ internal static class AttemptExplainer
     public static IReadOnlyList<SlotAttempt> Explain(List<ClusterTask> slot, ClusterTask current, NodeExplainer nodes)
     {
         var attempts = new List<SlotAttempt>();
+        int position = slot.FindIndex(t => t.Id == current.Id);
         for (int i = slot.Count - 1; i >= 0; i--)
         {
             if (slot[i].Id == current.Id)
@@ -26,7 +27,8 @@ internal static class AttemptExplainer
             }
 
             ClusterTask? next = i + 1 < slot.Count ? slot[i + 1] : null;
-            string text = Describe(slot[i], next, nodes);
+            bool isWithdrawn = i > position && slot[i].ObservedState() == TaskState.Shutdown;
+            string text = isWithdrawn ? "a replacement was withdrawn" : Describe(slot[i], next, nodes);
             if (attempts is [.., { } last] && last.Text == text)
             {
                 attempts[^1] = last with { Count = last.Count + 1 };

@@ -30,9 +30,9 @@ internal static class DataNotes
     {
         string first = task.Status.Err.StartsWith(StatusMarkers.DataWasOn, StringComparison.Ordinal)
             ? "Drain this node, so that the task cannot start too early. Then restore the volume or mount its disk, and activate the node"
-            : "Make this node available again: start it, or run \"swarmctl node activate\" if it is drained or paused";
+            : "Make this node available again: start it, let it join again, or run \"swarmctl node activate\" if it is drained or paused";
         return $"{first}. If the data is lost, or if you have copied it to another node, run "
-            + $"\"swarmctl service forget-data {task.ServiceAnnotations?.Name ?? "SERVICE"}\". Without a copy, the task then starts with an empty volume";
+            + $"\"swarmctl service forget-data {task.ServiceAnnotations?.Name ?? "SERVICE"}\". Add --use-copy for a copy. Without it, the task starts with an empty volume";
     }
 
     /// <summary>Finds what a new spec does to the data of a service.</summary>
@@ -85,6 +85,12 @@ internal static class DataNotes
             }
         }
 
+        if (SharesVolume(spec) && (stored is null || !SharesVolume(stored)))
+        {
+            yield return $"replicas of {name} on the same node will write to the same volume. "
+                + "Add {{.Task.Slot}} to the name of the volume, or allow one replica for each node";
+        }
+
         if (OverlapsOnVolume(spec) && (stored is null || !OverlapsOnVolume(stored)))
         {
             yield return $"{name} has the order start-first for updates or rollbacks, so two tasks will write to {NameText.List(sources)} at the same time. "
@@ -119,6 +125,11 @@ internal static class DataNotes
         spec.Replicated is not { Replicas: > 0 and var replicas }
         || location.Slot <= replicas
         || !LocalVolumes.MustStay(spec, location.Source);
+
+    private static bool SharesVolume(ServiceSpec spec) =>
+        spec.Replicated?.Replicas > 1
+        && spec.Task.Placement?.MaxReplicas != 1
+        && LocalVolumes.GetSources(spec.Task).Any(source => LocalVolumes.MustStay(spec, source) && !LocalVolumes.HasTemplate(source));
 
     private static bool OverlapsOnVolume(ServiceSpec spec) =>
         (

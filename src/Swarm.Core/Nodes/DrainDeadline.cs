@@ -44,7 +44,8 @@ public static class DrainDeadline
     }
 
     /// <summary>Gets the name and the labels of a node, without the labels of a drain.</summary>
-    public static Annotations GetUserAnnotations(Node node) => With(node.Spec ?? new NodeSpec(), null, null).Annotations ?? new Annotations();
+    public static Annotations GetUserAnnotations(Node node) =>
+        With(node.Spec ?? new NodeSpec(), null, null).Annotations ?? new Annotations();
 
     /// <summary>Changes a spec. A deadline without a start requests that it counts from now.</summary>
     public static void Set(NodeSpec spec, TimeSpan? deadline, DateTimeOffset? start)

@@ -33,7 +33,6 @@ internal sealed class AgentRunner(
     private const int UsualFailures = 3;
 
     private volatile SwarmAgent? _agent;
-    private volatile bool _hasManagers;
     private CertificateRenewer? _renewer;
     private CancellationToken _stopping;
 
@@ -72,7 +71,6 @@ internal sealed class AgentRunner(
         managers.Set(others);
         var picker = new ManagerPicker(random.Fork());
         IReadOnlyList<string> first = managerPart.Manager is null ? others : [address.Local];
-        _hasManagers = first.Count > 0;
         foreach (string manager in first)
         {
             // The first manager has just accepted this node. In a rollout, the others can have gone, and would delay the first session.
@@ -118,11 +116,7 @@ internal sealed class AgentRunner(
     }
 
     /// <summary>Adds managers that the agent can use.</summary>
-    public void AddManagers(IReadOnlyList<string> addresses)
-    {
-        _hasManagers |= addresses.Count > 0;
-        _agent?.AddManagers(addresses);
-    }
+    public void AddManagers(IReadOnlyList<string> addresses) => _agent?.AddManagers(addresses);
 
     void IAgentObserver.OnSessionOpened(string sessionId, string manager)
     {
@@ -139,7 +133,7 @@ internal sealed class AgentRunner(
 
     void IAgentObserver.OnSessionLost(SwarmException error)
     {
-        if (!_hasManagers)
+        if (error.Reason == SwarmAgentOptions.NoManagerReason)
         {
             // This is the start of the only manager. The agent connects as soon as the manager part is running.
             return;

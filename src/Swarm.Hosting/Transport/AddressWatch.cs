@@ -23,7 +23,10 @@ internal sealed class AddressWatch(NodeContext context, ManagerAddress manager, 
     /// <param name="stopping">Cancelled when the node stops its parts. The next start selects the address again.</param>
     public async Task RunAsync(CancellationToken stopping)
     {
-        bool isLocal = context.Peers is null && IPEndPoint.TryParse(context.Options.Listen, out IPEndPoint? listen) && IPAddress.IsLoopback(listen.Address);
+        bool isLocal =
+            context.Peers is null
+            && IPEndPoint.TryParse(context.Options.Listen, out IPEndPoint? listen)
+            && IPAddress.IsLoopback(listen.Address);
         if (context.Configured.Advertise.Length > 0 || isLocal)
         {
             return;

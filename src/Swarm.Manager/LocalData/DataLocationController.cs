@@ -176,6 +176,11 @@ internal sealed class DataLocationController : IController
     private static bool IsUsed(DataLocation location, Service? service) =>
         LocalVolumes.GetSources(service?.Spec?.Task).Contains(location.Source);
 
+    // After a step down, the remaining slots can have any numbers.
+    private static bool HasTask(DataLocation location, IStoreReader head) =>
+        head.TasksBySlot(location.ServiceId, location.Slot)
+            .Any(t => t.IsActive() && LocalVolumes.GetSources(t.Spec).Contains(location.Source));
+
     // Follows what the node reports about the volume.
     private static bool TryRefresh(IControllerContext context, string id)
     {
@@ -186,11 +191,13 @@ internal sealed class DataLocationController : IController
             return true;
         }
 
-        // Who removes a service and its volume wants a new start. If only the volume is gone, or the whole disk,
+        // Who removes a service or a slot, and then its volume, wants a new start. If only the volume is gone, or the whole disk,
         // the service waits and says so.
         bool isDeleted = DataLocationRecords.IsDeleted(stored, node);
-        bool isGivenUp =
-            isDeleted && stored.EngineId == EngineVolumes.GetEngineId(node) && !IsUsed(stored, head.Get<Service>(stored.ServiceId));
+        Service? service = head.Get<Service>(stored.ServiceId);
+        bool isScaledDown =
+            service?.Spec.Replicated is { Replicas: > 0 and var replicas } && stored.Slot > replicas && !HasTask(stored, head);
+        bool isGivenUp = isDeleted && stored.EngineId == EngineVolumes.GetEngineId(node) && (!IsUsed(stored, service) || isScaledDown);
         if (isGivenUp || EngineVolumes.IsRemote(node, stored.Volume))
         {
             return context.TryUpdateOrSkip(record!, tx => tx.Remove<Resource>(id));

@@ -56,7 +56,9 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
     public ServerServiceDefinition Bind() =>
         ServerServiceDefinition
             .CreateBuilder()
-            .AddMethod(NetworkMethods.Follow, (requests, responses, context) => FollowAsync(requests, responses, context, context.CancellationToken))
+            .AddMethod(NetworkMethods.Follow, (requests, responses, context) =>
+                FollowAsync(requests, responses, context, context.CancellationToken)
+            )
             .Build();
 
     public ValueTask DisposeAsync() => _runner.DisposeAsync();
@@ -89,12 +91,7 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
             {
                 _machine.Open(stream, nodeId, now);
                 _machine.SetStopping(nodeId, first.StoppingTasks, now);
-                _runner.StartReading(
-                    stream,
-                    requests,
-                    (request, time) => OnRequest(stream, nodeId, request, time),
-                    cancellationToken
-                );
+                _runner.StartReading(stream, requests, (request, time) => OnRequest(stream, nodeId, request, time), cancellationToken);
             },
             cancellationToken
         );

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Events;
@@ -58,6 +59,7 @@ public sealed class EventTests
     [InlineData(TaskState.Pending, TaskState.Assigned, "", "assigned", "is assigned to node-1")]
     [InlineData(TaskState.Running, TaskState.Complete, "", "complete", "ended without an error on node-1")]
     [InlineData(TaskState.Pending, TaskState.Pending, "no suitable node", "wait", "waits: no suitable node")]
+    [InlineData(TaskState.Ready, TaskState.Shutdown, "", "shutdown", "has withdrawn a task that had not started")]
     [InlineData(TaskState.Assigned, TaskState.Preparing, "", "", "")]
     public void Describe_StateOfATask_IsAnEventIfItMatters(TaskState before, TaskState after, string error, string action, string text)
     {
@@ -115,6 +117,19 @@ public sealed class EventTests
 
         Assert.Equal(["update", "update-paused"], Describe(old, now).Select(static e => e.Action));
         Assert.Empty(Describe(old, old.Clone()));
+    }
+
+    [Theory]
+    [InlineData(StatusMarkers.CanariesStart, StatusMarkers.CanariesWait, "canary-waits")]
+    [InlineData(StatusMarkers.CanariesWait, StatusMarkers.CanariesPromoted, "canary-promoted")]
+    public void Describe_Canaries_ReportsTheWaitAndThePromotion(string before, string after, string action)
+    {
+        Service old = TestObjects.Service();
+        old.UpdateStatus = new UpdateStatus { State = UpdateStatus.Types.UpdateState.Updating, Message = before };
+        Service now = old.Clone();
+        now.UpdateStatus.Message = after;
+
+        Assert.Equal(action, Assert.Single(Describe(old, now)).Action);
     }
 
     [Fact]

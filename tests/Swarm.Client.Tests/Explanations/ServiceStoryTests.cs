@@ -382,7 +382,10 @@ public sealed class ServiceStoryTests
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [task], [CreateNode("n1", GiB)], _now).Slots);
 
-        Assert.Equal((SlotCondition.CrashLoop, "was restarted 5 times in a row. Its newest task runs on host-n1"), (slot.Condition, slot.Summary));
+        Assert.Equal(
+            (SlotCondition.CrashLoop, "was restarted 5 times in a row. Its newest task runs on host-n1"),
+            (slot.Condition, slot.Summary)
+        );
     }
 
     [Fact]

@@ -186,6 +186,24 @@ public sealed class LocalDataTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Volume_OfARemovedSlotIsDeleted_ANewVolumeThereDoesNotBelongToIt()
+    {
+        Start();
+        _world.Edit(Db, static s => s.Annotations.Labels[LocalVolumes.StayLabel] = "true");
+        _world.Scale(Db, 2);
+        _world.Advance(5);
+        Report("n2", "e2", "rows");
+        _world.Scale(Db, 1);
+        _world.Advance(20);
+
+        Report("n2", "e2", "");
+
+        _world.Do(static tx =>
+            Assert.Equal(1UL, DataLocationRecords.Read(Assert.Single(tx.ResourcesByKind(DataLocationRecords.Kind)))!.Slot)
+        );
+    }
+
+    [Fact]
     public void Forget_TheTaskRuns_IsRejected()
     {
         Start();

@@ -87,18 +87,22 @@ public sealed partial class UpdateTests : IAsyncDisposable
         Assert.Equal(3, Updated(id, "web:1"));
     }
 
-    [Fact]
-    public void Update_IsPausedWhileTheNextTaskIsPrepared_TheOldTaskRunsOn()
+    [Theory]
+    [InlineData(Order.StopFirst)]
+    [InlineData(Order.StartFirst)]
+    public void Update_IsPausedWhileTheNextTaskIsPrepared_TheOldTaskRunsOn(Order order)
     {
-        string id = Start(2);
+        string id = Start(2, c => c.Order = order);
         string old = _world.MustRunIn(id, 2).Id;
         _world.OnPrepare = static t => t.Slot == 2 ? TaskState.Preparing : TaskState.Ready;
+        _world.OnRun = static t => t.Slot == 2 ? TaskState.Starting : TaskState.Running;
         Update(id, "web:2");
         _world.Advance(1);
         Assert.Equal(3, _world.MustRun(id).Count());
 
         _world.Report(_world.MustRunIn(id, 1).Id, TaskState.Failed);
         _world.OnPrepare = static _ => TaskState.Ready;
+        _world.OnRun = static _ => TaskState.Running;
         _world.Advance(30);
 
         Assert.Equal(State.Paused, _world.Service(id).UpdateStatus.State);

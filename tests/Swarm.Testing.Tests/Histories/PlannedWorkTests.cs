@@ -133,6 +133,11 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         AssertRisk("db stays with the volume rows on node-1, but", static s =>
             s.Task.Placement = new() { Constraints = { "node.role==worker" } }
         );
+        AssertRisk("replicas of db on the same node will write to the same volume", static s =>
+        {
+            s.Replicated.Replicas = 2;
+            s.Annotations.Labels[LocalVolumes.StayLabel] = "true";
+        });
         AssertRisk("db has the order start-first", static s => s.Update = new() { Order = UpdateConfig.Types.UpdateOrder.StartFirst });
 
         void AssertRisk(string start, Action<ServiceSpec> change) =>

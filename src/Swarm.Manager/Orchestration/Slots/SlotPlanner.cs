@@ -62,7 +62,7 @@ internal static class SlotPlanner
         ClusterTask? kept = slot.Runnable.Length == 1 ? null : successor ?? KeepWhileStarting(service, slot, main, early, head);
         if (FindSurplus(slot, main, kept) is { } surplus)
         {
-            ClusterTask stopped = PullBeforeStop.MustWithdraw(service, main, surplus, head) ? main : surplus;
+            ClusterTask stopped = MustWithdraw(service, main, surplus, head) ? main : surplus;
             return new SlotDecision(info, main, Write(stopped, TaskState.Shutdown), null);
         }
 
@@ -164,6 +164,14 @@ internal static class SlotPlanner
             return (TaskFreshness.IsDirty(task, service, node) ? 0 : 2) + (runs ? 1 : 0);
         }
     }
+
+    // A paused update stops no old task. So a replacement that was still on its way gives way to it.
+    private static bool MustWithdraw(Service service, ClusterTask replacement, ClusterTask old, IStoreReader head) =>
+        UpdateRules.IsPaused(service)
+        && Equals(replacement.SpecVersion, service.SpecVersion)
+        && !Equals(old.SpecVersion, service.SpecVersion)
+        && old.ObservedState() == TaskState.Running
+        && !NodeDrain.MustLeave(old, head);
 
     // Finds a task that the slot no longer needs beside its main task.
     private static ClusterTask? FindSurplus(SlotTasks slot, ClusterTask main, ClusterTask? kept)

@@ -56,14 +56,6 @@ internal static class PullBeforeStop
             || (state < TaskState.Ready && PendingReason.Of(task).Split(',', StringSplitOptions.RemoveEmptyEntries).All(IsIndependent));
     }
 
-    /// <summary>Gets whether a new task must give way to the old task, because the update was paused while the new task was prepared.</summary>
-    public static bool MustWithdraw(Service service, ClusterTask replacement, ClusterTask old, IStoreReader head) =>
-        UpdateRules.IsPaused(service)
-        && replacement.DesiredState < TaskState.Running
-        && old.IsBeingReplaced()
-        && old.ObservedState() == TaskState.Running
-        && !NodeDrain.MustLeave(old, head);
-
     /// <summary>
     /// Gets the time from which a new task waits for the old task to stop: the time of the request, which can be long after the creation of the
     /// new task.
