@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Diagnostics.HealthChecks;
@@ -88,14 +89,30 @@ public sealed class WebApplicationTests : IDisposable
         await app.RunAsync().WaitAsync(TestLimits.Hang);
     }
 
-    private (WebApplication App, string Url) Build(string name, ILoggerProvider? log = null, TimeSpan? timeout = null)
+    // Only a call in the process can end the lease of a process that was killed.
+    [Fact]
+    public async Task Restart_NodeIsAlone_GetsItsLeaseWithoutACallOverTls()
+    {
+        var calls = new ConcurrentQueue<string>();
+        for (int start = 0; start < 2; start++)
+        {
+            await using WebApplication app = Build("alone", new CallLog(calls), add: static node => node.AddLocks()).App;
+            await app.StartAsync();
+            await (await app.Services.GetRequiredService<IClusterLocks>().AcquireAsync("import")).DisposeAsync();
+            await app.StopAsync();
+        }
+
+        Assert.Empty(calls);
+    }
+
+    private (WebApplication App, string Url) Build(string name, ILoggerProvider? log = null, TimeSpan? timeout = null, Action<ISwarmBuilder>? add = null)
     {
         string url = $"http://{AddSwarmNodeTests.FreeAddress()}";
         WebApplicationBuilder builder = WebApplication.CreateBuilder();
-        builder.Logging.ClearProviders().AddProvider(log ?? NullLoggerProvider.Instance);
+        builder.Logging.ClearProviders().AddProvider(log ?? NullLoggerProvider.Instance).SetMinimumLevel(LogLevel.Debug);
         builder.WebHost.UseUrls(url);
         builder.Services.AddHealthChecks().AddSwarmNode();
-        builder
+        ISwarmBuilder swarm = builder
             .Services.AddFixedIds()
             .AddSwarmNode(node =>
             {
@@ -111,6 +128,7 @@ public sealed class WebApplicationTests : IDisposable
                 }
             })
             .UseInProcessExecutor(static _ => { });
+        add?.Invoke(swarm);
         builder.Services.AddHostedService(static s => new LaterService(s.GetRequiredService<SwarmNode>()));
         WebApplication app = builder.Build();
         app.MapHealthChecks("/health");
@@ -159,6 +177,27 @@ public sealed class WebApplicationTests : IDisposable
             Exception? exception,
             Func<TState, Exception?, string> formatter
         ) => stop();
+
+        public void Dispose() { }
+    }
+
+    /// <summary>Collects what the web servers log about requests.</summary>
+    private sealed class CallLog(ConcurrentQueue<string> calls) : ILoggerProvider, ILogger
+    {
+        public ILogger CreateLogger(string categoryName) => categoryName == "Microsoft.AspNetCore.Hosting.Diagnostics" ? this : NullLogger.Instance;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (formatter(state, exception) is var text && text.StartsWith("Request starting", StringComparison.Ordinal))
+            {
+                calls.Enqueue(text);
+            }
+        }
 
         public void Dispose() { }
     }
