@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+// Runs one container to its end, with the steps that a node uses. It finds the Docker Engine as the docker command does.
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Runtime;
+using Swarm.Runtime.Docker;
+
+if (args is not [var image, .. var command])
+{
+    Console.Error.WriteLine("usage: OneContainer IMAGE [COMMAND...]");
+    return 2;
+}
+
+const string NodeId = "one-container";
+await using var executor = new DockerExecutor(new DockerExecutorOptions { NodeId = NodeId });
+var task = new ClusterTask
+{
+    Id = SystemIdGenerator.Instance.NewId(),
+    NodeId = NodeId,
+    Spec = new() { Container = new() { Image = image, Command = { command } } },
+};
+try
+{
+    // This removes the container of an earlier run that was killed.
+    await executor.ReconcileAsync(knownTaskIds: []);
+    await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
+    try
+    {
+        await controller.PrepareAsync();
+        await controller.StartAsync();
+        await controller.WaitAsync();
+    }
+    finally
+    {
+        await controller.RemoveAsync();
+    }
+}
+catch (TaskControllerException e)
+{
+    Console.Error.WriteLine(e.Message);
+    return 1;
+}
+
+Console.WriteLine("the container has completed");
+return 0;

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+// Runs a store in memory, without a cluster. A controller reacts to a write, and the change feed reports both in one entry.
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Samples.StoreController;
+using Swarm.Store;
+
+Mailbox mailbox = new ThreadPoolMailboxFactory().Create("store");
+await using var writer = new StoreWriter(new StoreWriterOptions(), new LocalProposer(mailbox), [() => new ConfigForEachSecret()], mailbox, seed: 1);
+var leading = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+writer.LeadershipChanged += (_, _) => leading.TrySetResult();
+writer.Start();
+await leading.Task;
+
+using FeedReader feed = writer.Feed.Subscribe();
+await writer.SubmitAsync("add a secret", tx => tx.Create(new Secret { Id = tx.Ids.NewId(), Spec = new() { Annotations = new() { Name = "smtp" } } }));
+
+// The first item of a feed has no changes.
+while (await feed.WaitAsync() && feed.TryRead(out FeedItem? item))
+{
+    if (item.Changes.Count > 0)
+    {
+        Console.WriteLine($"one entry has added: {string.Join(", ", item.Changes.Select(change => change.Subject.GetType().Name))}");
+        break;
+    }
+}
