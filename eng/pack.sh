@@ -1,20 +1,43 @@
 #!/usr/bin/env bash
 # Creates the packages and checks the content of each: README, icon, tags, release notes, XML docs, licence, symbols and dependencies.
-# usage: eng/pack.sh [--no-build] [FOLDER]      default: artifacts/package
+# usage: eng/pack.sh [--no-build | --check-api] [FOLDER]      default: artifacts/package
 # Set the environment variable RepositoryUrl to the web address of the repository, or set it in Directory.Build.props.
 # With --no-build, the packages contain the last build. Its debug information has the paths of this machine, so do not publish them.
+# With --check-api, package validation compares the stable packages with the last release. This builds that release, too.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
 help_if_requested "$@"
 need_dotnet
 need unzip unzip
-build=-p:ContinuousIntegrationBuild=true
-[ "${1:-}" != --no-build ] || { build=--no-build; shift; }
+prefix=$(dotnet msbuild src/Swarm.Api -getProperty:SwarmPackagePrefix)
+
+# pack_baseline: creates the packages of the last tag before this commit, and prints their folder. Before the first tag, the commit that has
+# last changed the shipped API counts.
+pack_baseline() {
+  local commit folder
+  commit=$(git describe --tags --abbrev=0 HEAD^ 2>/dev/null || git log -1 --format=%H -- 'src/*/PublicAPI.Shipped.txt')
+  folder=$PWD/artifacts/baseline/$commit-$prefix
+  if [ ! -e "$folder/complete" ]; then
+    rm -rf artifacts/baseline
+    mkdir -p "$folder"
+    git archive "$commit" | tar -x -C "$folder" || return 1
+    MinVerVersionOverride=0.0.0 dotnet pack "$folder/Swarm.sln" -c Release -o "$folder" -v:q -nologo -clp:ErrorsOnly --disable-build-servers \
+      -p:RunAnalyzers=false "-p:SwarmPackagePrefix=$prefix" >&2 || return 1
+    touch "$folder/complete"
+  fi
+  echo "$folder"
+}
+
+options=(-p:ContinuousIntegrationBuild=true)
+case "${1:-}" in
+  --no-build) options=(--no-build); shift ;;
+  --check-api) baseline=$(pack_baseline); options+=("-p:SwarmBaseline=$baseline"); shift ;;
+esac
 out=${1:-artifacts/package}
 mkdir -p "$out"
 rm -f "$out"/*.nupkg "$out"/*.snupkg
-dotnet pack Swarm.sln -c Release -o "$out" -v:q -nologo $build
+dotnet pack Swarm.sln -c Release -o "$out" -v:q -nologo -clp:ErrorsOnly "${options[@]}"
 
 bad=0
 complain() {
@@ -40,18 +63,19 @@ check_library() {
   ! grep -qE 'id="[^"]*(Analyzers|Generators|MinVer|Grpc\.Tools)' <<<"$3" || complain "$1: depends on a build tool"
   references=$(grep '<ProjectReference' "src/$1/$1.csproj" | grep -oE 'src/[A-Za-z.]+/|"\.\./Swarm\.[A-Za-z.]+/' | grep -oE 'Swarm[A-Za-z.]*[a-z]' \
     | grep -v Generators | LC_ALL=C sort -u || true)
-  depends=$(grep -oE '<dependency id="Swarm\.[A-Za-z.]+"' <<<"$3" | grep -oE 'Swarm\.[A-Za-z.]+' | LC_ALL=C sort -u || true)
+  depends=$(sed -nE "s/.*<dependency id=\"$prefix(\.[A-Za-z.]+)\".*/Swarm\1/p" <<<"$3" | LC_ALL=C sort -u || true)
   [ "$references" = "$depends" ] || complain "$1: depends on [$(xargs <<<"$depends")], but its project depends on [$(xargs <<<"$references")]"
 }
 
 expected=$({ for d in src/*/; do basename "$d"; done | grep -v '\.Generators$'; echo Swarm.Ctl; echo Swarm.Templates; } | LC_ALL=C sort)
-made=$(find "$out" -name '*.nupkg' -exec basename {} \; | sed -E 's/\.[0-9]+\.[0-9]+\.[0-9]+.*$//' | LC_ALL=C sort)
+made=$(find "$out" -name '*.nupkg' -exec basename {} \; | sed -E "s/\.[0-9]+\.[0-9]+\.[0-9]+.*$//; s/^$prefix/Swarm/" | LC_ALL=C sort)
 [ "$expected" = "$made" ] || complain "packages differ from src/: $(diff <(echo "$expected") <(echo "$made") | grep '^[<>]' | tr '\n' ' ')"
 
 for package in $expected; do
-  file=$(find "$out" -name "$package.[0-9]*.nupkg" | head -n 1)
+  id=$prefix${package#Swarm}
+  file=$(find "$out" -name "$id.[0-9]*.nupkg" | head -n 1)
   [ -n "$file" ] || continue
-  spec=$(unzip -p "$file" "$package.nuspec")
+  spec=$(unzip -p "$file" "$id.nuspec")
   content=("lib/net10.0/$package.dll" "lib/net10.0/$package.xml")
   [ "$package" != Swarm.Ctl ] || content=(tools/net10.0/any/swarmctl.dll tools/net10.0/any/DotnetToolSettings.xml)
   [ "$package" != Swarm.Templates ] || content=(content/swarm-app/.template.config/template.json content/swarm-app/Directory.Packages.props)

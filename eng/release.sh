@@ -1,30 +1,31 @@
 #!/usr/bin/env bash
-# Creates the files that users install, in artifacts/release. docs/install.md shows how to install them.
+# Creates all files of a release in artifacts/release, and their checksums. docs/guides/install.md shows how to install them.
 #
-#   eng/release.sh [PART...]      the parts are programs, deb and image (default: all)
+#   eng/release.sh [PART...]      the parts are programs, deb, image, packages and sbom (default: all)
 #   --arch ARCHITECTURE           x64 or arm64; can be repeated (default: the architecture of this machine)
 #   --out FOLDER                  another folder for the files
 #   --base-image IMAGE            the base of the container image, for example of your own registry. It needs OpenSSL 3
 #
 # The programs are native, so the machines need no .NET. Each file has the version and the architecture in its name. The version comes from
-# the last tag, as for the packages.
+# the last tag, as for the packages. The folder sbom lists the components of each program and package, in the format CycloneDX.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 . eng/need.sh
 umask 022
-parts=() architectures=() out=artifacts/release base=()
+parts=() portable=() architectures=() out=artifacts/release base=()
 while [ $# -gt 0 ]; do
   case "$1" in
     programs | deb | image) parts+=("$1") ;;
+    packages | sbom) portable+=("$1") ;;
     --arch) architectures+=("${2:-}"); shift ;;
     --out) out=${2:-}; shift ;;
     --base-image) base=("-p:ContainerBaseImage=${2:-}"); shift ;;
     -h | --help) help_if_requested "$1" ;;
-    *) echo "Error: unknown argument '$1'. Use programs, deb, image, --arch, --out, --base-image or --help." >&2; exit 2 ;;
+    *) echo "Error: unknown argument '$1'. Use programs, deb, image, packages, sbom, --arch, --out, --base-image or --help." >&2; exit 2 ;;
   esac
   shift
 done
-[ ${#parts[@]} -gt 0 ] || parts=(programs deb image)
+[ $((${#parts[@]} + ${#portable[@]})) -gt 0 ] || parts=(programs deb image) portable=(packages sbom)
 [ ${#architectures[@]} -gt 0 ] || architectures=("$architecture_here")
 for architecture in "${architectures[@]}"; do
   case "$architecture" in x64 | arm64) ;; *) echo "Error: --arch must be x64 or arm64, not '$architecture'." >&2; exit 2 ;; esac
@@ -104,17 +105,47 @@ make_image() {
   return 1
 }
 
+make_packages() { eng/pack.sh --check-api "$out"; }
+
+# list_components PROJECT NAME [OPTION...]: reads the packages of the last restore.
+list_components() {
+  dotnet CycloneDX "$1" --output "$out/sbom" --filename "$2.cdx.json" --output-format Json --set-name "$2" --set-version "$version" \
+    --base-intermediate-output-path "$PWD/artifacts" --disable-package-restore --include-project-references --recursive "${@:3}" \
+    >artifacts/sbom.log 2>&1 || { tail -n 5 artifacts/sbom.log >&2; return 1; }
+}
+
+make_sbom() {
+  local name
+  rm -rf "$out/sbom"
+  dotnet tool restore >/dev/null || return 1
+  # A native program contains the .NET runtime with the version of the component Microsoft.DotNet.ILCompiler.
+  for name in swarmd swarmctl swarm-rafttool; do
+    dotnet restore "samples/$name" -v:q -p:SwarmAot=true && list_components "samples/$name/$name.csproj" "$name" || return 1
+  done
+  dotnet restore Swarm.sln -v:q || return 1
+  for name in src/*/README.md; do
+    name=$(basename "$(dirname "$name")")
+    list_components "src/$name/$name.csproj" "$name" --exclude-dev || return 1
+  done
+}
+
 need_dotnet || exit 1
+[ ${#parts[@]} -gt 0 ] || architectures=()
 for architecture in "${architectures[@]}"; do need_native "$architecture" || exit 1; done
 mkdir -p "$out" && out=$(cd "$out" && pwd) || exit 1
+version=$(dotnet msbuild samples/swarmd -restore -t:MinVer -getProperty:Version -p:Configuration=Release) && [ -n "$version" ] ||
+  { echo "Error: the version cannot be determined: $version" >&2; exit 1; }
+debian_version=${version/-/\~} # '~' sorts previews before the release
 for architecture in "${architectures[@]}"; do
   files=artifacts/native/$architecture/files
   collect "$architecture" "$files" || exit 1
-  version=$(dotnet msbuild samples/swarmd -t:MinVer -getProperty:Version -p:Configuration=Release) && [ -n "$version" ] ||
-    { echo "Error: the version cannot be determined: $version" >&2; exit 1; }
-  debian_version=${version/-/\~} # '~' sorts previews before the release
   for part in "${parts[@]}"; do
     "make_$part" "$architecture" "$files" || { echo "Error: $part for $architecture failed." >&2; exit 1; }
   done
 done
+for part in "${portable[@]}"; do
+  "make_$part" || { echo "Error: $part failed." >&2; exit 1; }
+done
+sums=$(cd "$out" && find . -type f ! -name SHA256SUMS -printf '%P\0' | LC_ALL=C sort -z | xargs -0 sha256sum) || exit 1
+echo "$sums" >"$out/SHA256SUMS"
 ls -sh "$out"

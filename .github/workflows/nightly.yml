@@ -15,3 +15,10 @@ jobs:
       name: long
       command: ./test.sh --all --fail-skips
       results: artifacts/test-logs
+
+  api:
+    uses: ./.github/workflows/debian.yml
+    with:
+      name: packages
+      command: eng/pack.sh --check-api
+      results: artifacts/package

@@ -16,14 +16,6 @@ jobs:
       command: .ci/run
       results: artifacts/test-logs
 
-  packages:
-    needs: smoke
-    uses: ./.github/workflows/debian.yml
-    with:
-      name: packages
-      command: eng/pack.sh
-      results: artifacts/package
-
   files:
     needs: smoke
     uses: ./.github/workflows/debian.yml

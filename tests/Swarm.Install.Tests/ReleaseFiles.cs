@@ -45,7 +45,7 @@ internal static class ReleaseFiles
         }
 
         await using BaseImageRegistry registry = await BaseImageRegistry.StartAsync();
-        await ReleaseAsync("--out", folder, "--base-image", registry.Image);
+        await ReleaseAsync("--out", folder, "--base-image", registry.Image, "programs", "deb", "image");
         return folder;
     }
 }
