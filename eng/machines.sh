@@ -14,7 +14,7 @@ image=$folder/debian key=$folder/key
 network=198.18.1 # the machines have the addresses .1, .2 and so on. Only tests of networks use this range (RFC 2544).
 limit=300        # the maximum time in seconds until a machine accepts a connection
 mirror=${SWARM_DEBIAN_MIRROR:-http://deb.debian.org/debian}
-debian_packages=systemd-sysv,dbus,openssh-server,sudo,python3,python3-apt,iproute2,procps,ca-certificates
+debian_packages=systemd-sysv,dbus,openssh-server,sudo,python3,python3-apt,iproute2,procps,ca-certificates,curl
 
 case "${1:-}" in
   '') echo "Error: the names of the machines are missing; see --help." >&2; exit 2 ;;

@@ -675,7 +675,7 @@ done
 SWARM_MESH_LIMIT=10 start_load ports "$rate" "${servers[@]}"
 [ "${steps[0]}" = upgrade ] || publish_site
 
-# The alerts of docs/observability.md watch the shop.
+# The alerts of docs/guides/monitoring.md watch the shop.
 cat >"$state/prometheus.yml" <<TEXT
 rule_files: ["$root/docs/prometheus-alerts.yml"]
 global: { scrape_interval: 5s, evaluation_interval: 5s }

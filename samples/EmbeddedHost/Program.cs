@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Swarm.Client;
 using Swarm.Hosting;
 
-// Start this program three times: docs/embedding.md has the commands. On separate machines, Peers and Secret are the only options.
+// Start this program three times: README.md has the commands. On separate machines, Peers and Secret are the only options.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 string name = builder.Configuration["node-name"] ?? "one";
 builder

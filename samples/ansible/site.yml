@@ -112,7 +112,7 @@
       ansible.builtin.fail:
         msg: >-
           The cluster exists, but no manager responds{{ ': ' + swarm_response.stderr if swarm_response.stderr | default('') else '' }}.
-          Start the managers, then run this playbook again. If most of them are lost, see docs/operations.md.
+          Start the managers, then run this playbook again. If most of them are lost, see docs/guides/recover.md.
       when: groups.swarm_nodes is defined and groups.swarm_ready_managers is not defined
 
     - name: Stop if a machine that is off can contain the cluster

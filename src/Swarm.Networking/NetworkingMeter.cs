@@ -4,7 +4,7 @@ using Swarm.Networking.Overlays;
 
 namespace Swarm.Networking;
 
-/// <summary>The metrics of all networks and DNS servers in this process. docs/observability.md lists them.</summary>
+/// <summary>The metrics of all networks and DNS servers in this process. docs/reference/metrics.md lists them.</summary>
 internal static class NetworkingMeter
 {
     private static readonly InstrumentAdvice<double> Durations = new()

@@ -6,7 +6,7 @@ using Swarm.Store.Writer;
 
 namespace Swarm.Store;
 
-/// <summary>The metrics and activities of all writers in this process. docs/observability.md lists them.</summary>
+/// <summary>The metrics and activities of all writers in this process. docs/reference/metrics.md lists them.</summary>
 internal static class StoreMeter
 {
     // From 0.1 ms to 10 s. The default limits are for milliseconds.

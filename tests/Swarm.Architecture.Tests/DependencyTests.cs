@@ -9,7 +9,7 @@ using System.Xml.Linq;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that packages depend on each other only as docs/architecture.md shows.</summary>
+/// <summary>Checks that packages depend on each other only as docs/reference/packages.md shows.</summary>
 public sealed class DependencyTests
 {
     // Package → its direct references. A package can also use the references of these packages.

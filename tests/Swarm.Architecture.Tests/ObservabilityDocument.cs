@@ -3,10 +3,10 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Reads the tables of docs/observability.md.</summary>
+/// <summary>Reads the tables of docs/reference/metrics.md.</summary>
 internal static partial class ObservabilityDocument
 {
-    private static readonly string Text = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "docs", "observability.md"));
+    private static readonly string Text = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "docs", "reference", "metrics.md"));
 
     private static readonly string Alerts = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "docs", "prometheus-alerts.yml"));
 

@@ -12,7 +12,7 @@ using Swarm.Testing;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Compares docs/observability.md with the metrics and activities in the code.</summary>
+/// <summary>Compares docs/reference/metrics.md with the metrics and activities in the code.</summary>
 public sealed partial class ObservabilityTests
 {
     // Metric → the labels of its measurements.

@@ -48,7 +48,7 @@ public sealed class OperatingSystemTests
     [MemberData(nameof(DependencyTests.Packages), MemberType = typeof(DependencyTests))]
     public void Page_SaysLinuxOnly_ExactlyForPackagesWithTheAttribute(string package)
     {
-        string row = Assert.Single(File.ReadLines(Path.Combine(RepositoryRoot.Path, "docs", "platforms.md")), line =>
+        string row = Assert.Single(File.ReadLines(Path.Combine(RepositoryRoot.Path, "docs", "reference", "platforms.md")), line =>
             line.Split('|') is ["", var names, _, _, _, _, ""] && names.Contains($"`{package}`", StringComparison.Ordinal)
         );
 

@@ -10,6 +10,7 @@ public sealed partial class PageExampleTests
         [
             .. TextFiles
                 .All.Where(static f => f.StartsWith("docs/", StringComparison.Ordinal))
+                .Where(static f => !f.StartsWith("docs/tutorials/", StringComparison.Ordinal)) // TutorialTests follows them from start to end.
                 .Where(static f => CodeBlock().IsMatch(Read(f))),
         ];
 

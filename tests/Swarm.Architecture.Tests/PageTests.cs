@@ -16,6 +16,10 @@ public sealed partial class PageTests
     public void Index_LinksToEveryPage() => Assert.Empty(Pages.Except([Index, .. Links(Index).Select(static l => l.File)]));
 
     [Fact]
+    public void Pages_BeginWithWhatTheReaderGets_AndTheirLimit() =>
+        Assert.DoesNotContain(Pages.Except([Index]), static page => !Beginning().IsMatch(Read(page)));
+
+    [Fact]
     public void Links_ToAHeading_FindIt() =>
         Assert.Empty(
             from document in Documents
@@ -39,7 +43,7 @@ public sealed partial class PageTests
         string[] shown =
         [
             .. TreeEntry()
-                .Matches(Read("docs/architecture.md"))
+                .Matches(Read("docs/explanations/architecture.md"))
                 .SelectMany(static m =>
                     m.Groups["folder"].Captures.Select(f => $"{m.Groups["package"]}/{f}").Append(m.Groups["package"].Value)
                 ),
@@ -83,6 +87,9 @@ public sealed partial class PageTests
     [GeneratedRegex(@"^```[\s\S]*?^```", RegexOptions.Multiline)]
     private static partial Regex CodeBlock();
 
+    [GeneratedRegex(@"\A# .+\n\n(.+\n)+\n\*\*Limit:\*\* ")]
+    private static partial Regex Beginning();
+
     [GeneratedRegex("^#+ (.+)$", RegexOptions.Multiline)]
     private static partial Regex Heading();
 
@@ -92,6 +99,6 @@ public sealed partial class PageTests
     [GeneratedRegex(@"[^\w -]")]
     private static partial Regex Punctuation();
 
-    [GeneratedRegex(@"(?<![a-z]/)\bdocs/[\w-]+\.md")]
+    [GeneratedRegex(@"(?<![a-z]/)\bdocs/[\w/-]+\.md")]
     private static partial Regex PageName();
 }

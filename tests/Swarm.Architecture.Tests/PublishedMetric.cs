@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>A metric in the code, or its row in docs/observability.md.</summary>
+/// <summary>A metric in the code, or its row in docs/reference/metrics.md.</summary>
 internal sealed record PublishedMetric(string Meter, string Name, string Type, string Unit, string Meaning)
 {
     public static PublishedMetric From(Instrument instrument) =>

@@ -5,11 +5,11 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Aspire.Tests;
 
-/// <summary>Runs the programs of docs/aspire.md and of the README. They publish their applications instead of deploying them.</summary>
+/// <summary>Runs the programs of docs/guides/aspire.md and of the README. They publish their applications instead of deploying them.</summary>
 [Level(TestLevel.Long)]
 public sealed class DocumentTests : IDisposable
 {
-    private const string Document = "docs/aspire.md";
+    private const string Document = "docs/guides/aspire.md";
 
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-aspire-").FullName;
 

@@ -4,7 +4,7 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Runs the commands of docs/https.md on one node with a private engine. In its network, the gateway has the ports 80 and 443.</summary>
+/// <summary>Runs the commands of docs/guides/https.md on one node with a private engine. In its network, the gateway has the ports 80 and 443.</summary>
 [Needs("pebble")]
 public sealed class HttpsDocumentTests : IDisposable
 {
@@ -71,7 +71,7 @@ public sealed class HttpsDocumentTests : IDisposable
 
         ToolResult result = await RunAsync(
             DocumentedPage.CreateScript(
-                "docs/https.md",
+                "docs/guides/https.md",
                 _directory,
                 ("--image nginx:alpine", $"--image {PrivateEngine.Image} --args web"),
                 ("image: nginx:alpine", $"image: {PrivateEngine.Image}\n    command: web"),

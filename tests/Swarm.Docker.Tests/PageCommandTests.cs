@@ -85,7 +85,7 @@ public sealed class PageCommandTests : IAsyncLifetime
         (await Tool.RunProgramAsync("docker", environment, "save", "--output", archive, PrivateEngine.Image)).Succeeded();
 
         string printed = await DocumentedCode.RunAsync(
-            "docs/client.md",
+            "docs/guides/client.md",
             "Images.LoadFileAsync",
             ("/var/run/swarmd.sock", Socket),
             ("shop.tar", archive)

@@ -39,7 +39,7 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
     public async Task ExecutorsDocument_CommandsOfOneNodeWithTwoExecutors_GiveContainersAndProcesses()
     {
         using var shell = new DocumentedShell();
-        string commands = Assert.Single(DocumentedShell.Blocks("docs/executors.md", "Several on one node"));
+        string commands = Assert.Single(DocumentedShell.Blocks("docs/reference/executors.md", "Several on one node"));
 
         ToolResult done = await shell.RunAsync(WithOwnImage(commands), Environment);
 
@@ -62,20 +62,32 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
         string engine = Environment["DOCKER_HOST"];
 
         string several = await DocumentedCode.RunAsync(
-            "docs/executors.md",
+            "docs/reference/executors.md",
             "AddSwarmNode",
             ("/var/lib/app", home),
             (Endpoint, engine),
             ("nginx:alpine", PrivateEngine.Image),
             ("127.0.0.1:4242", $"127.0.0.1:{TestCluster.FreePort()}")
         );
-        string one = await DocumentedCode.RunAsync("docs/executors.md", "new DockerExecutor(", (Endpoint, engine));
+        string one = await DocumentedCode.RunAsync("docs/reference/executors.md", "new DockerExecutor(", (Endpoint, engine));
 
         Assert.Equal("web 2/2\nsleeper 2/2\nreport 2/2\n", several);
         Assert.Equal((await on.Others.System.GetVersionAsync(Cancel)).Version, one.Trim());
         Assert.Empty(TaskProcess.AllUnder(home));
         Assert.Empty(await on.Others.Containers.ListContainersAsync(new ContainersListParameters(), Cancel));
         Directory.Delete(home, recursive: true);
+    }
+
+    [Theory]
+    [InlineData(0, "the container has completed")]
+    [InlineData(3, "non-zero exit (3)")]
+    public async Task OneContainer_ReportsTheEnd_AndRemovesItsContainer(int exitCode, string expected)
+    {
+        ToolResult result = await Tool.RunProgramAsync(Tool.Path("OneContainer"), Environment, PrivateEngine.Image, "sh", "-c", $"exit {exitCode}");
+
+        Assert.Contains(expected, result.Output + result.Error, StringComparison.Ordinal);
+        IList<ContainerListResponse> all = await on.Others.Containers.ListContainersAsync(new ContainersListParameters { All = true }, Cancel);
+        Assert.DoesNotContain(all, static c => c.Labels.Values.Contains("one-container"));
     }
 
     [Fact]

@@ -56,7 +56,7 @@ public static partial class DocumentedCode
     public static string Problems(string document) =>
         string.Join(
             '\n',
-            Block().Matches(Read(document)).SelectMany(m => Emit(Stream.Null, Program(m.Groups["given"].Value, m.Groups["code"].Value)))
+            Block().Matches(Read(document)).SelectMany(m => Emit(Stream.Null, Program(document, m)))
         );
 
     /// <summary>Runs one block of C#.</summary>
@@ -67,7 +67,7 @@ public static partial class DocumentedCode
     public static async Task<string> RunAsync(string document, string words, params (string From, string To)[] replaced)
     {
         Match block = Block().Matches(Read(document)).Single(m => m.Groups["code"].Value.Contains(words, StringComparison.Ordinal));
-        string source = Program(block.Groups["given"].Value, block.Groups["code"].Value);
+        string source = Program(document, block);
         foreach ((string from, string to) in replaced)
         {
             if (!source.Contains(from, StringComparison.Ordinal))
@@ -105,12 +105,15 @@ public static partial class DocumentedCode
 
     // The usings must come first. Types can follow at the end, as in every program. The lines between them become the method Main, which can
     // use the given declarations.
-    private static string Program(string given, string code)
+    private static string Program(string document, Match block)
     {
-        string[] lines = code.Split('\n');
+        // A document can tell its readers to accept experimental packages in their project.
+        bool acceptsExperiments = Read(document).Contains("add `SWARM001` to `NoWarn`", StringComparison.Ordinal);
+        string given = block.Groups["given"].Value;
+        string[] lines = block.Groups["code"].Value.Split('\n');
         int body = Array.FindLastIndex(lines, l => Using().IsMatch(l)) + 1;
         int types = Array.FindIndex(lines, l => TypeDeclaration().IsMatch(l)) is >= 0 and var first ? first : lines.Length;
-        return new StringBuilder()
+        return new StringBuilder(acceptsExperiments ? "#pragma warning disable SWARM001\n" : "")
             .AppendJoin('\n', lines[..body])
             .AppendLine("\ninternal static class Program\n{")
             .AppendLine(given)

@@ -39,10 +39,10 @@ public static partial class DocumentedPage
     public static IReadOnlyList<string> Find(string kind) =>
         [
             .. Directory
-                .EnumerateFiles(Path.Combine(Tool.Root, "docs"), "*.md")
+                .EnumerateFiles(Path.Combine(Tool.Root, "docs", "guides"), "*.md")
                 .Order(StringComparer.Ordinal)
                 .Where(file => File.ReadAllText(file).Contains($"<!-- commands: {kind} -->", StringComparison.Ordinal))
-                .Select(static file => "docs/" + Path.GetFileName(file)),
+                .Select(static file => "docs/guides/" + Path.GetFileName(file)),
         ];
 
     /// <summary>Creates a script that runs all commands of a page.</summary>

@@ -4,10 +4,10 @@ using Swarm.Rpc;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the commands of docs/certificates.md with a cluster of real processes.</summary>
+/// <summary>Runs the commands of docs/guides/certificates.md with a cluster of real processes.</summary>
 public sealed class CertificatesDocumentTests : IDisposable
 {
-    private const string Document = "docs/certificates.md";
+    private const string Document = "docs/guides/certificates.md";
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-certificates-").FullName;
 
     public void Dispose() => Directory.Delete(_home, recursive: true);
@@ -17,7 +17,7 @@ public sealed class CertificatesDocumentTests : IDisposable
     {
         await using TestCluster cluster = await TestCluster.StartAsync(workers: 2);
         (await cluster.CreateSleeperAsync("web", 2)).Succeeded();
-        string first = (await RunAsync(cluster, "# Certificates")).Output;
+        string first = (await RunAsync(cluster, "# Replace certificates")).Output;
         Assert.StartsWith("-----BEGIN CERTIFICATE-----", first, StringComparison.Ordinal);
         await RunScriptAsync(cluster, "swarmctl client create alice");
 

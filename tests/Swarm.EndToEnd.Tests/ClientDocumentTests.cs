@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples of docs/client.md with three nodes. The tasks are processes, not containers.</summary>
+/// <summary>Runs the examples of docs/guides/client.md with three nodes. The tasks are processes, not containers.</summary>
 public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) : IClassFixture<ClientDocumentTests.ThreeNodes>
 {
-    private const string Document = "docs/client.md";
+    private const string Document = "docs/guides/client.md";
     private const string Process = ".Process(\"/bin/sleep\", \"100000\")";
 
     private readonly (string, string) _socket = ("/var/run/swarmd.sock", fixture.Cluster.Socket);
@@ -54,7 +54,7 @@ public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) 
         string[] lines = Lines(await DocumentedCode.RunAsync(Document, "ExecAsync", _socket));
 
         Assert.Equal(["hello world", "exit code 3"], lines[..^1]);
-        Assert.Matches(@"^[1-9]\d* KiB, \d+\.\d processors$", lines[^1]);
+        Assert.Matches(@"^[1-9]\d* KiB, \d+\.\d CPUs$", lines[^1]);
     }
 
     [Fact]

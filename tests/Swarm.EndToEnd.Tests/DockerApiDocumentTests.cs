@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the program of docs/docker-cli.md.</summary>
+/// <summary>Runs the program of docs/guides/docker-cli.md.</summary>
 public sealed class DockerApiDocumentTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("docker-api-").FullName;
@@ -12,7 +12,7 @@ public sealed class DockerApiDocumentTests : IDisposable
     public async Task Program_HasNoCluster_UntilAClientCreatesOne()
     {
         string printed = await DocumentedCode.RunAsync(
-            "docs/docker-cli.md",
+            "docs/guides/docker-cli.md",
             "AddDockerEngineApi(",
             ("/var/lib/app/node", $"{_home}/node"),
             ("api => api.SocketGroup = \"docker\"", ""),

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the sample EmbeddedHost with the commands from docs/embedding.md.</summary>
+/// <summary>Runs the sample EmbeddedHost with the commands from its README.</summary>
 [Needs("curl")]
 public sealed partial class EmbeddedHostTests : IDisposable
 {
@@ -25,7 +25,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
     [Level(TestLevel.Smoke)]
     public async Task Document_ItsCommandsGiveWhatItSays_AndAllEndCleanly()
     {
-        string[] lines = File.ReadAllLines(Path.Combine(Tool.Root, "docs", "embedding.md"));
+        string[] lines = File.ReadAllLines(Path.Combine(Tool.Root, "samples", "EmbeddedHost", "README.md"));
         string[] starts = [.. lines.Where(l => l.StartsWith("artifacts/bin/EmbeddedHost", StringComparison.Ordinal))];
         Match[] asks = [.. lines.Select(l => Ask().Match(l)).Where(m => m.Success)];
         Assert.Equal((3, 4), (starts.Length, asks.Length));

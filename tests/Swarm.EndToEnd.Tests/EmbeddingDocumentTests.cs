@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the first program and the controller of docs/embedding.md. EmbeddedHostTests runs its sample with several nodes.</summary>
+/// <summary>Runs the program that joins with a token, and the controller, of the guides for embedding.</summary>
 public sealed class EmbeddingDocumentTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("embedding-").FullName;
@@ -29,7 +29,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
     public async Task Controller_AtNight_ReducesTheReplicas(string night, string expected)
     {
         string printed = await DocumentedCode.RunAsync(
-            "docs/embedding.md",
+            "docs/guides/extend-managers.md",
             "class FewerReplicasAtNight",
             (">= 22 or < 6", night),
             ("127.0.0.1:4242", $"127.0.0.1:{TestCluster.FreePort()}"),
@@ -42,7 +42,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
     private async Task<string[]> RunAsync()
     {
         string printed = await DocumentedCode.RunAsync(
-            "docs/embedding.md",
+            "docs/guides/join-with-a-token.md",
             "AddWork<Report>",
             ("10.0.0.5:4242", $"127.0.0.1:{TestCluster.FreePort()}"),
             ("/var/lib/app/node", Path.Combine(_home, "node"))

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples of docs/executors.md that need no Docker Engine. Swarm.Docker.Tests runs the others.</summary>
+/// <summary>Runs the examples of docs/reference/executors.md that need no Docker Engine. Swarm.Docker.Tests runs the others.</summary>
 public sealed class ExecutorsDocumentTests
 {
-    private const string Document = "docs/executors.md";
+    private const string Document = "docs/reference/executors.md";
 
     [Fact]
     public async Task RegistryCredentials_AreJsonInBase64() =>

@@ -165,7 +165,7 @@ public sealed class HttpsTests
         {
             // Let's Encrypt has no certificates for this name. So the cluster sends no request, and the gateway serves HTTP.
             string printed = await DocumentedCode.RunAsync(
-                "docs/https.md",
+                "docs/guides/https.md",
                 "AddSwarmGateway()",
                 (
                     "AddSwarmNode()",

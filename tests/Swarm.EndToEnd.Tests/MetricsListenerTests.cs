@@ -53,7 +53,7 @@ public sealed class MetricsListenerTests : IDisposable
     {
         string address = $"127.0.0.1:{TestCluster.FreePort()}";
         string document = await File.ReadAllTextAsync(
-            Path.Combine(Tool.Root, "docs", "observability.md"),
+            Path.Combine(Tool.Root, "docs", "guides", "monitoring.md"),
             TestContext.Current.CancellationToken
         );
         string options = Regex.Match(document, "(?m)^swarmd (.+)$").Groups[1].Value;

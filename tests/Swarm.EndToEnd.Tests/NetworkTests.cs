@@ -160,7 +160,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
         string server =
             $"--runtime process --command {Tool.Replica} --args=--address --args 0.0.0.0 --args=--port --args 80 --running-when-listening";
         string script = DocumentedPage.CreateScript(
-            "docs/client-address.md",
+            "docs/guides/client-address.md",
             directory,
             ("--image traefik/whoami", server),
             ("192.0.2.", "192.168.77."),
@@ -197,7 +197,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
     {
         string server = $".Process(\"{Tool.Replica}\", \"--address\", \"0.0.0.0\", \"--port\", \"80\")";
         await DocumentedCode.RunAsync(
-            "docs/client.md",
+            "docs/guides/client.md",
             "NetworkBuilder.Overlay(",
             ("/var/run/swarmd.sock", cluster.ControlSocket),
             (".Image(\"redis:8\")", ".Process(\"/bin/sleep\", \"100000\")"),

@@ -10,7 +10,6 @@ namespace Swarm.EndToEnd.Tests;
 /// <summary>Runs the examples of several pages that configure a node or use its client.</summary>
 public sealed class NodeExampleTests : IDisposable
 {
-    private const string Embedding = "docs/embedding.md";
     private const string Support = "Swarm.EndToEnd.Tests." + nameof(ExampleNodes);
 
     private readonly (string, string) _client = ("SwarmClient client = null!", $"SwarmClient client = {Support}.Client!");
@@ -19,9 +18,9 @@ public sealed class NodeExampleTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Theory]
-    [InlineData(Embedding, "ReadMode.Lease", "/var/lib/app/node")]
-    [InlineData(Embedding, "class NodeAlert", "/var/lib/app/node")]
-    [InlineData("docs/placement.md", "AddPlacementPlugin<CheapNodes>", "/var/lib/app/node")]
+    [InlineData("docs/guides/extend-managers.md", "ReadMode.Lease", "/var/lib/app/node")]
+    [InlineData("docs/guides/extend-managers.md", "class NodeAlert", "/var/lib/app/node")]
+    [InlineData("docs/guides/placement.md", "AddPlacementPlugin<CheapNodes>", "/var/lib/app/node")]
     public async Task Node_WithItsOwnSettings_IsAManager(string document, string words, string directory)
     {
         string printed = await DocumentedCode.RunAsync(
@@ -48,7 +47,7 @@ public sealed class NodeExampleTests : IDisposable
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(managers: 1, workers: 3);
         ExampleNodes.Client = cluster.Client;
 
-        await DocumentedCode.RunAsync(Embedding, "NodeRole.Worker", _client);
+        await DocumentedCode.RunAsync("docs/guides/join-with-a-token.md", "NodeRole.Worker", _client);
 
         await cluster.WaitUntilAsync("three managers", _ => cluster.Leader.Node!.Manager!.ManagerStatuses.Members.Count == 3);
     }
@@ -59,7 +58,7 @@ public sealed class NodeExampleTests : IDisposable
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(managers: 1, workers: 0);
         ExampleNodes.Client = cluster.Client;
 
-        await DocumentedCode.RunAsync("docs/client.md", "WorkerClients.Label", _client);
+        await DocumentedCode.RunAsync("docs/guides/client-files.md", "WorkerClients.Label", _client);
 
         Assert.Equal("read-only", (await cluster.Client.Clusters.ResolveAsync(SwarmDefaults.ClusterName)).GetWorkerClients());
     }
@@ -68,7 +67,7 @@ public sealed class NodeExampleTests : IDisposable
     public async Task Client_OfTheProgram_ListsItsTasks()
     {
         string printed = await DocumentedCode.RunAsync(
-            Embedding,
+            "docs/guides/embedding.md",
             "client.Tasks.ListAsync()",
             (
                 "HostApplicationBuilder builder = null!",
@@ -94,7 +93,7 @@ public sealed class NodeExampleTests : IDisposable
         string token = (await client.Clusters.ResolveAsync(SwarmDefaults.ClusterName)).RootCa.JoinTokens.Worker;
 
         string printed = await DocumentedCode.RunAsync(
-            Embedding,
+            "docs/guides/join-with-a-token.md",
             "IsClusterOptional",
             ("options.IsClusterOptional = true)", $"{{ options.IsClusterOptional = true; options.StateDirectory = \"{_home}/node\"; }})"),
             ("10.0.0.1:4242", address),

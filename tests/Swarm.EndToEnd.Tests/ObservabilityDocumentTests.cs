@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the program of docs/observability.md.</summary>
+/// <summary>Runs the program of docs/guides/monitoring.md.</summary>
 public sealed class ObservabilityDocumentTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("observability-").FullName;
@@ -12,7 +12,7 @@ public sealed class ObservabilityDocumentTests : IDisposable
     public async Task Example_ServesTheMetricsOfItsNode()
     {
         string printed = await DocumentedCode.RunAsync(
-            "docs/observability.md",
+            "docs/guides/monitoring.md",
             "AddPrometheusExporter",
             (
                 "node => node.StateDirectory = \"/var/lib/app/node\"",

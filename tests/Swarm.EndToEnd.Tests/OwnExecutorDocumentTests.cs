@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the programs of docs/own-executor.md.</summary>
+/// <summary>Runs the programs of docs/guides/own-executor.md.</summary>
 public sealed class OwnExecutorDocumentTests : IDisposable
 {
-    private const string Document = "docs/own-executor.md";
+    private const string Document = "docs/guides/own-executor.md";
 
     private readonly string _home = Directory.CreateTempSubdirectory("own-executor-").FullName;
 
@@ -34,21 +34,5 @@ public sealed class OwnExecutorDocumentTests : IDisposable
         string[] lines = printed.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.True(lines.Length > 50, printed);
         Assert.Contains(lines, l => l.StartsWith("Crash_", StringComparison.Ordinal));
-    }
-
-    [Theory]
-    [Level(TestLevel.Fast)]
-    [InlineData("FolderExecutor.cs")]
-    [InlineData("FolderTaskController.cs")]
-    public async Task Document_ContainsTheCodeOfTheSample(string file)
-    {
-        CancellationToken stop = TestContext.Current.CancellationToken;
-        string code = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "samples", "FolderExecutor", file), stop);
-
-        Assert.Contains(
-            code[code.IndexOf("/// <summary>", StringComparison.Ordinal)..].Trim(),
-            await File.ReadAllTextAsync(Path.Combine(Tool.Root, Document), stop),
-            StringComparison.Ordinal
-        );
     }
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the example of docs/placement.md.</summary>
+/// <summary>Runs the example of docs/guides/placement.md.</summary>
 public sealed class PlacementDocumentTests
 {
-    private const string Document = "docs/placement.md";
+    private const string Document = "docs/guides/placement.md";
 
     [Fact]
     public async Task Plugins_InTheDocument_PrintWhatItShows()

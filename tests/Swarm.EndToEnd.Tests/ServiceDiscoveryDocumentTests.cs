@@ -3,11 +3,11 @@ using Swarm.Client;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples of docs/service-discovery.md, with tasks that are processes.</summary>
+/// <summary>Runs the examples of docs/guides/service-discovery.md, with tasks that are processes.</summary>
 [Collection(OneWorkerCluster.Name)]
 public sealed class ServiceDiscoveryDocumentTests(OneWorkerCluster fixture) : IDisposable
 {
-    private const string Document = "docs/service-discovery.md";
+    private const string Document = "docs/guides/service-discovery.md";
 
     private readonly TestCluster _cluster = fixture.Cluster;
     private readonly string _home = Directory.CreateTempSubdirectory("discovery-").FullName;

@@ -11,10 +11,10 @@ public sealed class WorkDocumentTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Theory]
-    [InlineData("docs/background-work.md", "sends mails", "copy 3 sends mails")]
-    [InlineData("docs/background-work.md", "LeaderTerm term", "creates invoices in term ")]
-    [InlineData("docs/updates.md", "version: \"1.4.0\"", "hello from version 1.4.0")]
-    [InlineData("docs/scaling.md", "perReplica: 50", "copy 3 sends mails")]
+    [InlineData("docs/guides/background-work.md", "sends mails", "replica 3 sends mails")]
+    [InlineData("docs/guides/leader-only.md", "LeaderTerm term", "creates invoices in term ")]
+    [InlineData("docs/guides/deploy-your-application.md", "version: \"1.4.0\"", "hello from version 1.4.0")]
+    [InlineData("docs/guides/autoscaling.md", "perReplica: 50", "replica 3 sends mails")]
     public async Task Example_DoesWhatThePageSays(string document, string words, string expected)
     {
         string printed = await DocumentedCode.RunAsync(
@@ -44,7 +44,7 @@ public sealed class WorkDocumentTests : IDisposable
             await host.Services.GetRequiredService<Swarm.Client.SwarmClient>().Secrets.CreateAsync(secret);
             """;
         string printed = await DocumentedCode.RunAsync(
-            "docs/background-work.md",
+            "docs/guides/background-work.md",
             "work.Secret(",
             ("/var/lib/app/node", $"{_home}/node"),
             (
@@ -61,7 +61,7 @@ public sealed class WorkDocumentTests : IDisposable
     public async Task HttpClient_ReachesTheOwnerOfAKey()
     {
         string printed = await DocumentedCode.RunAsync(
-            "docs/queues-keys-locks.md",
+            "docs/guides/keyed-work.md",
             "AddKeyedWork<Device>",
             ("/var/lib/app/node", $"{_home}/node"),
             ("await app.StartAsync();", "app.Urls.Add(\"http://127.0.0.1:0\"); await app.StartAsync();")
@@ -81,7 +81,7 @@ public sealed class WorkDocumentTests : IDisposable
             await host.StopAsync();
             """;
         string printed = await DocumentedCode.RunAsync(
-            "docs/background-work.md",
+            "docs/guides/schedules.md",
             "AddJob<Invoices>",
             ("/var/lib/app/node", $"{_home}/node"),
             ("await builder.Build().RunAsync();", Run)
@@ -92,11 +92,11 @@ public sealed class WorkDocumentTests : IDisposable
 
     [Theory]
     [Level(TestLevel.Smoke)]
-    [InlineData("AddJob<SendMail, MailHandler>", "sent the mail of order 7")]
-    [InlineData("AddLocks()", "imports with the fencing token ")]
-    public async Task QueueAndLock_DoWhatThePageSays(string words, string expected)
+    [InlineData("docs/guides/job-queue.md", "AddJob<SendMail, MailHandler>", "sent the mail of order 7")]
+    [InlineData("docs/guides/locks.md", "AddLocks()", "imports with the fencing token ")]
+    public async Task QueueAndLock_DoWhatThePageSays(string page, string words, string expected)
     {
-        string printed = await DocumentedCode.RunAsync("docs/queues-keys-locks.md", words, ("/var/lib/app/node", $"{_home}/node"));
+        string printed = await DocumentedCode.RunAsync(page, words, ("/var/lib/app/node", $"{_home}/node"));
 
         Assert.StartsWith(expected, printed, StringComparison.Ordinal);
     }
@@ -106,7 +106,7 @@ public sealed class WorkDocumentTests : IDisposable
     {
         Task<string> RunAsync(string until) =>
             DocumentedCode.RunAsync(
-                "docs/queues-keys-locks.md",
+                "docs/guides/keyed-work.md",
                 "AddKeyedWork<TenantSync>",
                 ("/var/lib/app/node", $"{_home}/node"),
                 ("await host.WaitForShutdownAsync();", StopAfter(until))
@@ -120,7 +120,7 @@ public sealed class WorkDocumentTests : IDisposable
     public async Task SharedConfig_IsChanged_TheMonitorFires()
     {
         string printed = await DocumentedCode.RunAsync(
-            "docs/web-applications.md",
+            "docs/guides/web-applications.md",
             "AddSharedConfig",
             ("/var/lib/app/node", $"{_home}/node"),
             ("CreateBuilder(args)", "CreateBuilder([.. args, \"--urls=http://127.0.0.1:0\"])"),
@@ -134,7 +134,7 @@ public sealed class WorkDocumentTests : IDisposable
     public async Task Probes_OfASingleHost_BecomeReady()
     {
         string printed = await DocumentedCode.RunAsync(
-            "docs/kubernetes.md",
+            "docs/guides/kubernetes.md",
             "MapSwarmProbes",
             ("CreateBuilder(args)", $"CreateBuilder([.. args, \"--urls=http://127.0.0.1:0\", \"--Swarm:StateDirectory={_home}/node\"])"),
             (
@@ -161,7 +161,7 @@ public sealed class WorkDocumentTests : IDisposable
     [Fact]
     public async Task Outbox_RelayEndsBeforeItsDelete_EachCommittedOrderHasOneRequest()
     {
-        string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs/queues-keys-locks.md"));
+        string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs/guides/job-queue.md"));
         using SqliteConnection database = OpenDatabase();
         Execute(database, page.Split("```sql")[1].Split("```")[0]);
         Execute(database, "BEGIN; INSERT INTO outbox VALUES (1), (2); COMMIT; BEGIN; INSERT INTO outbox VALUES (3); ROLLBACK;");
@@ -188,7 +188,7 @@ public sealed class WorkDocumentTests : IDisposable
             "class Handler : IJobHandler<SendMail> { public async Task HandleAsync(SendMail m, JobAttempt a, CancellationToken c) { } }";
 
         string printed = await DocumentedCode.RunAsync(
-            "docs/queues-keys-locks.md",
+            "docs/guides/job-queue.md",
             "FROM outbox",
             (
                 "using Swarm.Hosting;",
@@ -220,14 +220,14 @@ public sealed class WorkDocumentTests : IDisposable
     }
 
     [Fact]
-    public async Task WebApplication_WithAllExtensions_RunsThem()
+    public async Task WebApplication_WithWork_RunsIt()
     {
-        string[] expected = ["mailer 1 runs", "mailer 2 runs", "mailer 3 runs", "invoices run in term ", "the controller runs"];
+        string[] expected = ["mailer 1 runs", "mailer 2 runs", "mailer 3 runs", "invoices run in term "];
 
         // The program runs alone here. The tests of Swarm.Hosting start several peers.
         string printed = await DocumentedCode.RunAsync(
-            "docs/embedding.md",
-            "AddPlacementPlugin<PreferCheapNodes>",
+            "docs/guides/embedding.md",
+            "AddLeaderOnly<NightlyInvoices>",
             ("CreateBuilder(args)", "CreateBuilder([.. args, \"--urls\", \"http://127.0.0.1:0\"])"),
             ("node.Peers = [\"app-1\", \"app-2\", \"app-3\"];", $"node.StateDirectory = \"{_home}/node\";"),
             ("await builder.Build().RunAsync();", RunUntil(expected))
@@ -240,7 +240,7 @@ public sealed class WorkDocumentTests : IDisposable
     public async Task Terms_OldWriterContinuesAfterAPause_CannotChangeAnyRow()
     {
         const long OldTerm = 1L << 40;
-        string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs/background-work.md"));
+        string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs/guides/leader-only.md"));
         string[] sql = [.. page.Split("```sql").Skip(1).Select(static part => part.Split("```")[0])];
         using (SqliteConnection database = OpenDatabase())
         {

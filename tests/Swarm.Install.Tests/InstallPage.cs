@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics;
-using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 
 namespace Swarm.Install.Tests;
 
 /// <summary>
-/// Runs the commands of docs/install.md. A comment before each block names its machines: <c>&lt;!-- on: node-1 node-2 --&gt;</c>. The
+/// Runs the commands of docs/guides/install.md. A comment before each block names its machines: <c>&lt;!-- on: node-1 node-2 --&gt;</c>. The
 /// comment <c>&lt;!-- until: COMMAND --&gt;</c> after a block waits until this command succeeds on the same machines. As a reader does, the
 /// test replaces <c>SWMTKN-1-...</c> by the token for workers that an earlier command has printed.
 /// </summary>
 internal static partial class InstallPage
 {
-    private static readonly string Text = File.ReadAllText(Path.Combine(Tool.Root, "docs", "install.md"));
+    private static readonly string Text = File.ReadAllText(Path.Combine(Tool.Root, "docs", "guides", "install.md"));
 
     /// <summary>Gets the blocks for which neither a machine nor a reason is given.</summary>
     public static IEnumerable<string> BlocksWithoutMachines =>
@@ -25,42 +23,27 @@ internal static partial class InstallPage
     /// <summary>Finds the join token for workers in the output of commands. Empty if there is none.</summary>
     public static string FindToken(string output) => WorkerToken().Match(output).Groups[1].Value;
 
-    /// <summary>Gets how many commands a user types in a chapter, on all machines together.</summary>
-    /// <param name="heading">The heading of the chapter.</param>
-    public static int CountCommands(string heading) =>
-        Steps(heading)
-            .Sum(static step =>
-                Machines(step).Length
-                * HereDocument()
-                    .Replace(step.Groups["code"].Value, "")
-                    .Replace("\\\n", "", StringComparison.Ordinal)
-                    .Split('\n', StringSplitOptions.RemoveEmptyEntries)
-                    .Length
-            );
-
-    /// <summary>Runs all commands of a chapter, and prints how long this took.</summary>
+    /// <summary>Runs all commands of a chapter.</summary>
     /// <param name="heading">The heading of the chapter.</param>
     /// <param name="machines">The machines.</param>
     /// <param name="replaced">Replacements in the commands, for example of an address.</param>
     /// <returns>The output of all commands.</returns>
-    public static async Task<string> RunAsync(string heading, IMachines machines, params (string From, string To)[] replaced)
+    public static Task<string> RunAsync(string heading, IMachines machines, params (string From, string To)[] replaced) =>
+        RunTextAsync(GetChapter(heading), machines, replaced);
+
+    /// <summary>Runs all commands of a text with the same comments.</summary>
+    /// <returns>The output of all commands.</returns>
+    public static async Task<string> RunTextAsync(string text, IMachines machines, params (string From, string To)[] replaced)
     {
         var output = new StringBuilder();
-        var watch = Stopwatch.StartNew();
-        foreach (Match step in Steps(heading))
+        foreach (Match step in Part().Matches(text).Where(static p => p.Groups["on"].Success))
         {
-            foreach (string machine in Machines(step))
+            foreach (string machine in step.Groups["on"].Value.Split(' '))
             {
                 await RunStepAsync(machines, machine, step, output, replaced);
             }
         }
 
-        Console.WriteLine(
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"| {heading} | {CountCommands(heading)} commands | {watch.Elapsed.TotalMinutes:0.0} minutes |"
-            )
-        );
         return output.ToString();
     }
 
@@ -73,6 +56,7 @@ internal static partial class InstallPage
     )
     {
         string token = FindToken(output.ToString());
+        string managerToken = ManagerToken().Match(output.ToString()).Groups[1].Value;
         string code = Localized(step.Groups["code"].Value);
         ToolResult result = await machines.RunAsync(machine, code);
         output.Append(result.Output);
@@ -91,18 +75,12 @@ internal static partial class InstallPage
         string Localized(string text) =>
             replaced
                 .Append((From: "SWMTKN-1-...", To: token))
+                .Append((From: "MANAGER-TOKEN", To: managerToken))
                 .Aggregate(text, static (all, r) => all.Replace(r.From, r.To, StringComparison.Ordinal));
     }
 
-    private static IEnumerable<Match> Steps(string heading)
-    {
-        string chapter = Regex
-            .Split(Text, "^##+ ", RegexOptions.Multiline)
-            .Single(c => c.StartsWith(heading + "\n", StringComparison.Ordinal));
-        return Part().Matches(chapter).Where(static p => p.Groups["on"].Success);
-    }
-
-    private static string[] Machines(Match step) => step.Groups["on"].Value.Split(' ');
+    private static string GetChapter(string heading) =>
+        Regex.Split(Text, "^##+ ", RegexOptions.Multiline).Single(c => c.StartsWith(heading + "\n", StringComparison.Ordinal));
 
     [GeneratedRegex(
         @"(<!-- on: (?<on>[\w -]+?) -->\s*|<!-- not run: (?<reason>.*?) -->\s*)?"
@@ -110,8 +88,8 @@ internal static partial class InstallPage
     )]
     private static partial Regex Part();
 
-    [GeneratedRegex(@"(?<=<<'TEXT'\n)[\s\S]*?^TEXT\n", RegexOptions.Multiline)]
-    private static partial Regex HereDocument();
+    [GeneratedRegex(@"Manager:\s+(SWMTKN-1-\S+)")]
+    private static partial Regex ManagerToken();
 
     [GeneratedRegex(@"Worker:\s+(SWMTKN-1-\S+)")]
     private static partial Regex WorkerToken();

@@ -8,7 +8,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent;
 
-/// <summary>The metrics and activities of all agents in this process. docs/observability.md lists them.</summary>
+/// <summary>The metrics and activities of all agents in this process. docs/reference/metrics.md lists them.</summary>
 internal static class AgentMeter
 {
     // The preparation of a task can include the download of an image.

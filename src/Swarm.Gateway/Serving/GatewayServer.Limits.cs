@@ -12,7 +12,7 @@ internal sealed partial class GatewayServer
 {
     private const int MaxHeaders = 500;
 
-    // docs/https.md compares these values with Caddy and Traefik.
+    // These values follow Caddy and Traefik.
     private void SetLimits(KestrelServerLimits limits)
     {
         limits.KeepAliveTimeout = options.IdleTimeout;

@@ -233,7 +233,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
 }
 
 /// <summary>A problem of a node or a service that an operator must solve.</summary>
-/// <param name="Kind">The kind of the problem. docs/observability.md lists all.</param>
+/// <param name="Kind">The kind of the problem. docs/reference/metrics.md lists all.</param>
 /// <param name="Node">The name of the node. Empty for the problem of a service.</param>
 /// <param name="Service">The name of the service. Empty for the problem of a node.</param>
 internal readonly record struct ClusterProblem(string Kind, string Node, string Service);

@@ -13,7 +13,7 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The status, metrics and activities of a node. docs/observability.md lists them. Metrics are computed only if someone collects them.
+/// The status, metrics and activities of a node. docs/reference/metrics.md lists them. Metrics are computed only if someone collects them.
 /// Thread-safe.
 /// </summary>
 internal sealed class NodeTelemetry : IDisposable

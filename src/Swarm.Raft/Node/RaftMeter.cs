@@ -5,7 +5,7 @@ using System.Runtime.CompilerServices;
 namespace Swarm.Raft;
 
 /// <summary>
-/// The metrics of all members in this process. docs/observability.md lists them. The gauges read the running members only when someone
+/// The metrics of all members in this process. docs/reference/metrics.md lists them. The gauges read the running members only when someone
 /// collects them. Thread-safe.
 /// </summary>
 internal static class RaftMeter

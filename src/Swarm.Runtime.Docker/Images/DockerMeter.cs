@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Runtime.Docker;
 
-/// <summary>The metrics of all Docker executors in this process. docs/observability.md lists them.</summary>
+/// <summary>The metrics of all Docker executors in this process. docs/reference/metrics.md lists them.</summary>
 internal static class DockerMeter
 {
     private static readonly InstrumentAdvice<double> Durations = new()

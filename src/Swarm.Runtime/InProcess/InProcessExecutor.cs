@@ -208,7 +208,7 @@ public sealed class InProcessExecutor : ExecutorBase
 internal sealed record InProcessWork(Func<InProcessTaskContext, CancellationToken, Task> Run, bool RunningWhenHealthy);
 
 /// <summary>
-/// The metrics and activities of tasks inside the process. All executors of the process share them. docs/observability.md lists them.
+/// The metrics and activities of tasks inside the process. All executors of the process share them. docs/reference/metrics.md lists them.
 /// </summary>
 internal static class InProcessMetrics
 {

@@ -7,9 +7,11 @@ using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Backup;
 
-/// <summary>Checks that all commands in docs/operations.md exist, and that the commands for backups work as described.</summary>
+/// <summary>Checks that all commands in the guides for operators exist, and that the commands for backups work as described.</summary>
 public sealed partial class OperationsDocumentTests
 {
+    private static readonly string[] Pages = ["managers.md", "upgrade.md", "recover.md", "backup.md"];
+
     [Fact]
     public void Commands_OfSwarmctl_AreKnown()
     {
@@ -71,7 +73,8 @@ public sealed partial class OperationsDocumentTests
             .SelectMany(static m => m.Groups[1].Value.Split('\n'))
             .Where(static l => l.StartsWith("swarmctl ", StringComparison.Ordinal));
 
-    private static string Text() => File.ReadAllText(Path.Combine(TestMachine.Repository, "docs", "operations.md"));
+    private static string Text() =>
+        string.Concat(Pages.Select(static page => File.ReadAllText(Path.Combine(TestMachine.Repository, "docs", "guides", page))));
 
     [GeneratedRegex("```sh\n(.*?)```", RegexOptions.Singleline)]
     private static partial Regex Block();

@@ -7,7 +7,7 @@ using Swarm.Packages.Tests;
 namespace Swarm.DockerClients.Tests;
 
 /// <summary>
-/// Follows docs/aspire.md as a new user does: installs the command <c>aspire</c>, and adds the packages of this repository to a new
+/// Follows docs/guides/aspire.md as a new user does: installs the command <c>aspire</c>, and adds the packages of this repository to a new
 /// application. Its services are the sample Orders. Aspire's own packages come from NuGet.
 /// </summary>
 [Collection(PackedPackages.Name)]
@@ -36,7 +36,7 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
         { "profiles": { "https": { "commandName": "Project", "applicationUrl": "https://localhost:7080;http://localhost:5080" } } }
         """;
 
-    private readonly string _page = File.ReadAllText(Path.Combine(Tool.Root, "docs", "aspire.md"));
+    private readonly string _page = File.ReadAllText(Path.Combine(Tool.Root, "docs", "guides", "aspire.md"));
     private ApiCluster? _cluster;
     private BaseImageRegistry? _base;
 

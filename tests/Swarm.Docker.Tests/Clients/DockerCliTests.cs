@@ -7,7 +7,7 @@ namespace Swarm.DockerClients.Tests;
 /// <summary>Runs the demonstration of the docker command, as run.sh does, and the commands of its page.</summary>
 public sealed class DockerCliTests
 {
-    private const string Page = "docs/docker-cli.md";
+    private const string Page = "docs/guides/docker-cli.md";
 
     // The node of a script must end with it.
     private const string EndJobs = "trap 'kill $(jobs -p); wait' EXIT\n";
@@ -73,7 +73,7 @@ public sealed class DockerCliTests
         string[] blocks =
         [
             .. DocumentedShell
-                .Blocks(Page, "Move from Docker's Swarm mode")
+                .Blocks("docs/guides/move-from-docker.md", "Replace the managers")
                 .Select(b => b.Replace("/run/swarm/", directory.FullName + "/", StringComparison.Ordinal)),
         ];
         string token = (await docker.SucceedAsync(blocks[0], ("DOCKER_HOST", dockerHost))).Trim();

@@ -4,10 +4,10 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Docker.Tests.Networks;
 
-/// <summary>Runs the commands of docs/networking.md on one node with a private engine.</summary>
+/// <summary>Runs the commands of docs/guides/networking.md on one node with a private engine.</summary>
 public sealed class NetworkingDocumentTests : IAsyncLifetime
 {
-    private const string Document = "docs/networking.md";
+    private const string Document = "docs/guides/networking.md";
     private const string Address = "192.0.2.1";
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("swarm-doc-");

@@ -18,7 +18,7 @@ public sealed class PausedHostTests : IDisposable
 
     private static readonly string[] Sql =
     [
-        .. RepositoryFile.Read("docs/background-work.md").Split("```sql").Skip(1).Select(static part => part.Split("```")[0]),
+        .. RepositoryFile.Read("docs/guides/leader-only.md").Split("```sql").Skip(1).Select(static part => part.Split("```")[0]),
     ];
 
     private readonly NodeKit _log = new();

@@ -56,7 +56,7 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
     {
         get
         {
-            string page = File.ReadAllText(Path.Combine(Tool.Root, "docs", "kubernetes.md"));
+            string page = File.ReadAllText(Path.Combine(Tool.Root, "docs", "guides", "kubernetes.md"));
             IEnumerable<string> others = Deployment
                 .Split("---\n")
                 .Where(static part => !part.Contains("kind: Deployment", StringComparison.Ordinal));

@@ -41,7 +41,7 @@ public sealed partial class PackageTests(PackedPackages packages)
         string commit = Commit().Match(PackedPackages.Read(packages.PathOf("Swarm.Client"), "Swarm.Client.nuspec")).Groups[1].Value;
 
         Assert.Contains(
-            $"[Control a cluster from C#]({PackedPackages.RepositoryUrl}/blob/{commit}/docs/client.md) has more examples.",
+            $"[Control a cluster from C#]({PackedPackages.RepositoryUrl}/blob/{commit}/docs/guides/client.md) has more examples.",
             PackedPackages.Read(packages.PathOf("Swarm.Client"), "README.md"),
             StringComparison.Ordinal
         );

@@ -19,7 +19,7 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
         await lab.RunAsync($"cd '{app}'\n{ReadCommands(app, "Run it in Kubernetes")}");
         Uri service = await lab.GetServiceAsync("my-shop");
         await lab.RunAsync($"curl --noproxy '*' --fail --silent --retry 30 --retry-all-errors --request POST {service}orders/7");
-        string page = Path.Combine(Tool.Root, "docs", "kubernetes.md");
+        string page = Path.Combine(Tool.Root, "docs", "guides", "kubernetes.md");
         await lab.RunAsync(ReadSection(page, "Change the secret").Replace("my-app", "my-shop", StringComparison.Ordinal));
         string nodes = await lab.RunAsync(ReadSection(page, "Look at the cluster").Replace("my-app", "my-shop", StringComparison.Ordinal));
         Assert.Contains("READY", nodes, StringComparison.Ordinal);

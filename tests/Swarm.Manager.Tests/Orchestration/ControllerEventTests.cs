@@ -4,7 +4,7 @@ using Swarm.Manager.Tests.Orchestration.Support;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>Tests the events that the controllers count for metrics. docs/observability.md lists them.</summary>
+/// <summary>Tests the events that the controllers count for metrics. docs/reference/metrics.md lists them.</summary>
 public sealed class ControllerEventTests : IAsyncDisposable
 {
     private readonly World _world = new();

@@ -7,7 +7,7 @@ namespace Swarm.Hosting;
 /// </summary>
 /// <remarks>
 /// Store the highest <see cref="FencingToken"/> in one row of your database, and check it in each transaction. Then a node that was paused for a long
-/// time cannot overwrite the data of its successor. The page <c>docs/background-work.md</c> shows the SQL.
+/// time cannot overwrite the data of its successor. The page <c>docs/guides/leader-only.md</c> shows the SQL.
 /// </remarks>
 /// <param name="Name">The name of the work.</param>
 /// <param name="FencingToken">

@@ -116,7 +116,7 @@ internal static class GrpcStatusTag
 }
 
 /// <summary>
-/// The metrics of all servers in this process. docs/observability.md lists them. ASP.NET Core already measures calls and connections.
+/// The metrics of all servers in this process. docs/reference/metrics.md lists them. ASP.NET Core already measures calls and connections.
 /// </summary>
 internal static class RpcServerMeter
 {

@@ -1,0 +1,9 @@
+- name: Documentation
+  href: docs/
+  topicHref: docs/README.md
+- name: API
+  href: api/
+- name: Samples
+  href: samples/README.md
+- name: Changes
+  href: CHANGELOG.md
