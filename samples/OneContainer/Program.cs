@@ -17,7 +17,10 @@ var task = new ClusterTask
 {
     Id = SystemIdGenerator.Instance.NewId(),
     NodeId = NodeId,
-    Spec = new() { Container = new() { Image = image, Command = { command } } },
+    Spec = new()
+    {
+        Container = new() { Image = image, Command = { command } },
+    },
 };
 try
 {

@@ -12,7 +12,17 @@ nodes.AddOrUpdateNode(CreateNode("large", cpus: 3, celsius: "55"));
 nodes.AddOrUpdateNode(CreateNode("hot", cpus: 8, celsius: "90"));
 
 var spec = new TaskSpec { Resources = new() { Reservations = new() { NanoCpus = Cpu } } };
-ClusterTask[] tasks = [.. Enumerable.Range(1, 5).Select(i => new ClusterTask { Id = $"render.{i}", ServiceId = "render", Spec = spec })];
+ClusterTask[] tasks =
+[
+    .. Enumerable
+        .Range(1, 5)
+        .Select(i => new ClusterTask
+        {
+            Id = $"render.{i}",
+            ServiceId = "render",
+            Spec = spec,
+        }),
+];
 foreach (PlacementDecision decision in new TaskPlacer(nodes).Place(tasks, DateTimeOffset.UtcNow))
 {
     Console.WriteLine($"{decision.Task.Id}: {decision.Failure?.Text ?? decision.NodeId}");

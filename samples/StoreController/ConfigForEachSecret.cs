@@ -18,7 +18,17 @@ internal sealed class ConfigForEachSecret : IController
         string[] names = [.. context.Head.All<Secret>().Select(secret => secret.Spec.Annotations.Name)];
         foreach (string name in names.Where(name => context.Head.GetByName<Config>(name) is null))
         {
-            if (!context.TryUpdate(tx => tx.Create(new Config { Id = tx.Ids.NewId(), Spec = new() { Annotations = new() { Name = name } } })))
+            if (
+                !context.TryUpdate(tx =>
+                    tx.Create(
+                        new Config
+                        {
+                            Id = tx.Ids.NewId(),
+                            Spec = new() { Annotations = new() { Name = name } },
+                        }
+                    )
+                )
+            )
             {
                 return true; // This turn is full. The next one continues.
             }

@@ -6,14 +6,26 @@ using Swarm.Samples.StoreController;
 using Swarm.Store;
 
 Mailbox mailbox = new ThreadPoolMailboxFactory().Create("store");
-await using var writer = new StoreWriter(new StoreWriterOptions(), new LocalProposer(mailbox), [() => new ConfigForEachSecret()], mailbox, seed: 1);
+await using var writer = new StoreWriter(
+    new StoreWriterOptions(),
+    new LocalProposer(mailbox),
+    [() => new ConfigForEachSecret()],
+    mailbox,
+    seed: 1
+);
 var leading = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 writer.LeadershipChanged += (_, _) => leading.TrySetResult();
 writer.Start();
 await leading.Task;
 
 using FeedReader feed = writer.Feed.Subscribe();
-await writer.SubmitAsync("add a secret", tx => tx.Create(new Secret { Id = tx.Ids.NewId(), Spec = new() { Annotations = new() { Name = "smtp" } } }));
+await writer.SubmitAsync("add a secret", tx => tx.Create(
+        new Secret
+        {
+            Id = tx.Ids.NewId(),
+            Spec = new() { Annotations = new() { Name = "smtp" } },
+        }
+    ));
 
 // The first item of a feed has no changes.
 while (await feed.WaitAsync() && feed.TryRead(out FeedItem? item))

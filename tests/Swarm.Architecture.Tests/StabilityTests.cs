@@ -33,8 +33,9 @@ public sealed class StabilityTests
     [InlineData("Swarm.Runtime.Docker", "OneContainer")]
     public void Package_IsUsefulAlone_ItsSampleNeedsNoOther(string package, string sample)
     {
-        string reference = Assert.Single(File.ReadLines(Path.Combine(RepositoryRoot.Path, "samples", sample, $"{sample}.csproj")), static line =>
-            line.Contains("<ProjectReference", StringComparison.Ordinal)
+        string reference = Assert.Single(
+            File.ReadLines(Path.Combine(RepositoryRoot.Path, "samples", sample, $"{sample}.csproj")),
+            static line => line.Contains("<ProjectReference", StringComparison.Ordinal)
         );
 
         Assert.Contains($"/{package}.csproj", reference, StringComparison.Ordinal);

@@ -83,10 +83,20 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
     [InlineData(3, "non-zero exit (3)")]
     public async Task OneContainer_ReportsTheEnd_AndRemovesItsContainer(int exitCode, string expected)
     {
-        ToolResult result = await Tool.RunProgramAsync(Tool.Path("OneContainer"), Environment, PrivateEngine.Image, "sh", "-c", $"exit {exitCode}");
+        ToolResult result = await Tool.RunProgramAsync(
+            Tool.Path("OneContainer"),
+            Environment,
+            PrivateEngine.Image,
+            "sh",
+            "-c",
+            $"exit {exitCode}"
+        );
 
         Assert.Contains(expected, result.Output + result.Error, StringComparison.Ordinal);
-        IList<ContainerListResponse> all = await on.Others.Containers.ListContainersAsync(new ContainersListParameters { All = true }, Cancel);
+        IList<ContainerListResponse> all = await on.Others.Containers.ListContainersAsync(
+            new ContainersListParameters { All = true },
+            Cancel
+        );
         Assert.DoesNotContain(all, static c => c.Labels.Values.Contains("one-container"));
     }
 

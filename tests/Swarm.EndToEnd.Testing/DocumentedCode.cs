@@ -54,10 +54,7 @@ public static partial class DocumentedCode
     /// <summary>Compiles all C# of a document and returns the errors; empty if there are none.</summary>
     /// <param name="document">The path of the document, relative to the root of the repository.</param>
     public static string Problems(string document) =>
-        string.Join(
-            '\n',
-            Block().Matches(Read(document)).SelectMany(m => Emit(Stream.Null, Program(document, m)))
-        );
+        string.Join('\n', Block().Matches(Read(document)).SelectMany(m => Emit(Stream.Null, Program(document, m))));
 
     /// <summary>Runs one block of C#.</summary>
     /// <param name="document">The path of the document, relative to the root of the repository.</param>

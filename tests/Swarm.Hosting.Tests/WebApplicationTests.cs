@@ -9,6 +9,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
+using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
 
@@ -105,7 +106,12 @@ public sealed class WebApplicationTests : IDisposable
         Assert.Empty(calls);
     }
 
-    private (WebApplication App, string Url) Build(string name, ILoggerProvider? log = null, TimeSpan? timeout = null, Action<ISwarmBuilder>? add = null)
+    private (WebApplication App, string Url) Build(
+        string name,
+        ILoggerProvider? log = null,
+        TimeSpan? timeout = null,
+        Action<ISwarmBuilder>? add = null
+    )
     {
         string url = $"http://{AddSwarmNodeTests.FreeAddress()}";
         WebApplicationBuilder builder = WebApplication.CreateBuilder();
@@ -184,14 +190,21 @@ public sealed class WebApplicationTests : IDisposable
     /// <summary>Collects what the web servers log about requests.</summary>
     private sealed class CallLog(ConcurrentQueue<string> calls) : ILoggerProvider, ILogger
     {
-        public ILogger CreateLogger(string categoryName) => categoryName == "Microsoft.AspNetCore.Hosting.Diagnostics" ? this : NullLogger.Instance;
+        public ILogger CreateLogger(string categoryName) =>
+            categoryName == "Microsoft.AspNetCore.Hosting.Diagnostics" ? this : NullLogger.Instance;
 
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
         {
             if (formatter(state, exception) is var text && text.StartsWith("Request starting", StringComparison.Ordinal))
             {

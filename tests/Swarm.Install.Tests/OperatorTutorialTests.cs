@@ -18,13 +18,19 @@ public sealed class OperatorTutorialTests
         }
 
         string printed = await InstallPage.RunTextAsync(
-            await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs", "tutorials", "operators.md"), TestContext.Current.CancellationToken),
+            await File.ReadAllTextAsync(
+                Path.Combine(Tool.Root, "docs", "tutorials", "operators.md"),
+                TestContext.Current.CancellationToken
+            ),
             machines,
             ("192.0.2.1", machines.AddressOf("node-1")),
             ("docker.io curl ", ""),
             ("echo --gateway", "echo --gateway --executor process --networks off"),
             ("image: nginx:alpine", "x-swarm-process: python3 -m http.server 8000"),
-            ("replicas: 2\n      labels:", "replicas: 2\n      placement: { max_replicas_per_node: 1 }\n      labels:\n        swarm.gateway.port: 8000")
+            (
+                "replicas: 2\n      labels:",
+                "replicas: 2\n      placement: { max_replicas_per_node: 1 }\n      labels:\n        swarm.gateway.port: 8000"
+            )
         );
 
         Assert.Equal(2, printed.Split("<title>Directory listing").Length - 1);

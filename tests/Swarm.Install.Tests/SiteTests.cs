@@ -9,7 +9,10 @@ public sealed class SiteTests
     {
         await ReleaseFiles.BuildAsync(Path.Combine(Tool.Root, "eng", "site.sh"), "--no-build");
 
-        string search = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "artifacts", "site", "index.json"), TestContext.Current.CancellationToken);
+        string search = await File.ReadAllTextAsync(
+            Path.Combine(Tool.Root, "artifacts", "site", "index.json"),
+            TestContext.Current.CancellationToken
+        );
         Assert.Contains("docs/reference/guarantees.html", search, StringComparison.Ordinal);
         Assert.Contains("api/Swarm.Hosting.IJobQueue.html", search, StringComparison.Ordinal);
         Assert.DoesNotContain("api/Swarm.Core.Internal", search, StringComparison.Ordinal);

@@ -14,7 +14,9 @@ namespace Swarm.Agent.Sessions;
 /// <param name="manager">Calls the manager.</param>
 /// <param name="mailbox">Reads the stream.</param>
 /// <param name="closed">Cancelled when the session ends.</param>
+#pragma warning disable CA1001 // The callers dispose the shared call, and the end of the session cancels it.
 internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox, CancellationToken closed) : Interceptor
+#pragma warning restore CA1001
 {
     private readonly Lock _gate = new();
     private SharedCall? _current;

@@ -11,7 +11,10 @@ public sealed partial class DotnetTutorialTests(PackedPackages packages)
     [Fact]
     public async Task Commands_InOrder_LoseNoJobAndNoTenant()
     {
-        string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs", "tutorials", "dotnet.md"), TestContext.Current.CancellationToken);
+        string page = await File.ReadAllTextAsync(
+            Path.Combine(Tool.Root, "docs", "tutorials", "dotnet.md"),
+            TestContext.Current.CancellationToken
+        );
         string script = string.Concat(Block().Matches(page).Select(ToCommands))
             .Replace("$PWD/artifacts/package", packages.Packages, StringComparison.Ordinal)
             .Replace("~/Shop", Path.Combine(packages.Home, "Shop"), StringComparison.Ordinal)
