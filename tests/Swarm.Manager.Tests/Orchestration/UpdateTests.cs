@@ -98,7 +98,7 @@ public sealed partial class UpdateTests : IAsyncDisposable
         _world.OnRun = static t => t.Slot == 2 ? TaskState.Starting : TaskState.Running;
         Update(id, "web:2");
         _world.Advance(1);
-        Assert.Equal(3, _world.MustRun(id).Count());
+        Assert.Equal(3, _world.MustRun(id).Count);
 
         _world.Report(_world.MustRunIn(id, 1).Id, TaskState.Failed);
         _world.OnPrepare = static _ => TaskState.Ready;
