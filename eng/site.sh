@@ -39,7 +39,7 @@ find . -name '*.md' -print0 | URL=${url%.git} xargs -0 perl -0777 -i -pe '
     -f "$folder$2" ? $& : -f "$folder$2/README.md" ? "[$1]($2/README.md)" : $ENV{URL} ? "[$1]($ENV{URL}/blob/HEAD/$folder$2)" : $1
   }ge'
 # The index of the pages is also their menu.
-awk '/^##+ / { level = substr($1, 2); print level, substr($0, length($1) + 2) } /^- \[/ { print level "#", substr($0, 3) }' docs/README.md >docs/toc.md
+(cd docs && awk '/^##+ / { level = substr($1, 2); print level, substr($0, length($1) + 2) } /^- \[/ { print level "#", substr($0, 3) }' README.md >toc.md)
 dotnet docfx docfx.json --warningsAsErrors --logLevel warning
 [ $serve = no ] || dotnet docfx serve ../site
 echo "The site is in artifacts/site."

@@ -18,7 +18,9 @@ writer.LeadershipChanged += (_, _) => leading.TrySetResult();
 writer.Start();
 await leading.Task;
 
+// The first item of a feed is the current state. Only the changes after it follow.
 using FeedReader feed = writer.Feed.Subscribe();
+feed.TryRead(out _);
 await writer.SubmitAsync("add a secret", tx => tx.Create(
         new Secret
         {
@@ -27,7 +29,6 @@ await writer.SubmitAsync("add a secret", tx => tx.Create(
         }
     ));
 
-// The first item of a feed has no changes.
 while (await feed.WaitAsync() && feed.TryRead(out FeedItem? item))
 {
     if (item.Changes.Count > 0)

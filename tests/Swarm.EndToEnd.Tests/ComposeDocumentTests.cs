@@ -30,7 +30,7 @@ public sealed class ComposeDocumentTests : IAsyncLifetime
         );
         string second = await DocumentedCode.RunAsync("docs/guides/compose.md", "Prune = true", socket, ("compose.yml", file));
 
-        Assert.Equal("shop_web runs", first.Trim());
+        Assert.Equal("shop_web is deployed", first.Trim());
         Assert.Equal(["Remove shop_web", "Create shop_api"], second.Split('\n', StringSplitOptions.RemoveEmptyEntries));
     }
 }
