@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the site in artifacts/site: all pages, a search, and the reference of the API. A warning or a broken link is an error.
 # usage: eng/site.sh [--no-build] [--serve]      --serve then shows it at http://localhost:8080
-# Links to source files lead to RepositoryUrl. Without this setting, only their texts remain.
+# Links to source files lead to RepositoryUrl. Without this setting, only their texts remain, and the paths of tests.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
@@ -22,7 +22,7 @@ dotnet tool restore >/dev/null
 rm -rf $source artifacts/site
 mkdir -p $source/assemblies
 git ls-files -z --cached --others --exclude-standard '*.md' docs ':!tests' ':!templates/swarm-app' | xargs -0 cp --parents -t $source
-cp eng/site/* eng/package/icon.svg $source/
+cp -r eng/site/* eng/package/icon.svg $source/
 # The output of this project has all packages, with their dependencies and their XML docs.
 cp artifacts/bin/Swarm.Architecture.Tests/release/*.{dll,xml} $source/assemblies/
 for project in src/*/README.md; do
@@ -36,7 +36,12 @@ cd $source
 find . -name '*.md' -print0 | URL=${url%.git} xargs -0 perl -0777 -i -pe '
   my ($folder) = $ARGV =~ m{^\./(.*/)?};
   s{\[([^][]+)\]\(([^()\s:#]+)\)}{
-    -f "$folder$2" ? $& : -f "$folder$2/README.md" ? "[$1]($2/README.md)" : $ENV{URL} ? "[$1]($ENV{URL}/blob/HEAD/$folder$2)" : $1
+    my ($link, $text, $file) = ($&, $1, $2);
+    -f "$folder$file" ? $link
+      : -f "$folder$file/README.md" ? "[$text]($file/README.md)"
+      : $ENV{URL} ? "[$text]($ENV{URL}/blob/HEAD/$folder$file)"
+      : $file =~ m{tests/.*/(.+)} ? "$text (`$1`)"
+      : $text
   }ge'
 # The index of the pages is also their menu.
 (cd docs && awk '/^##+ / { level = substr($1, 2); print level, substr($0, length($1) + 2) } /^- \[/ { print level "#", substr($0, 3) }' README.md >toc.md)
