@@ -16,6 +16,7 @@ await using var executor = new DockerExecutor(new DockerExecutorOptions { NodeId
 var task = new ClusterTask
 {
     Id = SystemIdGenerator.Instance.NewId(),
+    Annotations = new() { Name = "one-container" },
     NodeId = NodeId,
     Spec = new()
     {
