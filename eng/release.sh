@@ -112,19 +112,22 @@ list_components() {
   dotnet CycloneDX "$1" --output "$out/sbom" --filename "$2.cdx.json" --output-format Json --set-name "$2" --set-version "$version" \
     --base-intermediate-output-path "$PWD/artifacts" --disable-package-restore --include-project-references --recursive "${@:3}" \
     >artifacts/sbom.log 2>&1 || { tail -n 5 artifacts/sbom.log >&2; return 1; }
+  # A restore does not know the version of our own projects.
+  sed -i -zE "s/(\"Swarm\.[A-Za-z.]+(@|\",\s+\"version\": \"))1\.0\.0\"/\1$version\"/g" "$out/sbom/$2.cdx.json"
 }
 
 make_sbom() {
   local name
   rm -rf "$out/sbom"
   dotnet tool restore >/dev/null || return 1
-  # A native program contains the .NET runtime with the version of the component Microsoft.DotNet.ILCompiler.
+  # A native program contains the .NET runtime with the version of the component Microsoft.DotNet.ILCompiler. Its list also has the build tools.
   for name in swarmd swarmctl swarm-rafttool; do
     dotnet restore "samples/$name" -v:q -p:SwarmAot=true && list_components "samples/$name/$name.csproj" "$name" || return 1
   done
   dotnet restore Swarm.sln -v:q || return 1
   for name in src/*/README.md; do
     name=$(basename "$(dirname "$name")")
+    [[ $name != *.Generators ]] || continue
     list_components "src/$name/$name.csproj" "$name" --exclude-dev || return 1
   done
 }
