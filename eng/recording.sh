@@ -10,7 +10,7 @@ build_with_dotnet benchmarks/Scenarios
 rm -f artifacts/embedded.passed
 # The recording would stop at the end of its input. This pipe has no end.
 exec 3<> <(:)
-termtosvg artifacts/embedded.svg --screen-geometry 140x32 --max-frame-duration 2000 --loop-delay 20000 --template base16_default_dark \
+termtosvg artifacts/embedded.svg --screen-geometry 140x14 --max-frame-duration 2000 --loop-delay 20000 --template base16_default_dark \
   --command "bash -c 'echo \\$ ./run.sh --embedded; ./run.sh --embedded --once --no-compile && touch artifacts/embedded.passed'" <&3
 [ -e artifacts/embedded.passed ] || { echo "Error: the run has failed, so the picture has not changed." >&2; exit 1; }
 cp artifacts/embedded.svg docs/pictures/
