@@ -4,8 +4,8 @@
 #
 #   eng/machines.sh NAME...     starts machines with these names. They run until you press Ctrl-C, or until the standard input ends
 #
-# The script prints the file of the network from which you can reach the machines, the SSH key of their user admin, and their addresses. The last
-# line is `ready`. Nothing that you change on a machine is stored on disk.
+# The script prints the file of the network from which you can reach the machines, the SSH key of their user admin, their addresses, and their
+# root directories. The last line is `ready`. On a machine, 'apt install docker.io' works. Nothing that you change there is stored on disk.
 set -uo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 . "$here/need.sh"
@@ -15,6 +15,7 @@ network=198.18.1 # the machines have the addresses .1, .2 and so on. Only tests 
 limit=300        # the maximum time in seconds until a machine accepts a connection
 mirror=${SWARM_DEBIAN_MIRROR:-http://deb.debian.org/debian}
 debian_packages=systemd-sysv,dbus,openssh-server,sudo,python3,python3-apt,iproute2,procps,ca-certificates,curl
+downloaded_packages=docker.io
 
 case "${1:-}" in
   '') echo "Error: the names of the machines are missing; see --help." >&2; exit 2 ;;
@@ -34,6 +35,11 @@ create_image() {
     echo "Error: debootstrap failed; see $folder/debootstrap.log" >&2
     return 1
   fi
+  # The machines reach no mirror. With these files, they can install Docker as on other machines.
+  if ! attended chroot "$new" sh -c "apt-get update && apt-get install -y --download-only $downloaded_packages" >>"$folder/debootstrap.log" 2>&1; then
+    echo "Error: the download of $downloaded_packages failed; see $folder/debootstrap.log" >&2
+    return 1
+  fi
   # Without this file, each machine has the name that nspawn gives it.
   rm -f "$new/etc/hostname"
   # There is no DNS server. Without this change, each lookup would wait for the server of this machine.
@@ -47,7 +53,7 @@ create_image() {
     install -d -m 700 "$new/home/admin/.ssh" && install -m 600 "$key.pub" "$new/home/admin/.ssh/authorized_keys" &&
     chroot "$new" chown -R admin: /home/admin/.ssh &&
     echo 'admin ALL=(ALL) NOPASSWD: ALL' >"$new/etc/sudoers.d/admin" &&
-    echo "$debian_packages" >"$new/etc/swarm-machine" &&
+    echo "$debian_packages $downloaded_packages" >"$new/etc/swarm-machine" &&
     mv "$new" "$image"
 }
 
@@ -59,7 +65,7 @@ if [ -z "${SWARM_OWN_NETWORK:-}" ]; then
   mkdir -p "$folder"
   exec 9>"$folder/lock"
   flock 9
-  [ "$(cat "$image/etc/swarm-machine" 2>/dev/null)" = "$debian_packages" ] || create_image || exit 1
+  [ "$(cat "$image/etc/swarm-machine" 2>/dev/null)" = "$debian_packages $downloaded_packages" ] || create_image || exit 1
   exec 9>&-
   SWARM_OWN_NETWORK=yes exec unshare --net "$0" "$@"
 fi
@@ -96,7 +102,7 @@ die() {
 }
 
 start_machine() { # NAME NUMBER
-  local address=$network.$2 holder hierarchy
+  local address=$network.$2 holder hierarchy file
   unshare --net sleep infinity &
   holder=$!
   holders+=("$holder")
@@ -107,19 +113,23 @@ start_machine() { # NAME NUMBER
   (
     for hierarchy in $(hierarchies); do
       # Some hierarchies do not accept processes in a new group. Then the machines share their group, which only affects limits.
-      { mkdir "$hierarchy/$group-$1" && echo 0 >"$hierarchy/$group-$1/cgroup.procs"; } 2>/dev/null
+      {
+        mkdir "$hierarchy/$group-$1"
+        for file in cpuset.cpus cpuset.mems; do [ ! -e "$hierarchy/$file" ] || cat "$hierarchy/$file" >"$hierarchy/$group-$1/$file"; done
+        echo 0 >"$hierarchy/$group-$1/cgroup.procs"
+      } 2>/dev/null
     done
     export SYSTEMD_NSPAWN_LOCK=0 SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
     exec systemd-nspawn --quiet --register=no --keep-unit --directory="$image" --volatile=overlay --machine="$1" --resolv-conf=off --link-journal=no \
-      --network-namespace-path="/proc/$holder/ns/net" --capability=CAP_NET_ADMIN --boot
+      --network-namespace-path="/proc/$holder/ns/net" --capability=CAP_NET_ADMIN --boot \
+      --system-call-filter='@keyring bpf' --tmpfs=/var/lib/docker # for a Docker Engine
   ) </dev/null >"$logs/$1.log" 2>&1 &
   machines+=($!)
 }
 
-# A machine rejects users until it has started completely.
-accepts() {
+on_machine() { # ADDRESS COMMAND
   ssh -i "$key" -o BatchMode=yes -o ConnectTimeout=5 -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR \
-    "admin@$1" true </dev/null >/dev/null 2>&1
+    "admin@$1" "$2" </dev/null >/dev/null 2>&1
 }
 
 ip link set lo up && ip link add switch type bridge && ip link set switch up && ip addr add "$network.254/24" dev switch || die "cannot create a bridge"
@@ -129,11 +139,15 @@ echo "network /proc/$$/ns/net"
 echo "key $key"
 for number in $(seq $#); do
   end=$((SECONDS + limit))
-  until accepts "$network.$number"; do
+  # A machine rejects users until it has started completely.
+  until on_machine "$network.$number" true; do
     [ $SECONDS -lt $end ] || die "${!number} accepts no connection"
     sleep 0.2
   done
+  # nspawn mounts the cgroups of version 1 read-only, but containers need their own.
+  on_machine "$network.$number" 'findmnt -nlt cgroup -o TARGET | xargs -rn1 sudo mount -o remount,bind,rw' || die "${!number} cannot use its cgroups"
   echo "${!number} $network.$number"
+  echo "${!number}/ /proc/$(pgrep -P "${machines[number - 1]}")/root"
 done
 echo ready
 # This command reacts to signals, unlike an external program.

@@ -62,6 +62,9 @@ internal sealed class DebianMachines : IMachines, IAsyncDisposable
     /// <summary>Gets the address of a machine.</summary>
     public string AddressOf(string machine) => _values[machine];
 
+    /// <summary>Gets the address at which this process reaches the Docker Engine of a machine, after somebody has installed it.</summary>
+    public string EngineOf(string machine) => $"unix://{_values[machine + "/"]}/run/docker.sock";
+
     /// <summary>Copies a file to the home directory of root.</summary>
     public async Task CopyAsync(string machine, string file)
     {

@@ -2,7 +2,7 @@
 namespace Swarm.Install.Tests;
 
 /// <summary>Follows docs/tutorials/operators.md on three machines with systemd.</summary>
-/// <remarks>The machines reach no other network, so they get neither Docker nor an image. A web server in Python takes the place of nginx.</remarks>
+/// <remarks>The machines reach no registry. So the image nginx is made from Debian's package, and loaded after the first step.</remarks>
 [Needs(TestMachine.Root, "debootstrap", "systemd-nspawn", "ssh")]
 public sealed class OperatorTutorialTests
 {
@@ -17,23 +17,23 @@ public sealed class OperatorTutorialTests
             await machines.CopyAsync(machine, package);
         }
 
-        string printed = await InstallPage.RunTextAsync(
-            await File.ReadAllTextAsync(
-                Path.Combine(Tool.Root, "docs", "tutorials", "operators.md"),
-                TestContext.Current.CancellationToken
-            ),
-            machines,
-            ("192.0.2.1", machines.AddressOf("node-1")),
-            ("docker.io curl ", ""),
-            ("echo --gateway", "echo --gateway --executor process --networks off"),
-            ("image: nginx:alpine", "x-swarm-process: python3 -m http.server 8000"),
-            (
-                "replicas: 2\n      labels:",
-                "replicas: 2\n      placement: { max_replicas_per_node: 1 }\n      labels:\n        swarm.gateway.port: 8000"
-            )
+        string page = await File.ReadAllTextAsync(
+            Path.Combine(Tool.Root, "docs", "tutorials", "operators.md"),
+            TestContext.Current.CancellationToken
         );
+        int secondStep = page.IndexOf("## 2.", StringComparison.Ordinal);
 
-        Assert.Equal(2, printed.Split("<title>Directory listing").Length - 1);
+        await InstallPage.RunTextAsync(page[..secondStep], machines);
+        string images = Path.Combine(Tool.Root, "eng", "images.sh");
+        (await Tool.RunLongProgramAsync(images, null, ["--only", "nginx", .. names.Select(machines.EngineOf)])).Succeeded();
+        foreach (string machine in names)
+        {
+            await machines.SucceedAsync(machine, "docker tag nginx nginx:alpine");
+        }
+
+        string printed = await InstallPage.RunTextAsync(page[secondStep..], machines, ("192.0.2.1", machines.AddressOf("node-1")));
+
+        Assert.Equal(2, printed.Split("<title>Welcome to nginx").Length - 1);
         Assert.Contains("node-2 is drained", printed, StringComparison.Ordinal);
     }
 }
