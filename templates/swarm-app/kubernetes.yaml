@@ -58,6 +58,9 @@ spec:
             # The last manager waits two thirds of this time for its successor, from which a cache of DNS can hide it for 30 s.
             - name: DOTNET_SHUTDOWNTIMEOUTSECONDS
               value: "60"
+          # Without a request, a pod gets almost no CPU on a busy machine, and cannot renew its lease.
+          resources:
+            requests: { cpu: 100m }
           envFrom:
             - secretRef:
                 name: dns-name

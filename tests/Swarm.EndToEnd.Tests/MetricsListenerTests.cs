@@ -85,9 +85,11 @@ public sealed class MetricsListenerTests : IDisposable
         Assert.StartsWith("healthy: session with the manager at ", ready, StringComparison.Ordinal);
         Assert.Equal("ok\n", await http.GetStringAsync($"http://{address}/healthz", TestContext.Current.CancellationToken));
 
+        // A node does not call its own manager over gRPC.
+        (await Tool.RunAsync("swarmctl", null, "--socket", Path.Combine(_home, "swarm.sock"), "node", "ls")).Succeeded();
         string metrics = "";
         await Eventually.TrueAsync(
-            "the manager completes its first call",
+            "the manager counts the call",
             async () =>
                 (metrics = await http.GetStringAsync($"http://{address}/metrics", TestContext.Current.CancellationToken)).Contains(
                     "grpc_code=\"OK\"",
