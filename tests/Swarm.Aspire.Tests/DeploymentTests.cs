@@ -164,7 +164,10 @@ public sealed class DeploymentTests : IAsyncLifetime
     [Fact]
     public async Task Deploy_OldImagesCannotBeRemoved_Succeeds()
     {
-        var cleaning = new InterruptedImages(static r => !r.WithLayers && !r.Name.Contains(':', StringComparison.Ordinal));
+        var cleaning = new InterruptedImages(static r => !r.WithLayers && !r.Name.Contains(':', StringComparison.Ordinal))
+        {
+            Error = new(Grpc.Core.StatusCode.ResourceExhausted, "too many requests"),
+        };
 
         await _application.RunAsync("deploy", builder =>
         {

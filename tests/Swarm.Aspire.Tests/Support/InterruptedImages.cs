@@ -13,6 +13,9 @@ internal sealed class InterruptedImages(Func<ListImagesRequest, bool> selects, i
     /// <summary>Gets the number of interrupted calls.</summary>
     public int Calls { get; private set; }
 
+    /// <summary>Gets the error of these calls. The client retries the default one.</summary>
+    public Status Error { get; init; } = new(StatusCode.Unavailable, "the leader has changed");
+
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
         TRequest request,
         ClientInterceptorContext<TRequest, TResponse> context,
@@ -26,7 +29,7 @@ internal sealed class InterruptedImages(Func<ListImagesRequest, bool> selects, i
 
         Calls++;
         return new AsyncServerStreamingCall<TResponse>(
-            new InterruptedStream<TResponse>(),
+            new InterruptedStream<TResponse>(Error),
             Task.FromResult(new Metadata()),
             static () => Status.DefaultSuccess,
             static () => [],
@@ -34,11 +37,10 @@ internal sealed class InterruptedImages(Func<ListImagesRequest, bool> selects, i
         );
     }
 
-    private sealed class InterruptedStream<T> : IAsyncStreamReader<T>
+    private sealed class InterruptedStream<T>(Status error) : IAsyncStreamReader<T>
     {
         public T Current => throw new InvalidOperationException("The call has no response.");
 
-        public Task<bool> MoveNext(CancellationToken cancellationToken) =>
-            Task.FromException<bool>(new RpcException(new Status(StatusCode.Unavailable, "the leader has changed")));
+        public Task<bool> MoveNext(CancellationToken cancellationToken) => Task.FromException<bool>(new RpcException(error));
     }
 }

@@ -143,7 +143,10 @@ public sealed class PeerHostsTests : IDisposable
 
         async Task ContinuesAsync(SwarmNode[] nodes, string step)
         {
-            await WaitAsync("two managers are ready", () => nodes.All(static n => n.Status.IsReady) && AreVoters(nodes));
+            // Two managers survive no more failures than one. So one of them can give up its vote when it stops.
+            await WaitAsync("both nodes are ready, and their managers vote", () =>
+                nodes.All(static n => n.Status.IsReady) && AreVoters([.. nodes.Where(static n => n.Role == NodeRole.Manager)])
+            );
             await nodes[0].Client.Nodes.UpdateAsync(nodes[1].NodeId, spec => (spec.Annotations ??= new()).Labels["step"] = step, cancel);
             Assert.Equal(
                 nodes.Select(static n => n.NodeId).Order(StringComparer.Ordinal),
