@@ -27,7 +27,7 @@ env:
 jobs:
   run:
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    timeout-minutes: 360
     container:
       image: debian:12
       # The tests create namespaces, and start Docker Engines. These cannot store their images on the overlay file system of a container.
