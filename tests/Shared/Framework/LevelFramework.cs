@@ -69,7 +69,9 @@ public sealed class LevelFramework : XunitTestFramework
                 // A hanging test must fail with its name. The other levels, and many chosen seeds, need as long as they need.
                 if (!IsLevelNamed && !TestSeeds.AreChosen)
                 {
-                    Set(test, nameof(test.Timeout), (int)(2 * TestLimits.Hang.TotalMilliseconds));
+                    // With random seeds, a simulation often does 20 times as much work.
+                    TimeSpan limit = 2 * (TestSeeds.AreRandom ? TestLimits.LongRun : TestLimits.Hang);
+                    Set(test, nameof(test.Timeout), (int)limit.TotalMilliseconds);
                 }
 
                 return discoveryCallback(test);
