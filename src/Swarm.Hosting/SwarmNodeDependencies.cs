@@ -70,7 +70,11 @@ public sealed class SwarmNodeDependencies
     internal PeerList? Peers { get; set; }
 
     /// <summary>Gets the names and addresses that the machine knows. Default: those of the operating system.</summary>
-    internal MachineNetwork Network { get; init; } = new();
+    internal MachineNetwork Network
+    {
+        get => field ??= MachineNetwork.For(Transport);
+        init;
+    }
 
     /// <summary>Gets the factory for the meter of the node's metrics. Default: the node creates its own meter.</summary>
     public IMeterFactory? Meters { get; init; }

@@ -124,11 +124,12 @@ public static class SwarmServiceCollectionExtensions
         }
 
         IIdGenerator ids = services.GetRequiredService<IIdGenerator>();
+        INodeTransport transport = services.GetRequiredService<INodeTransport>();
         var dependencies = new SwarmNodeDependencies
         {
             Identity = identity,
             Tasks = services.GetRequiredService<ITaskStateStore>(),
-            Transport = services.GetRequiredService<INodeTransport>(),
+            Transport = transport,
             Issuer = services.GetRequiredService<CertificateIssuer>(),
             Mailboxes = services.GetRequiredService<IMailboxFactory>(),
             Ids = ids,
@@ -144,7 +145,7 @@ public static class SwarmServiceCollectionExtensions
             Discovery = services.GetService<IManagerDiscovery>(),
 
             Meters = services.GetService<IMeterFactory>(),
-            Network = services.GetService<MachineNetwork>() ?? new MachineNetwork(),
+            Network = services.GetService<MachineNetwork>() ?? MachineNetwork.For(transport),
             Agent = CreateAgentOptions(services, options),
         };
 

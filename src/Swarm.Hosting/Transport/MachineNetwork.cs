@@ -2,6 +2,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 
@@ -31,6 +32,13 @@ internal sealed class MachineNetwork
     /// this, or null if the operating system does not report changes.
     /// </summary>
     public Func<Action, Action?> WatchAddresses { get; init; } = WatchNetworkChanges;
+
+    /// <summary>
+    /// Gets the network of a node with this transport. A node in memory has no address of this machine. It must not get its events either,
+    /// because a call from another thread ends a simulation.
+    /// </summary>
+    public static MachineNetwork For(INodeTransport transport) =>
+        transport is InMemoryNodeTransport ? new() { WatchAddresses = static _ => static () => { } } : new();
 
     private static Action? WatchNetworkChanges(Action changed)
     {

@@ -43,6 +43,23 @@ public sealed class ScenarioTests
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
+    [Needs(TestMachine.Root, "ip")]
+    public void AddressesOfTheMachineChange_SimulationDoesNotNoticeIt()
+    {
+        const string Script = """
+            "$0" 7 1 &
+            while kill -0 $! 2>/dev/null; do ip address add 192.0.2.1/32 dev lo && ip address del 192.0.2.1/32 dev lo || exit 1; done
+            wait $!
+            """;
+
+        using Process process = Process.Start("unshare", ["--net", "bash", "-c", Script, TestMachine.BuiltProgram("Simulate")]);
+        process.WaitForExit();
+
+        Assert.Equal(0, process.ExitCode);
+    }
+
+    [Fact]
     public void OtherSeed_OtherTrace() =>
         Assert.NotEqual(
             new ClusterScenario(new ClusterScenarioOptions { Seed = 1, Tasks = 30 }).Run().TraceHash,
