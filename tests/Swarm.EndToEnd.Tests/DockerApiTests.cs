@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 
 #pragma warning disable CA5359 // These tests check only the certificates of clients.
@@ -200,7 +201,7 @@ public sealed class DockerApiTests : IDisposable
                     state = await DockerSocket.ReadStateAsync(http);
                     return true;
                 }
-                catch (HttpRequestException)
+                catch (Exception e) when (e is HttpRequestException or SocketException)
                 {
                     return false; // The program is still starting.
                 }

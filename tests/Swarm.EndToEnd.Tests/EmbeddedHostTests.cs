@@ -109,7 +109,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
             using HttpResponseMessage answer = await _http.GetAsync(new Uri(url));
             return await answer.Content.ReadAsStringAsync();
         }
-        catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
+        catch (Exception e) when (e is HttpRequestException or SocketException or TaskCanceledException)
         {
             // The program does not listen yet, or the machine is busy.
             return e.Message;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
+using System.Net.Sockets;
 
 namespace Swarm.EndToEnd.Tests;
 
@@ -81,7 +82,7 @@ internal sealed class GatewayLoad(Uri address) : IAsyncDisposable
             Volatile.Read(ref _tasks)[task[TaskLine.Length..]] = true;
             return null;
         }
-        catch (HttpRequestException e)
+        catch (Exception e) when (e is HttpRequestException or SocketException)
         {
             return e.ToString();
         }

@@ -229,7 +229,7 @@ public sealed class HttpsTests
             using HttpResponseMessage response = await client.GetAsync($"https://{host}/");
             return response.IsSuccessStatusCode ? thumbprint : null;
         }
-        catch (HttpRequestException)
+        catch (Exception e) when (e is HttpRequestException or SocketException)
         {
             return null;
         }

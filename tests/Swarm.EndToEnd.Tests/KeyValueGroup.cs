@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 
 namespace Swarm.EndToEnd.Tests;
@@ -96,7 +97,7 @@ internal sealed class KeyValueGroup : IAsyncDisposable
             (HttpStatusCode status, _) = await SendAsync(HttpMethod.Put, id, $"kv/{key}", value, cancellationToken);
             return status is HttpStatusCode.OK or HttpStatusCode.Created;
         }
-        catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
+        catch (Exception e) when (e is HttpRequestException or SocketException or TaskCanceledException)
         {
             return false;
         }
@@ -123,7 +124,7 @@ internal sealed class KeyValueGroup : IAsyncDisposable
                     answer = await SendAsync(method, id, path, body);
                     return answer.Status != HttpStatusCode.ServiceUnavailable;
                 }
-                catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
+                catch (Exception e) when (e is HttpRequestException or SocketException or TaskCanceledException)
                 {
                     return false;
                 }
@@ -155,7 +156,7 @@ internal sealed class KeyValueGroup : IAsyncDisposable
             string status = (await SendAsync(HttpMethod.Get, id, "status")).Body;
             return status.Split('\n').FirstOrDefault(l => l.StartsWith(name + " ", StringComparison.Ordinal))?[(name.Length + 1)..] ?? "";
         }
-        catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
+        catch (Exception e) when (e is HttpRequestException or SocketException or TaskCanceledException)
         {
             return "";
         }

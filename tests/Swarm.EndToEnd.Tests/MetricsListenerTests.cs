@@ -35,7 +35,7 @@ public sealed class MetricsListenerTests : IDisposable
                 {
                     metrics = await http.GetStringAsync($"http://{address}/metrics", TestContext.Current.CancellationToken);
                 }
-                catch (HttpRequestException)
+                catch (Exception e) when (e is HttpRequestException or SocketException)
                 {
                     return false; // The program is still starting.
                 }
@@ -75,7 +75,7 @@ public sealed class MetricsListenerTests : IDisposable
                     // On a slow machine, the node is degraded until its networks have started. This response has the status 200, too.
                     return response.IsSuccessStatusCode && ready.StartsWith("healthy", StringComparison.Ordinal);
                 }
-                catch (HttpRequestException)
+                catch (Exception e) when (e is HttpRequestException or SocketException)
                 {
                     return false; // The program is still starting.
                 }

@@ -101,7 +101,7 @@ public sealed class NetworkErrorTests(NetworkCluster cluster)
             {
                 return (await cluster.GetPageAsync(3, 30091)).Contains("service page", StringComparison.Ordinal);
             }
-            catch (HttpRequestException)
+            catch (Exception e) when (e is HttpRequestException or SocketException)
             {
                 return false;
             }

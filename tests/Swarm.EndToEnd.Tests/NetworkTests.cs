@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Swarm.Core;
 using Node = Swarm.Api.Objects.Node;
@@ -228,7 +229,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
             {
                 return (page = await cluster.GetPageAsync(host, port)).Contains(text, StringComparison.Ordinal);
             }
-            catch (HttpRequestException)
+            catch (Exception e) when (e is HttpRequestException or SocketException)
             {
                 return false;
             }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Http.Json;
+using System.Net.Sockets;
 
 namespace Swarm.EndToEnd.Tests;
 
@@ -86,7 +87,7 @@ public sealed class RolloutTests : IAsyncDisposable
         {
             return await _http.GetStringAsync(new Uri($"{_urls[host]}/health/ready")) == "ready\n";
         }
-        catch (HttpRequestException)
+        catch (Exception e) when (e is HttpRequestException or SocketException)
         {
             return false;
         }

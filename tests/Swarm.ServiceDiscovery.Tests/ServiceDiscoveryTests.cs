@@ -93,11 +93,12 @@ public sealed class ServiceDiscoveryTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("http://web/order")]
-    [InlineData("http://_admin.web/order")]
-    public async Task Send_TasksRefuseTheConnection_GoesToTheNextTask(string uri)
+    [InlineData("http://web/order", "refuses")]
+    [InlineData("http://_admin.web/order", "refuses")]
+    [InlineData("http://web/order", "resets-at-once")]
+    public async Task Send_TasksRefuseTheConnection_GoesToTheNextTask(string uri, string failing)
     {
-        _cluster.Set(new SwarmEndpoint("t1", "refuses", 1), new SwarmEndpoint("t2", "refuses", 2), new SwarmEndpoint("t3", "responds", 3));
+        _cluster.Set(new SwarmEndpoint("t1", failing, 1), new SwarmEndpoint("t2", failing, 2), new SwarmEndpoint("t3", "responds", 3));
 
         for (int call = 0; call < 3; call++)
         {
@@ -155,6 +156,7 @@ public sealed class ServiceDiscoveryTests : IAsyncDisposable
             return host switch
             {
                 "responds" => Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK)),
+                "resets-at-once" => throw new SocketException((int)SocketError.NotConnected),
                 "resets" => throw new HttpRequestException(
                     HttpRequestError.Unknown,
                     host,

@@ -2,6 +2,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Threading.Channels;
 using Scenarios;
@@ -171,7 +172,7 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
                 using HttpResponseMessage? response = own is null ? null : await Http.GetAsync(new Uri(server, "greeter"), end);
                 Report(host, response is null ? "starts" : $"call {response.StatusCode} {own}");
             }
-            catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
+            catch (Exception e) when (e is HttpRequestException or SocketException or OperationCanceledException)
             {
                 Report(host, "starts");
             }

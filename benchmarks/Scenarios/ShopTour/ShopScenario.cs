@@ -2,6 +2,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net.Http.Json;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using Scenarios;
 
@@ -148,7 +149,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
                 response.EnsureSuccessStatusCode();
                 accepted++;
             }
-            catch (HttpRequestException)
+            catch (Exception e) when (e is HttpRequestException or SocketException)
             {
                 // The customer repeats the order on the next host.
             }
@@ -216,7 +217,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
                     return;
                 }
             }
-            catch (HttpRequestException)
+            catch (Exception e) when (e is HttpRequestException or SocketException)
             {
                 // A host is starting, or the managers elect a leader.
             }

@@ -3,6 +3,7 @@ using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using System.Text.Json;
 using Swarm.Api;
 using Swarm.Client.Images;
@@ -169,7 +170,7 @@ public sealed class ImageResolver : IDisposable
                 readsConfig ? await ReadConfigAsync(name, manifest.RootElement, credentials, end.Token) : []
             );
         }
-        catch (Exception e) when (e is HttpRequestException or JsonException or InvalidOperationException)
+        catch (Exception e) when (e is HttpRequestException or SocketException or JsonException or InvalidOperationException)
         {
             throw new SwarmException(SwarmErrorCode.Unavailable, $"the registry {name.Registry} did not respond: {e.Message}", e);
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
 using Yarp.ReverseProxy.Forwarder;
 using Yarp.ReverseProxy.Health;
@@ -32,7 +33,10 @@ internal sealed class ConnectionFailurePolicy(IDestinationHealthUpdater health) 
     public static bool IsConnectionFailure(IForwarderErrorFeature failure) =>
         failure.Error switch
         {
-            ForwarderError.Request => failure.Exception is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError },
+            // HttpClient does not wrap the error of a new connection that is reset at once.
+            ForwarderError.Request => failure.Exception
+                is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
+                    or SocketException { SocketErrorCode: SocketError.NotConnected },
             ForwarderError.RequestTimedOut => failure.Exception is OperationCanceledException { InnerException: TimeoutException },
             _ => false,
         };

@@ -57,7 +57,7 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
                 ? throw new SwarmException(SwarmErrorCode.Unavailable, error)
                 : response.Value ?? [];
         }
-        catch (Exception e) when (e is HttpRequestException or JsonException)
+        catch (Exception e) when (e is HttpRequestException or SocketException or JsonException)
         {
             throw new SwarmException(SwarmErrorCode.Unavailable, $"the call to plugin {name} failed: {e.Message}", e);
         }

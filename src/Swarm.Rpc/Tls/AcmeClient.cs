@@ -3,6 +3,7 @@ using System.Buffers.Text;
 using System.ComponentModel;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -379,6 +380,11 @@ public sealed class AcmeClient : IDisposable
         catch (OperationCanceledException) when (!_cancellation.IsCancellationRequested)
         {
             throw new HttpRequestException($"no response in {ResponseTimeout.TotalSeconds:0} seconds");
+        }
+        catch (SocketException e)
+        {
+            // HttpClient does not wrap the error of a new connection that is reset at once.
+            throw new HttpRequestException(HttpRequestError.ConnectionError, e.Message, e);
         }
     }
 

@@ -3,6 +3,7 @@ using System.Buffers;
 using System.ComponentModel;
 using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
@@ -192,7 +193,7 @@ public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvi
             using HttpResponseMessage response = await http.SendAsync(request, cancellationToken);
             return (response.StatusCode, await response.Content.ReadAsByteArrayAsync(cancellationToken));
         }
-        catch (HttpRequestException e)
+        catch (Exception e) when (e is HttpRequestException or SocketException)
         {
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,

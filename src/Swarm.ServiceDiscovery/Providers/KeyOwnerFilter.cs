@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Http;
 using Swarm.Core;
@@ -33,12 +34,13 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
                 ? SendUntilHandledAsync(request, address, owners, cancellationToken)
                 : base.SendAsync(request, cancellationToken);
 
-        // The last kind is the ConnectTimeout of SocketsHttpHandler.
+        // The last two kinds come from SocketsHttpHandler: a new connection that is reset at once, and its ConnectTimeout.
         private static bool IsUnhandled(Exception error) =>
             error
                 is SwarmException
                     or HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
                     or HttpRequestException { StatusCode: HttpStatusCode.MisdirectedRequest }
+                    or SocketException { SocketErrorCode: SocketError.NotConnected }
                     or OperationCanceledException { InnerException: TimeoutException };
 
         private static bool IsBrokenConnection(Exception error) => error is HttpRequestException { InnerException: IOException };

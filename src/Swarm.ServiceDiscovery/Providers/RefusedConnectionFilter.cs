@@ -34,7 +34,7 @@ internal sealed class RefusedConnectionFilter(IServiceProvider services) : IHttp
             {
                 return await base.SendAsync(request, cancellationToken);
             }
-            catch (HttpRequestException) when (!ReferenceEquals(request.RequestUri, target))
+            catch (Exception) when (!ReferenceEquals(request.RequestUri, target))
             {
                 request.Options.Set(Redirected, true);
                 throw;
@@ -52,8 +52,7 @@ internal sealed class RefusedConnectionFilter(IServiceProvider services) : IHttp
                 {
                     return await base.SendAsync(request, cancellationToken);
                 }
-                catch (HttpRequestException e)
-                    when (IsRefusal(e) && attempt < MaxAttempts && !request.Options.TryGetValue(Redirected, out _))
+                catch (Exception e) when (IsRefusal(e) && attempt < MaxAttempts && !request.Options.TryGetValue(Redirected, out _))
                 {
                     // A task that has redirected the request has also handled it.
                     if (!await HasSeveralEndpointsAsync(request.RequestUri?.Host ?? "", cancellationToken))
@@ -64,12 +63,15 @@ internal sealed class RefusedConnectionFilter(IServiceProvider services) : IHttp
             }
         }
 
-        private static bool IsRefusal(HttpRequestException e) =>
-            e
-                is {
-                    HttpRequestError: HttpRequestError.ConnectionError,
-                    InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused }
-                };
+        // SocketsHttpHandler does not wrap the error of a new connection that is reset at once.
+        private static bool IsRefusal(Exception error) =>
+            error switch
+            {
+                HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError, InnerException: SocketException cause } =>
+                    cause.SocketErrorCode == SocketError.ConnectionRefused,
+                SocketException reset => reset.SocketErrorCode == SocketError.NotConnected,
+                _ => false,
+            };
 
         // The host is NAME or _PORT.NAME.
         private async Task<bool> HasSeveralEndpointsAsync(string host, CancellationToken cancellationToken)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
@@ -89,6 +90,20 @@ public sealed class ImageResolverTests
         );
 
         Assert.EndsWith(Digest, resolved.Reference, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Resolve_NewConnectionIsResetAtOnce_SaysThatTheRegistryDidNotRespond()
+    {
+        using var resolver = new ImageResolver(
+            handler: new Registry(this, static _ => throw new SocketException((int)SocketError.NotConnected))
+        );
+
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            resolver.ResolveAsync("registry.example.com/app", cancellationToken: TestContext.Current.CancellationToken)
+        );
+
+        Assert.Equal(SwarmErrorCode.Unavailable, error.Code);
     }
 
     [Fact]

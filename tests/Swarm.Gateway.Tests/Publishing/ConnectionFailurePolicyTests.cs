@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
 using Swarm.Gateway.Publishing;
 using Yarp.ReverseProxy.Forwarder;
@@ -13,6 +14,7 @@ public sealed class ConnectionFailurePolicyTests
         new()
         {
             { ForwarderError.Request, new HttpRequestException(HttpRequestError.ConnectionError), true },
+            { ForwarderError.Request, new SocketException((int)SocketError.NotConnected), true },
             { ForwarderError.Request, new HttpRequestException(HttpRequestError.ResponseEnded), false },
             { ForwarderError.RequestTimedOut, new TaskCanceledException("no connection", new TimeoutException()), true },
             { ForwarderError.RequestTimedOut, new TaskCanceledException("no response"), false },

@@ -2,6 +2,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net.Http.Json;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using ShopTour;
 
@@ -245,7 +246,7 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
             using HttpResponseMessage response = await Lab.Http.GetAsync(new Uri(_service, path));
             return await response.Content.ReadAsStringAsync();
         }
-        catch (HttpRequestException)
+        catch (Exception e) when (e is HttpRequestException or SocketException)
         {
             return "";
         }
@@ -283,7 +284,7 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
             response.EnsureSuccessStatusCode();
             return true;
         }
-        catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
+        catch (Exception e) when (e is HttpRequestException or SocketException or TaskCanceledException)
         {
             FailedRequests.Enqueue(
                 $"{DateTime.UtcNow:HH:mm:ss.fff} {method} {path} of {sent:HH:mm:ss.fff} failed: {e.Message} {e.InnerException?.Message}"

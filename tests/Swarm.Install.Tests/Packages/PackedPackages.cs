@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.IO.Compression;
+using System.Net.Sockets;
 using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Packages.Tests;
@@ -66,7 +67,7 @@ public sealed class PackedPackages : ICollectionFixture<PackedPackages>, IAsyncL
         {
             return await http.GetStringAsync(new Uri(url));
         }
-        catch (HttpRequestException e)
+        catch (Exception e) when (e is HttpRequestException or SocketException)
         {
             return e.Message;
         }

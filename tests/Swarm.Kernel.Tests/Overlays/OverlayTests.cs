@@ -352,7 +352,7 @@ public sealed class OverlayTests : IAsyncDisposable
                     );
                     answers[answer] = answers.GetValueOrDefault(answer) + 1;
                 }
-                catch (HttpRequestException)
+                catch (Exception e) when (e is HttpRequestException or SocketException)
                 {
                     // One of the tasks does not listen yet.
                     answers.Clear();
