@@ -22,8 +22,9 @@ pack_baseline() {
     rm -rf artifacts/baseline
     mkdir -p "$folder"
     git archive "$commit" | tar -x -C "$folder" || return 1
+    # The old commit cannot be corrected if a newer SDK or another prefix causes a warning.
     MinVerVersionOverride=0.0.0 dotnet pack "$folder/Swarm.sln" -c Release -o "$folder" -v:q -nologo -clp:ErrorsOnly --disable-build-servers \
-      -p:RunAnalyzers=false "-p:SwarmPackagePrefix=$prefix" >&2 || return 1
+      -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false "-p:SwarmPackagePrefix=$prefix" >&2 || return 1
     touch "$folder/complete"
   fi
   echo "$folder"

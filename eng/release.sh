@@ -109,22 +109,25 @@ make_packages() { eng/pack.sh --check-api "$out"; }
 
 # list_components PROJECT NAME [OPTION...]: reads the packages of the last restore.
 list_components() {
-  dotnet CycloneDX "$1" --output "$out/sbom" --filename "$2.cdx.json" --output-format Json --set-name "$2" --set-version "$version" \
+  local file=${2/#Swarm./$prefix.}.cdx.json
+  dotnet CycloneDX "$1" --output "$out/sbom" --filename "$file" --output-format Json --set-name "$2" --set-version "$version" \
     --base-intermediate-output-path "$PWD/artifacts" --disable-package-restore --include-project-references --recursive "${@:3}" \
     >artifacts/sbom.log 2>&1 || { tail -n 5 artifacts/sbom.log >&2; return 1; }
   # A restore does not know the version of our own projects.
-  sed -i -zE "s/(\"Swarm\.[A-Za-z.]+(@|\",\s+\"version\": \"))1\.0\.0\"/\1$version\"/g" "$out/sbom/$2.cdx.json"
+  sed -i -zE "s/(\"Swarm\.[A-Za-z.]+(@|\",\s+\"version\": \"))1\.0\.0\"/\1$version\"/g; s/\"Swarm\./\"$prefix./g" "$out/sbom/$file"
 }
 
 make_sbom() {
-  local name
+  # The tool would list each of our packages twice if its id were not the name of its project. So the prefix is added afterwards.
+  local name prefix plain=-p:SwarmPackagePrefix=Swarm
+  prefix=$(dotnet msbuild src/Swarm.Api -getProperty:SwarmPackagePrefix) || return 1
   rm -rf "$out/sbom"
   dotnet tool restore >/dev/null || return 1
   # A native program contains the .NET runtime with the version of the component Microsoft.DotNet.ILCompiler. Its list also has the build tools.
   for name in swarmd swarmctl swarm-rafttool; do
-    dotnet restore "samples/$name" -v:q -p:SwarmAot=true && list_components "samples/$name/$name.csproj" "$name" || return 1
+    dotnet restore "samples/$name" -v:q -p:SwarmAot=true $plain && list_components "samples/$name/$name.csproj" "$name" || return 1
   done
-  dotnet restore Swarm.sln -v:q || return 1
+  dotnet restore Swarm.sln -v:q $plain || return 1
   for name in src/*/README.md; do
     name=$(basename "$(dirname "$name")")
     [[ $name != *.Generators ]] || continue

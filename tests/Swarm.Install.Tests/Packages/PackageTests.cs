@@ -35,6 +35,24 @@ public sealed partial class PackageTests(PackedPackages packages)
     }
 
     [Fact]
+    public async Task Pack_WithAnotherPrefix_NamesThePackagesAndTheirBuildFiles()
+    {
+        string folder = Path.Combine(packages.Home, "prefix");
+        string solution = Path.Combine(Tool.Root, "Swarm.sln");
+        string[] pack = ["pack", solution, "-c", "Release", "--no-build", "-o", folder, "-p:SwarmPackagePrefix=Acme.Cluster"];
+
+        (await Tool.RunLongProgramAsync("dotnet", PackedPackages.Variables, pack)).Succeeded();
+
+        Assert.All(Directory.GetFiles(folder), static f =>
+            Assert.StartsWith("Acme.Cluster.", Path.GetFileName(f), StringComparison.Ordinal)
+        );
+
+        // NuGet imports only the file that has the id of the package.
+        string hosting = Path.Combine(folder, $"Acme.Cluster.Hosting.{PackedPackages.Version}.nupkg");
+        Assert.NotEmpty(PackedPackages.Read(hosting, "buildTransitive/Acme.Cluster.Hosting.targets"));
+    }
+
+    [Fact]
     [Level(TestLevel.Smoke)]
     public void Readme_LinksToTheCommitOfThePackage()
     {
