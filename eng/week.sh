@@ -42,7 +42,11 @@ if [ -z "${SWARM_OWN_NETWORK:-}" ]; then
   exec 9>artifacts/week.lock
   flock 9
   {
-    [ $compile = no ] || { ./run.sh --build && build_with_dotnet benchmarks/LoadClients; } || exit 1
+    if [ $compile = yes ]; then
+      ./run.sh --build && build_with_dotnet benchmarks/LoadClients || exit 1
+    else
+      ./run.sh --build --no-compile || exit 1 # creates the folder bin
+    fi
     [ "${steps[0]}" != upgrade ] || "$root/eng/previous-build.sh" >/dev/null || exit 1
     web_server "$root"
   } 9>&-
