@@ -42,7 +42,7 @@ internal sealed class WaitingClient : IDisposable
                 await _http.GetStringAsync(new Uri("version", UriKind.Relative));
                 return;
             }
-            catch (HttpRequestException) when (watch.Elapsed < limit)
+            catch (Exception e) when (e is HttpRequestException or SocketException && watch.Elapsed < limit)
             {
                 await Task.Delay(Interval);
             }

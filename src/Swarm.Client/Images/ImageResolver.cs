@@ -225,7 +225,7 @@ public sealed class ImageResolver : IDisposable
         {
             response = await SendAsync(address!, null, cancellationToken);
         }
-        catch (HttpRequestException) when (address!.IsLoopback)
+        catch (Exception e) when (e is HttpRequestException or SocketException && address!.IsLoopback)
         {
             // As in Docker, a registry on this machine does not need TLS.
             address = new Uri("http://" + path);

@@ -106,13 +106,14 @@ public sealed class ImageResolverTests
         Assert.Equal(SwarmErrorCode.Unavailable, error.Code);
     }
 
-    [Fact]
-    public async Task Resolve_RegistryOnThisMachineWithoutTls_IsUsed()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Resolve_RegistryOnThisMachineWithoutTls_IsUsed(bool resetsAtOnce)
     {
+        Exception error = resetsAtOnce ? new SocketException((int)SocketError.NotConnected) : new HttpRequestException("no TLS");
         using var resolver = new ImageResolver(
-            handler: new Registry(this, static request =>
-                request.RequestUri!.Scheme == "http" ? Manifest() : throw new HttpRequestException("no TLS")
-            )
+            handler: new Registry(this, request => request.RequestUri!.Scheme == "http" ? Manifest() : throw error)
         );
 
         await resolver.ResolveAsync("localhost:5000/app", cancellationToken: TestContext.Current.CancellationToken);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -69,6 +70,25 @@ public sealed class KeyOwnerHttpTests : IDisposable
         Assert.Equal(1, _calls);
 
         await http.GetStringAsync(keys.GetUri("acme", "/breaks"));
+        await app.StopAsync();
+    }
+
+    [Fact]
+    public async Task NewConnectionIsResetAtOnce_APostIsRepeatedToo()
+    {
+        await using WebApplication app = await StartAsync("first", join: null);
+        IKeySet<Idle> keys = app.Services.GetRequiredService<IKeySet<Idle>>();
+        await keys.AddAsync("acme");
+        using var owner = new ResetsFirstConnection();
+        await using ServiceProvider services = new ServiceCollection()
+            .ConfigureHttpClientDefaults(http => http.ConfigurePrimaryHttpMessageHandler(() => owner))
+            .AddSwarmEndpoints()
+            .AddSingleton(app.Services.GetRequiredService<IKeyOwnerResolver>())
+            .BuildServiceProvider();
+
+        using HttpResponseMessage response = await services.GetRequiredService<HttpClient>().PostAsync(keys.GetUri("acme"), null);
+
+        Assert.Equal((HttpStatusCode.OK, 2), (response.StatusCode, owner.Connections));
         await app.StopAsync();
     }
 
@@ -176,6 +196,16 @@ public sealed class KeyOwnerHttpTests : IDisposable
             Assert.Equal(request.Content is null && request.RequestUri!.AbsolutePath == "/owner", request.RequestUri!.IsLoopback);
             return base.SendAsync(request, cancellationToken);
         }
+    }
+
+    private sealed class ResetsFirstConnection : HttpMessageHandler
+    {
+        public int Connections { get; private set; }
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            ++Connections == 1
+                ? throw new SocketException((int)SocketError.NotConnected)
+                : Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK));
     }
 
     private sealed class WithoutFailoverTime(IKeyOwnerResolver real) : IKeyOwnerResolver
