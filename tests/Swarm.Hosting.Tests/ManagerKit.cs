@@ -71,6 +71,10 @@ internal sealed class ManagerKit : IAsyncDisposable
         };
         configure?.Invoke(options);
         var mailboxes = new ShiftedMailboxes(_mailboxes, () => place.ClockShift);
+        var wire = new InMemoryNodeTransport(
+            _network.AddHost(place.Name, mailboxes.Create($"{place.Name}/network")),
+            mailboxes.Create($"{place.Name}/services")
+        );
         var node = new SwarmNode(
             options,
             new SwarmNodeDependencies
@@ -80,12 +84,8 @@ internal sealed class ManagerKit : IAsyncDisposable
                 Executors = [new InProcessExecutor(mailboxes), .. MoreExecutors],
                 Identity = place.Identity,
                 Tasks = new InMemoryTaskStateStore(),
-                Transport = place.Transport(
-                    new InMemoryNodeTransport(
-                        _network.AddHost(place.Name, mailboxes.Create($"{place.Name}/network")),
-                        mailboxes.Create($"{place.Name}/services")
-                    )
-                ),
+                Transport = place.Transport(wire),
+                Network = MachineNetwork.For(wire),
                 Issuer = TestIssuer.Instance,
                 Mailboxes = mailboxes,
                 ManagerState = place.State,

@@ -68,7 +68,12 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
                 Mailboxes = _mailboxes,
                 Loggers = _loggers,
                 Discovery = discovery,
-                Network = new MachineNetwork { Resolve = resolve ?? Dns.GetHostAddressesAsync, WatchAddresses = static _ => null },
+                Network = new MachineNetwork
+                {
+                    Resolve = resolve ?? Dns.GetHostAddressesAsync,
+                    HasAddress = static _ => true,
+                    WatchAddresses = static _ => null,
+                },
                 ManagerState = new ManagerStateDirectory("/state", _disks.GetOrAdd(identity, static _ => new SimulatedDisk(1))),
             }
         );

@@ -34,11 +34,11 @@ internal sealed class MachineNetwork
     public Func<Action, Action?> WatchAddresses { get; init; } = WatchNetworkChanges;
 
     /// <summary>
-    /// Gets the network of a node with this transport. A node in memory has no address of this machine. It must not get its events either,
-    /// because a call from another thread ends a simulation.
+    /// Gets the network of a node with this transport. A node in memory keeps its address. It must not ask this machine, because a seed would
+    /// give other events on another machine. It must not get its events either, because a call from another thread ends a simulation.
     /// </summary>
     public static MachineNetwork For(INodeTransport transport) =>
-        transport is InMemoryNodeTransport ? new() { WatchAddresses = static _ => static () => { } } : new();
+        transport is InMemoryNodeTransport ? new() { HasAddress = static _ => true, WatchAddresses = static _ => static () => { } } : new();
 
     private static Action? WatchNetworkChanges(Action changed)
     {

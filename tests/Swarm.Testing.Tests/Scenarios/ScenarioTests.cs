@@ -53,10 +53,24 @@ public sealed class ScenarioTests
             wait $!
             """;
 
-        using Process process = Process.Start("unshare", ["--net", "bash", "-c", Script, TestMachine.BuiltProgram("Simulate")]);
-        process.WaitForExit();
+        Assert.Equal(0, RunInNetworkNamespace(Script));
+    }
 
-        Assert.Equal(0, process.ExitCode);
+    [Fact]
+    [Level(TestLevel.Long)]
+    [Needs(TestMachine.Root, "ip")]
+    public void MachineHasTheAddressOfTheSimulatedManager_SameTrace()
+    {
+        const string Script = """
+            set -e
+            ip link set lo up
+            without=$("$0" 7 1)
+            ip address add 10.0.0.1/32 dev lo
+            with=$("$0" 7 1)
+            diff <(echo "$without") <(echo "$with")
+            """;
+
+        Assert.Equal(0, RunInNetworkNamespace(Script));
     }
 
     [Fact]
@@ -88,6 +102,14 @@ public sealed class ScenarioTests
                 Assert.True(statistics.Names.Contains(fault), $"{fault}: no seed has it\n{statistics}");
             }
         }
+    }
+
+    // In the script, $0 is the simulator.
+    private static int RunInNetworkNamespace(string script)
+    {
+        using Process process = Process.Start("unshare", ["--net", "bash", "-c", script, TestMachine.BuiltProgram("Simulate")]);
+        process.WaitForExit();
+        return process.ExitCode;
     }
 
     private static string RunProcess(ulong seed)
