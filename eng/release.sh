@@ -107,10 +107,11 @@ make_image() {
 
 make_packages() { eng/pack.sh --check-api "$out"; }
 
-# list_components PROJECT NAME [OPTION...]: reads the packages of the last restore.
+# list_components PREFIX FOLDER [OPTION...]: reads the packages of the last restore of the project in this folder.
 list_components() {
-  local file=${2/#Swarm./$prefix.}.cdx.json
-  dotnet CycloneDX "$1" --output "$out/sbom" --filename "$file" --output-format Json --set-name "$2" --set-version "$version" \
+  local prefix=$1 name=${2##*/}
+  local file=${name/#Swarm./$prefix.}.cdx.json
+  dotnet CycloneDX "$2/$name.csproj" --output "$out/sbom" --filename "$file" --output-format Json --set-name "$name" --set-version "$version" \
     --base-intermediate-output-path "$PWD/artifacts" --disable-package-restore --include-project-references --recursive "${@:3}" \
     >artifacts/sbom.log 2>&1 || { tail -n 5 artifacts/sbom.log >&2; return 1; }
   # A restore does not know the version of our own projects.
@@ -125,13 +126,13 @@ make_sbom() {
   dotnet tool restore >/dev/null || return 1
   # A native program contains the .NET runtime with the version of the component Microsoft.DotNet.ILCompiler. Its list also has the build tools.
   for name in swarmd swarmctl swarm-rafttool; do
-    dotnet restore "samples/$name" -v:q -p:SwarmAot=true $plain && list_components "samples/$name/$name.csproj" "$name" || return 1
+    dotnet restore "samples/$name" -v:q -p:SwarmAot=true $plain && list_components "$prefix" "samples/$name" || return 1
   done
   dotnet restore Swarm.sln -v:q $plain || return 1
   for name in src/*/README.md; do
     name=$(basename "$(dirname "$name")")
     [[ $name != *.Generators ]] || continue
-    list_components "src/$name/$name.csproj" "$name" --exclude-dev || return 1
+    list_components "$prefix" "src/$name" --exclude-dev || return 1
   done
 }
 
