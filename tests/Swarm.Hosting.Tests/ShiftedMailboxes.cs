@@ -11,6 +11,8 @@ internal sealed class ShiftedMailboxes(IMailboxFactory mailboxes, Func<TimeSpan>
 {
     public TimeProvider Time { get; } = new ShiftedClock(mailboxes.Time, shift);
 
+    public int ProcessId => mailboxes.ProcessId;
+
     public Mailbox Create(string name) => new ShiftedMailbox(mailboxes.Create(name), Time);
 
     private sealed class ShiftedMailbox(Mailbox inner, TimeProvider time) : WrappingMailbox(inner)

@@ -7,6 +7,11 @@ public interface IMailboxFactory
     /// <summary>Gets the clock of all mailboxes from this factory.</summary>
     TimeProvider Time { get; }
 
+    /// <summary>Gets the id of the process in which the mailboxes run. By default, this process. 0 in a simulation.</summary>
+#pragma warning disable RS0030 // A simulation replaces this.
+    int ProcessId => Environment.ProcessId;
+#pragma warning restore RS0030
+
     /// <summary>Creates a mailbox.</summary>
     /// <param name="name">A name for logs and traces.</param>
     /// <returns>The new mailbox.</returns>

@@ -112,7 +112,7 @@ public sealed class InProcessExecutor : ExecutorBase
             {
                 TimeSpan grace = InProcessPayload.TryRead(task)?.StopGracePeriod.OrDefault(_options.StopGracePeriod)
                     ?? _options.StopGracePeriod;
-                run = new InProcessRun(_options, _mailboxes.Time, grace);
+                run = new InProcessRun(_options, _mailboxes, grace);
                 _runs.Add(task.Id, run);
             }
         }

@@ -14,6 +14,7 @@ internal sealed class InProcessRun : IDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly InProcessExecutorOptions _options;
     private readonly TimeProvider _time;
+    private readonly int _processId;
     private Mailbox? _mailbox;
     private bool _prepared;
     private bool _started;
@@ -25,12 +26,13 @@ internal sealed class InProcessRun : IDisposable
     private int _exitCode;
     private string? _exitMessage;
 
-    public InProcessRun(InProcessExecutorOptions options, TimeProvider time, TimeSpan grace)
+    public InProcessRun(InProcessExecutorOptions options, IMailboxFactory mailboxes, TimeSpan grace)
     {
         _options = options;
-        _time = time;
+        _time = mailboxes.Time;
+        _processId = mailboxes.ProcessId;
         GracePeriod = grace;
-        Log = new BoundedTaskLog(options.MaxLogLines, options.MaxLogLineBytes, time);
+        Log = new BoundedTaskLog(options.MaxLogLines, options.MaxLogLineBytes, _time);
     }
 
     public event EventHandler? StatusChanged;
@@ -243,7 +245,7 @@ internal sealed class InProcessRun : IDisposable
     {
         lock (_lock)
         {
-            return _started ? new ContainerStatus { Pid = Environment.ProcessId, ExitCode = _exitCode } : null;
+            return _started ? new ContainerStatus { Pid = _processId, ExitCode = _exitCode } : null;
         }
     }
 

@@ -37,6 +37,9 @@ public sealed class SimulatedHost : IMailboxFactory
     /// <summary>Gets or sets the difference between the system time of this host and <see cref="SimulationLoop.Now"/>. Timers do not change with it.</summary>
     public TimeSpan ClockOffset { get; set; }
 
+    // Tasks report this id. The real id would change the size of log entries, and so the events of a seed.
+    int IMailboxFactory.ProcessId => 0;
+
     internal int Id { get; }
 
     internal DateTimeOffset PausedUntil { get; private set; }

@@ -10,6 +10,8 @@ internal sealed class DriftingMailboxes(IMailboxFactory host, double speed) : IM
 {
     public TimeProvider Time { get; } = new DriftingTime(host.Time, speed);
 
+    public int ProcessId => host.ProcessId;
+
     public Mailbox Create(string name) => new DriftingMailbox(host.Create(name), Time);
 
     private sealed class DriftingMailbox(Mailbox inner, TimeProvider time) : Mailbox

@@ -204,6 +204,8 @@ internal sealed class FailoverWorld
 
         public TimeProvider Time => host.Time;
 
+        public int ProcessId => ((IMailboxFactory)host).ProcessId;
+
         public Mailbox Create(string name)
         {
             All.Add(host.Create(name));

@@ -56,6 +56,10 @@ public sealed class InProcessExecutorTests
     }
 
     [Fact]
+    public async Task ContainerStatus_WorkRuns_HasTheIdOfThisProcess() =>
+        Assert.Equal(Environment.ProcessId, (await ((IContainerStatusSource)Started("forever")).GetContainerStatusAsync())!.Pid);
+
+    [Fact]
     public void Wait_WorkThrows_IsExitCodeOneWithTheReason()
     {
         Exception? error = Error(Run(Started("throw").WaitAsync));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
 using System.Globalization;
+using Swarm.Api.Objects;
 
 namespace Swarm.Testing.Tests;
 
@@ -71,6 +72,17 @@ public sealed class ScenarioTests
             """;
 
         Assert.Equal(0, RunInNetworkNamespace(Script));
+    }
+
+    [Fact]
+    public void SimulatedTasks_DoNotReportTheIdOfThisProcess()
+    {
+        var cluster = new SimulatedCluster();
+        cluster.Start();
+        cluster.Call(() => cluster.Client.Services.CreateAsync(TestWorkload.Service("web", replicas: 1)));
+        cluster.Converge(TimeSpan.FromMinutes(1));
+
+        Assert.Equal(0, Assert.Single(cluster.State.All<ClusterTask>()).Status.Container.Pid);
     }
 
     [Fact]
