@@ -189,6 +189,18 @@ public sealed class SwarmAgent : IAsyncDisposable
         });
     }
 
+    /// <summary>
+    /// Reports that a manager can open a session now. An agent without a session ends its backoff, and tries this manager next.
+    /// </summary>
+    /// <param name="address">The address in the form host:port.</param>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void ReportReadyManager(string address)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(address);
+        _mailbox.Post(() => _session.ManagerReady(address));
+    }
+
     /// <summary>Gets the number of tasks on the node by state. The states are those that the agent has written to its store.</summary>
     /// <value>A new copy for each call, without states that have no tasks.</value>
     /// <remarks>Only for other Swarm packages.</remarks>

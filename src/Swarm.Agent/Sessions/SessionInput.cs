@@ -25,6 +25,9 @@ internal abstract record SessionInput
     /// <summary>There are more managers. If the agent waits before the next attempt, the attempt starts now.</summary>
     internal sealed record ManagersAdded : SessionInput;
 
+    /// <summary>This manager can open a session now. If the agent has none, it ends its backoff, and tries this manager next.</summary>
+    internal sealed record ManagerReady(string Address) : SessionInput;
+
     /// <summary>The node was described. The description is null if a part of the node has not described itself yet.</summary>
     internal sealed record Described(NodeDescription? Description) : SessionInput;
 

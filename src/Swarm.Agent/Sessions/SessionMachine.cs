@@ -28,6 +28,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     private int _epoch;
     private string _sessionId = "";
     private ManagerPeer? _manager;
+    private ManagerPeer? _readyManager;
     private TimeSpan _backoff;
     private TimeSpan _period;
     private DateTimeOffset? _openSince;
@@ -99,6 +100,9 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
                 _retryAt = null;
                 Describe(now);
                 break;
+            case SessionInput.ManagerReady ready when _phase is Phase.Waiting or Phase.Describing or Phase.Opening:
+                OnManagerReady(ready.Address, now);
+                break;
             case SessionInput.Described described:
                 OnDescribed(described.Description, now);
                 break;
@@ -153,6 +157,18 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         }
     }
 
+    // An attempt that has begun continues. If it reached the leader after the next one, it would replace the new session.
+    private void OnManagerReady(string address, DateTimeOffset now)
+    {
+        _readyManager = new ManagerPeer("", address);
+        _backoff = TimeSpan.Zero;
+        if (_phase == Phase.Waiting)
+        {
+            _retryAt = null;
+            Describe(now);
+        }
+    }
+
     private void Describe(DateTimeOffset now)
     {
         _phase = Phase.Describing;
@@ -165,7 +181,8 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         if (_phase == Phase.Describing)
         {
             _responseDeadline = null;
-            Open(description, PickOther(), now);
+            Open(description, _readyManager ?? PickOther(), now);
+            _readyManager = null;
         }
         else if (_phase == Phase.Open && _reopen)
         {
@@ -211,6 +228,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         if (first)
         {
             _phase = Phase.Open;
+            _readyManager = null;
             _openSince ??= now;
             _responseDeadline = null;
             _sessionId = message.SessionId;

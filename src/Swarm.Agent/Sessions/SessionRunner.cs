@@ -53,6 +53,8 @@ internal sealed partial class SessionRunner
 
     internal void ManagersAdded() => Step(new SessionInput.ManagersAdded());
 
+    internal void ManagerReady(string address) => Step(new SessionInput.ManagerReady(address));
+
     internal void Stop()
     {
         Step(new SessionInput.Stopped());

@@ -60,6 +60,7 @@ internal sealed class NodeLifeRunner : IDisposable
             _managers,
             telemetry,
             OnManagerAccepted,
+            OnLeaderFound,
             logFailed: error => Step(new NodeLifeInput.ManagerLogFailed(error)),
             removed: withNode => Step(new NodeLifeInput.MemberRemoved(withNode)),
             foundCopy: () => Step(new NodeLifeInput.CopyFound())
@@ -242,6 +243,9 @@ internal sealed class NodeLifeRunner : IDisposable
         _renewer?.OnManagerAccepted();
         Step(new NodeLifeInput.ManagerAccepted());
     }
+
+    // While there was no leader, the backoff of the agent has grown. And the other managers that it knows may be off, or have moved.
+    private void OnLeaderFound() => _agent.Agent?.ReportReadyManager(_address.Local);
 
     private void Execute(NodeLifeOutput output)
     {

@@ -20,6 +20,7 @@ namespace Swarm.Hosting;
 /// <param name="managers">The other managers.</param>
 /// <param name="telemetry">Measures the work of the manager part.</param>
 /// <param name="accepted">Called in the node's mailbox when the other managers have accepted this one.</param>
+/// <param name="foundLeader">Called in the node's mailbox when the running manager part has a leader, after a time without one.</param>
 /// <param name="logFailed">Called in the node's mailbox when the log of the running manager part has failed.</param>
 /// <param name="removed">Called in the node's mailbox when the other managers have removed this one. True if they also removed the node.</param>
 /// <param name="foundCopy">Called in the node's mailbox when this manager is already running on another machine.</param>
@@ -30,6 +31,7 @@ internal sealed class ManagerRunner(
     KnownManagers managers,
     NodeTelemetry telemetry,
     Action accepted,
+    Action foundLeader,
     Action<Exception> logFailed,
     Action<bool> removed,
     Action foundCopy
@@ -282,6 +284,7 @@ internal sealed class ManagerRunner(
         consensus.Members.Removed += (_, _) => Post(part, OnMemberRemoved);
         consensus.Members.Changed += (_, _) => Post(part, OnMembersChanged);
         consensus.Proposer.HasFailed += (_, _) => Post(part, OnLogFailed);
+        manager.ManagerStatuses.Changed += (_, _) => Post(part, OnStatusesChanged);
         return part;
     }
 
@@ -304,6 +307,16 @@ internal sealed class ManagerRunner(
         else
         {
             part.Announcer.Check();
+        }
+    }
+
+    private void OnStatusesChanged(StartedManager part)
+    {
+        bool hadLeader = part.HadLeader;
+        part.HadLeader = HasLeader;
+        if (part.HadLeader && !hadLeader)
+        {
+            foundLeader();
         }
     }
 
@@ -353,6 +366,9 @@ internal sealed class StartedManager(SwarmManager manager, ManagerConsensus cons
 
     /// <summary>Gets or sets the server for other nodes. Null before it is started.</summary>
     public IAsyncDisposable? Server { get; set; }
+
+    /// <summary>Gets or sets whether the manager part had a leader at the last change of the list of managers.</summary>
+    public bool HadLeader { get; set; }
 
     /// <summary>Gets the object that reports a new address of this manager.</summary>
     public AddressAnnouncer Announcer => announcer;

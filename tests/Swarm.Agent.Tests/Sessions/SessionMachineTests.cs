@@ -61,6 +61,49 @@ public sealed class SessionMachineTests
     }
 
     [Fact]
+    public void Step_ManagerReadyDuringTheWait_TriesThisManagerOnce()
+    {
+        Fail(Opening());
+
+        Assert.IsType<SessionOutput.ReadDescription>(Assert.Single(Step(new SessionInput.ManagerReady("own:1"))));
+
+        var open = Assert.IsType<SessionOutput.Open>(Assert.Single(Step(new SessionInput.Described(Description))));
+        Assert.Equal("own:1", open.Manager);
+        Fail(open.Epoch);
+        Assert.Equal("a:1", NextOpen().Manager);
+    }
+
+    [Fact]
+    public void Step_ManagerReadyDuringAnAttemptThatFails_TriesThisManagerAfterTheFirstBackoff()
+    {
+        int epoch = Opening();
+        for (int i = 0; i < 10; i++)
+        {
+            Fail(epoch);
+            epoch = Opening(started: true);
+        }
+
+        Assert.Empty(Step(new SessionInput.ManagerReady("own:1")));
+
+        Lost(epoch, out SessionOutput.Lost lost);
+        Assert.InRange(lost.Wait, TimeSpan.Zero, Samples.Options().InitialBackoff);
+        Assert.Equal("own:1", NextOpen().Manager);
+    }
+
+    [Fact]
+    public void Step_ManagerReadyBeforeAndDuringASession_DoesNotSelectTheManagerOfTheNextSession()
+    {
+        int epoch = Opening();
+        Step(new SessionInput.ManagerReady("own:1"));
+        Step(new SessionInput.MessageReceived(epoch, Message("s1")));
+
+        Assert.Empty(Step(new SessionInput.ManagerReady("own:1")));
+
+        Fail(epoch);
+        Assert.Equal("a:1", NextOpen().Manager);
+    }
+
+    [Fact]
     public void Step_HeartbeatAnswered_NextFollowsByThePeriodAnswered()
     {
         int epoch = Opened();

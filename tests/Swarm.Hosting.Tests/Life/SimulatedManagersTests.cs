@@ -108,4 +108,36 @@ public sealed class SimulatedManagersTests
         Assert.True(time < TimeSpan.FromSeconds(30), $"The manager knows the new address after {time}.");
         cluster.Settle(TimeSpan.Zero);
     }
+
+    /// <summary>While there is no leader, the backoff of each agent grows, and most addresses that it knows reject it.</summary>
+    [Theory]
+    [InlineData(1UL, false)]
+    [InlineData(2UL, false)]
+    [InlineData(3UL, false)]
+    [InlineData(1UL, true)]
+    [InlineData(2UL, true)]
+    [InlineData(3UL, true)]
+    public void QuorumReturnsAfterAMinute_EachManagerHasASessionAtOnce(ulong seed, bool haveMoved)
+    {
+        using var cluster = new SimulatedManagers(seed, nodes: 5);
+        cluster.Start();
+        cluster.PromoteAll();
+        for (int i = 0; i < cluster.Nodes.Count; i++)
+        {
+            cluster.TurnOff(cluster.Nodes[i], isNoticed: true);
+            cluster.Nodes[i].Place.Address = haveMoved ? $"10.1.0.{i + 1}:4242" : cluster.Nodes[i].Place.Address;
+        }
+
+        SimulatedNode[] quorum = [.. cluster.Nodes.Take(3)];
+        cluster.Start(quorum[0]);
+        cluster.Start(quorum[1]);
+        cluster.RunFor(TimeSpan.FromMinutes(1));
+        cluster.Start(quorum[2]);
+        cluster.RunUntil(() => quorum.All(static n => n.Node.Status.HasLeader));
+
+        TimeSpan time = cluster.RunUntil(() => quorum.All(static n => n.Node.Status.SessionManager.Length > 0));
+
+        Assert.True(time < TimeSpan.FromSeconds(1), $"The last session opened {time} after the election.");
+        cluster.Settle(TimeSpan.Zero);
+    }
 }
