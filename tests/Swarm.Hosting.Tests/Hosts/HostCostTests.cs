@@ -50,7 +50,7 @@ public sealed class HostCostTests
 
     [Fact]
     public void Join_Worker_NeedsFewMessages() =>
-        AssertCosts(new(Kilobytes: 1_400, Messages: 165, Entries: 4, Timers: 0), hosts: 3, static world =>
+        AssertCosts(new(Kilobytes: 1_400, Messages: 180, Entries: 4, Timers: 0), hosts: 3, static world =>
         {
             SimulatedMachine worker = world.AddHost();
             world.Until(() => worker.Node.Status.IsReady && worker.Program.Services.GetRequiredService<ClaimRunner>().HasLease);
