@@ -243,6 +243,11 @@ check() {
 # back MACHINE: waits until the node of a machine works again.
 back() { eventually "node-$1 is back" is_ready "$1"; }
 has_no_task() { ! tasks | grep " node-$1$"; }
+has_no_old_task() { # MACHINE: none of the tasks that it had before this step counts as running
+  local running
+  running=$(ctl task ls --all | awk '$4 == "RUNNING" { print $1 }') &&
+    ! awk -v node="node-$1" '$3 == node { print $1 }' "$state/before" | grep -Fx "$running"
+}
 is_renewed() { # MACHINE: its certificate is valid in 120 days
   local last
   last=$(grep -o "renewed the certificate .*" "$state/node-$1.log" | tail -n 1)
@@ -535,6 +540,8 @@ step_reboot() {
     power_off "$n"
     start_machine "$n" "${orders[n % 3]}"
     back "$n"
+    # A node is READY before its engine has responded. Until then, its dead tasks can count as running, and get connections.
+    eventually "node-$n has reported the end of its tasks" has_no_old_task "$n"
     check "$n"
   done
 }
