@@ -193,6 +193,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     /// Reports that a manager can open a session now. An agent without a session ends its backoff, and tries this manager next.
     /// </summary>
     /// <param name="address">The address in the form host:port.</param>
+    /// <exception cref="ArgumentException"><paramref name="address"/> is null or empty.</exception>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void ReportReadyManager(string address)

@@ -28,6 +28,13 @@ public sealed class SwarmAgentTests
     }
 
     [Fact]
+    public void ReportReadyManager_EmptyAddress_IsRejected()
+    {
+        _world.Start();
+        Assert.Throws<ArgumentException>(() => _world.Agent.ReportReadyManager(""));
+    }
+
+    [Fact]
     public void Options_WrongValue_IsNamed()
     {
         var empty = new SwarmAgentOptions();

@@ -74,6 +74,17 @@ public sealed class SessionMachineTests
     }
 
     [Fact]
+    public void Step_ManagerReadyWhileTheNodeIsDescribed_TriesThisManager()
+    {
+        Step(new SessionInput.Started());
+
+        Assert.Empty(Step(new SessionInput.ManagerReady("own:1")));
+
+        var open = Assert.IsType<SessionOutput.Open>(Assert.Single(Step(new SessionInput.Described(Description))));
+        Assert.Equal("own:1", open.Manager);
+    }
+
+    [Fact]
     public void Step_ManagerReadyDuringAnAttemptThatFails_TriesThisManagerAfterTheFirstBackoff()
     {
         int epoch = Opening();
