@@ -185,7 +185,7 @@ public sealed class SwarmAgent : IAsyncDisposable
                 _managers.Observe(new ManagerPeer("", address), ManagerPicker.ObservationWeight);
             }
 
-            _session.ManagersAdded();
+            _session.ManagersAdded(addresses);
         });
     }
 

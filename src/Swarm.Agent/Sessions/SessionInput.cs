@@ -23,7 +23,7 @@ internal abstract record SessionInput
     internal sealed record Reopen : SessionInput;
 
     /// <summary>There are more managers. If the agent waits before the next attempt, the attempt starts now.</summary>
-    internal sealed record ManagersAdded : SessionInput;
+    internal sealed record ManagersAdded(IReadOnlyList<string> Addresses) : SessionInput;
 
     /// <summary>This manager can open a session now. If the agent has none, it ends its backoff, and tries this manager next.</summary>
     internal sealed record ManagerReady(string Address) : SessionInput;

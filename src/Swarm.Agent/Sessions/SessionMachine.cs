@@ -22,7 +22,14 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     // has lost a session that worked.
     private static readonly TimeSpan WorkingSession = TimeSpan.FromSeconds(1);
 
+    // A new leader waits six heartbeat periods for a node. The delays between the attempts on all managers may use two of them. The rest is
+    // for the timeouts of silent managers.
+    private const int PeriodsPerRound = 2;
+
     private readonly List<SessionOutput> _outputs = [];
+
+    // The addresses that have failed since a session last opened. The oldest failure is first.
+    private readonly List<string> _failed = [];
 
     private Phase _phase = Phase.Stopped;
     private int _epoch;
@@ -96,9 +103,8 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
                 _reopen = true;
                 _outputs.Add(new SessionOutput.ReadDescription());
                 break;
-            case SessionInput.ManagersAdded when _phase == Phase.Waiting:
-                _retryAt = null;
-                Describe(now);
+            case SessionInput.ManagersAdded added:
+                OnManagersAdded(added.Addresses, now);
                 break;
             case SessionInput.ManagerReady ready when _phase is Phase.Waiting or Phase.Describing or Phase.Opening:
                 OnManagerReady(ready.Address, now);
@@ -157,11 +163,23 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         }
     }
 
+    private void OnManagersAdded(IReadOnlyList<string> addresses, DateTimeOffset now)
+    {
+        // They do not wait for their turn. But the manager of the last attempt must not keep the agent from all others.
+        _failed.RemoveAll(address => addresses.Contains(address) && address != _manager?.Address);
+        EndBackoff(now);
+    }
+
     // An attempt that has begun continues. If it reached the leader after the next one, it would replace the new session.
     private void OnManagerReady(string address, DateTimeOffset now)
     {
         _readyManager = new ManagerPeer("", address);
         _backoff = TimeSpan.Zero;
+        EndBackoff(now);
+    }
+
+    private void EndBackoff(DateTimeOffset now)
+    {
         if (_phase == Phase.Waiting)
         {
             _retryAt = null;
@@ -181,7 +199,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         if (_phase == Phase.Describing)
         {
             _responseDeadline = null;
-            Open(description, _readyManager ?? PickOther(), now);
+            Open(description, _readyManager ?? PickNext(), now);
             _readyManager = null;
         }
         else if (_phase == Phase.Open && _reopen)
@@ -199,8 +217,15 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         }
     }
 
-    // After a change of leader, all managers have failed recently. The manager of the last attempt must still not be selected again.
-    private ManagerPeer? PickOther() => _manager is { } failed && managers.Peers.Count > 1 ? managers.Pick(failed) : managers.Pick();
+    // Without a leader, all managers fail. A random choice could then miss the one that works again, until the node is DOWN.
+    private ManagerPeer? PickNext()
+    {
+        ManagerPeer[] failed =
+        [
+            .. managers.Peers.Select(static p => p.Peer).Where(p => _failed.Contains(p.Address)).OrderBy(p => _failed.IndexOf(p.Address)),
+        ];
+        return failed.Length > 0 && failed.Length == managers.Peers.Count ? failed[0] : managers.Pick(failed);
+    }
 
     private void Open(NodeDescription? description, ManagerPeer? selected, DateTimeOffset now)
     {
@@ -229,6 +254,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         {
             _phase = Phase.Open;
             _readyManager = null;
+            _failed.Clear();
             _openSince ??= now;
             _responseDeadline = null;
             _sessionId = message.SessionId;
@@ -316,6 +342,8 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         if (_phase is Phase.Opening or Phase.Open && _manager is { } manager)
         {
             managers.ObserveFailure(manager);
+            _failed.Remove(manager.Address);
+            _failed.Add(manager.Address);
             reason = reason.Contains(manager.Address, StringComparison.Ordinal) ? reason : $"manager {manager.Address}: {reason}";
         }
 
@@ -332,11 +360,18 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         _openSince = null;
 
         // As in SwarmKit, each step adds the first delay: 100 ms, 300 ms, 700 ms.
-        _backoff = options.InitialBackoff + ExponentialBackoff.GetNext(_backoff, options.MaxBackoff - options.InitialBackoff);
+        _backoff = options.InitialBackoff + ExponentialBackoff.GetNext(_backoff, GetMaxBackoff() - options.InitialBackoff);
         TimeSpan wait = random.NextTimeSpan(TimeSpan.Zero, _backoff);
         _phase = Phase.Waiting;
         _retryAt = now + wait;
         _outputs.Add(new SessionOutput.Lost(part, status, reason, wait, errorReason));
+    }
+
+    private TimeSpan GetMaxBackoff()
+    {
+        TimeSpan period = _period > TimeSpan.Zero ? _period : SwarmDefaults.HeartbeatPeriod;
+        TimeSpan share = period * PeriodsPerRound / Math.Max(managers.Peers.Count, 1);
+        return TimeSpan.FromTicks(Math.Clamp(share.Ticks, options.InitialBackoff.Ticks, options.MaxBackoff.Ticks));
     }
 
     private void CloseAttempt()

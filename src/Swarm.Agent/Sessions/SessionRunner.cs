@@ -51,7 +51,7 @@ internal sealed partial class SessionRunner
 
     internal void Reopen() => Step(new SessionInput.Reopen());
 
-    internal void ManagersAdded() => Step(new SessionInput.ManagersAdded());
+    internal void ManagersAdded(IReadOnlyList<string> addresses) => Step(new SessionInput.ManagersAdded(addresses));
 
     internal void ManagerReady(string address) => Step(new SessionInput.ManagerReady(address));
 

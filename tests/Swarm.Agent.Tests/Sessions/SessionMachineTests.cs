@@ -12,7 +12,7 @@ public sealed class SessionMachineTests
 {
     private static readonly NodeDescription Description = new() { Hostname = "host-1" };
 
-    private readonly SessionMachine _machine;
+    private SessionMachine _machine;
     private DateTimeOffset _now = Samples.Start;
 
     public SessionMachineTests() => _machine = Make("a:1");
@@ -56,8 +56,8 @@ public sealed class SessionMachineTests
         Opening();
         TickAt(TimeSpan.FromSeconds(5));
 
-        Assert.IsType<SessionOutput.ReadDescription>(Assert.Single(Step(new SessionInput.ManagersAdded())));
-        Assert.Empty(Step(new SessionInput.ManagersAdded()));
+        Assert.IsType<SessionOutput.ReadDescription>(Assert.Single(Step(new SessionInput.ManagersAdded(["a:1"]))));
+        Assert.Empty(Step(new SessionInput.ManagersAdded(["a:1"])));
     }
 
     [Fact]
@@ -207,6 +207,70 @@ public sealed class SessionMachineTests
             open = Open();
             Assert.NotEqual(manager, open.Manager);
         }
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(7)]
+    [InlineData(64)]
+    public void Step_AllManagersFail_TriesEachOfThemWithinTwoHeartbeatPeriods(int count)
+    {
+        UseManagers(count);
+        SessionOutput.Open open = FirstOpen();
+        var attempts = new List<(string Manager, DateTimeOffset Time)>();
+        for (int i = 0; i < 20 * count; i++)
+        {
+            attempts.Add((open.Manager, _now));
+            Fail(open.Epoch);
+            open = NextOpen();
+        }
+
+        Assert.Equal(count, attempts.Take(count).DistinctBy(static a => a.Manager).Count());
+        Assert.All(attempts.Zip(attempts.Skip(count)), static pair =>
+        {
+            Assert.Equal(pair.First.Manager, pair.Second.Manager);
+            Assert.InRange(pair.Second.Time - pair.First.Time, TimeSpan.Zero, TimeSpan.FromSeconds(10));
+        });
+    }
+
+    /// <summary>Large clusters have long periods. Their nodes must not call the managers more often.</summary>
+    [Fact]
+    public void Step_AllManagersFail_AndThePeriodIsLong_WaitsUpToTheMaximum()
+    {
+        UseManagers(3);
+        int epoch = Opened();
+        Step(new SessionInput.HeartbeatAcknowledged(epoch, TimeSpan.FromSeconds(20)));
+        var waits = new List<TimeSpan>();
+        for (int i = 0; i < 100; i++)
+        {
+            Lost(epoch, out SessionOutput.Lost lost);
+            waits.Add(lost.Wait);
+            epoch = NextOpen().Epoch;
+        }
+
+        Assert.InRange(waits.Max(), TimeSpan.FromSeconds(7), TimeSpan.FromSeconds(8));
+    }
+
+    [Fact]
+    public void Step_FailedManagerIsAddedAgain_IsTriedBeforeItsTurn_ButNotTwiceInARow()
+    {
+        UseManagers(3);
+        SessionOutput.Open first = FirstOpen();
+        Fail(first.Epoch);
+        SessionOutput.Open second = NextOpen();
+        Fail(second.Epoch);
+        SessionOutput.Open third = NextOpen();
+
+        Step(new SessionInput.ManagersAdded([second.Manager]));
+        Fail(third.Epoch);
+        SessionOutput.Open again = NextOpen();
+        Assert.Equal(second.Manager, again.Manager);
+
+        Fail(again.Epoch);
+        Step(new SessionInput.ManagersAdded([second.Manager]));
+        var next = Assert.IsType<SessionOutput.Open>(Assert.Single(Step(new SessionInput.Described(Description))));
+        Assert.Equal(first.Manager, next.Manager);
     }
 
     /// <summary>Otherwise, the node would connect many times per second to a manager that ends each session.</summary>
@@ -387,16 +451,20 @@ public sealed class SessionMachineTests
 
     private static SessionMessage Message(string sessionId) => new() { SessionId = sessionId };
 
-    private int Opening(bool started = false)
-    {
-        if (!started)
-        {
-            Step(new SessionInput.Started());
-            return Assert.IsType<SessionOutput.Open>(Assert.Single(Step(new SessionInput.Described(Description)))).Epoch;
-        }
+    private void UseManagers(int count) =>
+        _machine = new(
+            Samples.Options(),
+            Samples.Managers([.. Enumerable.Range(1, count).Select(static i => $"m{i}:1")]),
+            Samples.Random(1)
+        );
 
-        return NextOpen().Epoch;
+    private SessionOutput.Open FirstOpen()
+    {
+        Step(new SessionInput.Started());
+        return Assert.IsType<SessionOutput.Open>(Assert.Single(Step(new SessionInput.Described(Description))));
     }
+
+    private int Opening(bool started = false) => (started ? NextOpen() : FirstOpen()).Epoch;
 
     private int Opened(bool started = false)
     {

@@ -140,4 +140,40 @@ public sealed class SimulatedManagersTests
         Assert.True(time < TimeSpan.FromSeconds(1), $"The last session opened {time} after the election.");
         cluster.Settle(TimeSpan.Zero);
     }
+
+    /// <summary>
+    /// A new leader waits 30 s for each node. Each silent address costs a worker 5 s of this time. The manager that returns has moved, so most
+    /// addresses that the workers know stay dead.
+    /// </summary>
+    [Theory]
+    [InlineData(1UL, 3, false)]
+    [InlineData(2UL, 3, true)]
+    [InlineData(3UL, 5, false)]
+    [InlineData(4UL, 5, true)]
+    [InlineData(5UL, 7, false)]
+    [InlineData(6UL, 7, true)]
+    public void QuorumReturnsAfterAMinute_EachWorkerHasASessionBeforeItIsDown(ulong seed, int managers, bool isNoticed)
+    {
+        using var cluster = new SimulatedManagers(seed, nodes: managers + 16, hasNameService: false);
+        cluster.Start();
+        cluster.Promote(cluster.Nodes.Take(managers));
+        SimulatedNode[] lost = [.. cluster.Nodes.Take((managers / 2) + 1)];
+        SimulatedNode[] workers = [.. cluster.Nodes.Skip(managers)];
+        foreach (SimulatedNode node in lost)
+        {
+            cluster.TurnOff(node, isNoticed);
+        }
+
+        cluster.RunFor(TimeSpan.FromMinutes(1));
+        Assert.All(workers, static n => Assert.Empty(n.Node.Status.SessionManager));
+        lost[0].Place.Address = "10.1.0.1:4242";
+        cluster.Start(lost[0]);
+        cluster.RunUntil(() => cluster.Leader is not null);
+
+        TimeSpan time = cluster.RunUntil(() => workers.All(static n => n.Node.Status.SessionManager.Length > 0));
+
+        int silent = isNoticed ? 0 : lost.Length;
+        Assert.True(time < TimeSpan.FromSeconds(10 + (5 * silent)), $"The last session opened {time} after the election.");
+        cluster.Settle(TimeSpan.Zero);
+    }
 }
