@@ -50,6 +50,9 @@ public sealed partial class AlertTests
         await ExpectAsync("SwarmUpdatePaused", "updated");
         await ExpectAsync("SwarmNodeDown", "node-3");
 
+        // The task that paused the update fails again after each restart. So the last check does not depend on the speed of the machine.
+        await ExpectAsync("SwarmTasksCrashing", "updated");
+
         await third.KillAsync();
         await ExpectAsync("SwarmManagerUnreachable", "node-5");
         await second.KillAsync();
@@ -58,7 +61,7 @@ public sealed partial class AlertTests
 
         // A crash loop stays an alert for some minutes, because its tasks run between two failures.
         await WaitAsync("only the missing leader is a new alert", static alerts =>
-            alerts.Select(static a => a.Name).Order().SequenceEqual(["SwarmTasksCrashing", "SwarmWithoutLeader"])
+            alerts.Select(static a => a.Name).Order().SequenceEqual(["SwarmTasksCrashing", "SwarmTasksCrashing", "SwarmWithoutLeader"])
         );
 
         NodeProcess StartManager(string name) =>
