@@ -95,8 +95,8 @@ public sealed class SwarmAgentOptions
     public TimeSpan InitialBackoff { get; set; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// The maximum random delay after repeated failures. The limit of the delay grows with each failure up to this value. With several
-    /// managers, it can end lower: the delays for one attempt on each of them take at most two heartbeat periods together.
+    /// The maximum random delay after repeated failures. The limit of the delay grows with each failure up to this value. It also
+    /// stays within two heartbeat periods divided by the number of managers, unless that is less than <see cref="InitialBackoff"/>.
     /// </summary>
     /// <value>Default: 8 s. At least <see cref="InitialBackoff"/>.</value>
     public TimeSpan MaxBackoff { get; set; } = TimeSpan.FromSeconds(8);

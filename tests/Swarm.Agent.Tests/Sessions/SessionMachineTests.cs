@@ -235,12 +235,17 @@ public sealed class SessionMachineTests
     }
 
     /// <summary>Large clusters have long periods. Their nodes must not call the managers more often.</summary>
-    [Fact]
-    public void Step_AllManagersFail_AndThePeriodIsLong_WaitsUpToTheMaximum()
+    [Theory]
+    [InlineData(3, 20_000, 8_000)]
+    [InlineData(1, 5_000, 8_000)]
+    [InlineData(1, 1_000, 2_000)]
+    [InlineData(5, 1_000, 400)]
+    [InlineData(7, 10, 100)]
+    public void Step_AllManagersFail_TheLongestDelayDependsOnThePeriod(int managers, int periodMilliseconds, int maxMilliseconds)
     {
-        UseManagers(3);
+        UseManagers(managers);
         int epoch = Opened();
-        Step(new SessionInput.HeartbeatAcknowledged(epoch, TimeSpan.FromSeconds(20)));
+        Step(new SessionInput.HeartbeatAcknowledged(epoch, TimeSpan.FromMilliseconds(periodMilliseconds)));
         var waits = new List<TimeSpan>();
         for (int i = 0; i < 100; i++)
         {
@@ -249,7 +254,7 @@ public sealed class SessionMachineTests
             epoch = NextOpen().Epoch;
         }
 
-        Assert.InRange(waits.Max(), TimeSpan.FromSeconds(7), TimeSpan.FromSeconds(8));
+        Assert.InRange(waits.Max().TotalMilliseconds, 0.875 * maxMilliseconds, maxMilliseconds);
     }
 
     [Fact]

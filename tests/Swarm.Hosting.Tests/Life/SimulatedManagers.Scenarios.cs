@@ -88,6 +88,9 @@ internal sealed partial class SimulatedManagers
     /// <summary>Interrupts the network between two nodes.</summary>
     public void Cut(SimulatedNode one, SimulatedNode other) => _network.Cut(one.Name, other.Name);
 
+    /// <summary>Drops new connections to the address of a node that is off. Otherwise, the network refuses them at once.</summary>
+    public void Silence(SimulatedNode node) => _network.Isolate(node.Place.Address.Split(':')[0]);
+
     /// <summary>Makes some nodes managers.</summary>
     public void Promote(IEnumerable<SimulatedNode> nodes)
     {

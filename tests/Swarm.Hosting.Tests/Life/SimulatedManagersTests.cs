@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 
 namespace Swarm.Hosting.Tests.Life;
 
@@ -146,34 +147,41 @@ public sealed class SimulatedManagersTests
     /// addresses that the workers know stay dead.
     /// </summary>
     [Theory]
-    [InlineData(1UL, 3, false)]
-    [InlineData(2UL, 3, true)]
-    [InlineData(3UL, 5, false)]
-    [InlineData(4UL, 5, true)]
-    [InlineData(5UL, 7, false)]
-    [InlineData(6UL, 7, true)]
-    public void QuorumReturnsAfterAMinute_EachWorkerHasASessionBeforeItIsDown(ulong seed, int managers, bool isNoticed)
+    [InlineData(3, false, 1UL)]
+    [InlineData(3, true, 2UL)]
+    [InlineData(5, false, 3UL)]
+    [InlineData(5, true, 4UL)]
+    [InlineData(7, false, 5UL)]
+    [InlineData(7, true, 6UL)]
+    public void QuorumReturnsAfterAMinute_EachWorkerHasASessionBeforeItIsDown(int managers, bool isNoticed, ulong fastSeed) =>
+        TestSeeds.Of(fast: 0, all: 8, fastSeed).ForEach(seed => ReturnQuorum(seed, managers, isNoticed));
+
+    private static void ReturnQuorum(ulong seed, int managers, bool isNoticed)
     {
         using var cluster = new SimulatedManagers(seed, nodes: managers + 16, hasNameService: false);
         cluster.Start();
         cluster.Promote(cluster.Nodes.Take(managers));
         SimulatedNode[] lost = [.. cluster.Nodes.Take((managers / 2) + 1)];
+        SimulatedNode[] silent = isNoticed ? [] : lost;
         SimulatedNode[] workers = [.. cluster.Nodes.Skip(managers)];
-        foreach (SimulatedNode node in lost)
-        {
-            cluster.TurnOff(node, isNoticed);
-        }
-
+        Array.ForEach(lost, node => cluster.TurnOff(node, isNoticed));
+        Array.ForEach(silent, cluster.Silence);
         cluster.RunFor(TimeSpan.FromMinutes(1));
         Assert.All(workers, static n => Assert.Empty(n.Node.Status.SessionManager));
         lost[0].Place.Address = "10.1.0.1:4242";
         cluster.Start(lost[0]);
         cluster.RunUntil(() => cluster.Leader is not null);
 
-        TimeSpan time = cluster.RunUntil(() => workers.All(static n => n.Node.Status.SessionManager.Length > 0));
+        TimeSpan time = cluster.RunUntil(() =>
+        {
+            Assert.DoesNotContain(workers, IsDown);
+            return workers.All(static n => n.Node.Status.SessionManager.Length > 0);
+        });
 
-        int silent = isNoticed ? 0 : lost.Length;
-        Assert.True(time < TimeSpan.FromSeconds(10 + (5 * silent)), $"The last session opened {time} after the election.");
+        Assert.True(time < TimeSpan.FromSeconds(10 + (5 * silent.Length)), $"The last session opened {time} after the election.");
         cluster.Settle(TimeSpan.Zero);
+
+        bool IsDown(SimulatedNode node) =>
+            cluster.Leader?.Node.Manager!.Writer.Committed.Get<Node>(node.Id)!.Status.State == NodeStatus.Types.State.Down;
     }
 }
