@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net.Sockets;
 using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
 
@@ -26,6 +27,16 @@ public sealed class StandaloneEnginesTests(StandaloneEngines engines)
         Assert.Contains("The container name \"/one\" is already in use", again.Error, StringComparison.Ordinal);
         await engines.SucceedAsync("docker rm --force one two");
         Assert.Equal("", await engines.SucceedAsync("docker ps --all --quiet --filter name=one --filter name=two"));
+    }
+
+    [Fact]
+    public async Task DeadPlugin_OfAnotherTest_DoesNotBlockTheEngines()
+    {
+        string folder = Directory.CreateDirectory("/run/docker/plugins").FullName;
+        using var dead = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        dead.Bind(new UnixDomainSocketEndPoint(Path.Combine(folder, $"dead-{Environment.ProcessId}.sock")));
+
+        await engines.SucceedAsync("docker volume ls");
     }
 
     [Fact]

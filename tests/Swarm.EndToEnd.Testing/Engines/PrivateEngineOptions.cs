@@ -19,6 +19,9 @@ public sealed class PrivateEngineOptions
     /// <summary>A label of the engine, in the form <c>KEY=VALUE</c>. Null sets no label.</summary>
     public string? Label { get; set; }
 
+    /// <summary>True if the engine has its own <c>/run</c>. Then it does not find the plugins of nodes on this machine.</summary>
+    public bool HasOwnRunDirectory { get; set; }
+
     internal IEnumerable<string> Arguments()
     {
         yield return "--commanded";
@@ -27,6 +30,11 @@ public sealed class PrivateEngineOptions
         if (LiveRestore)
         {
             yield return "--live-restore";
+        }
+
+        if (HasOwnRunDirectory)
+        {
+            yield return "--machine";
         }
 
         if (DataSize is not null)
