@@ -7,7 +7,7 @@ namespace Swarm.Tests;
 
 /// <summary>
 /// Records the measurements of one metric in this process. Other tests can cause measurements at the same time, so select them by a label
-/// with a unique value. Thread-safe.
+/// with a unique value, or by the factory of their meter. The fixed ids of nodes are not unique. Thread-safe.
 /// </summary>
 internal sealed class MetricRecorder : IDisposable
 {
@@ -16,11 +16,12 @@ internal sealed class MetricRecorder : IDisposable
 
     /// <summary>Starts to record.</summary>
     /// <param name="metric">The name of the metric.</param>
-    public MetricRecorder(string metric)
+    /// <param name="factory">Only meters of this factory count. Null: all meters.</param>
+    public MetricRecorder(string metric, IMeterFactory? factory = null)
     {
         _listener.InstrumentPublished = (instrument, listener) =>
         {
-            if (instrument.Name == metric)
+            if (instrument.Name == metric && (factory is null || instrument.Meter.Scope == factory))
             {
                 listener.EnableMeasurementEvents(instrument);
             }

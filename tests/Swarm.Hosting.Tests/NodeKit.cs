@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
@@ -39,6 +40,9 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
 
     public ConcurrentQueue<string> Lines { get; } = new();
 
+    /// <summary>Gets the factory for the meters of the nodes. Null: each node creates its own.</summary>
+    public IMeterFactory? Meters { get; init; }
+
     public SwarmNode Node(
         string name,
         INodeIdentityStore identity,
@@ -67,6 +71,7 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
                 Issuer = Issuer,
                 Mailboxes = _mailboxes,
                 Loggers = _loggers,
+                Meters = Meters,
                 Discovery = discovery,
                 Network = new MachineNetwork
                 {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.Metrics;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
+using Swarm.Hosting.Tests.Life;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
@@ -9,9 +11,30 @@ namespace Swarm.Hosting.Tests;
 /// <summary>Tests the metrics of nodes and of their cluster.</summary>
 public sealed class ClusterMetricsTests : IDisposable
 {
-    private readonly NodeKit _kit = new();
+    private readonly SimulatedMeters _meters = new();
+    private readonly NodeKit _kit;
 
-    public void Dispose() => _kit.Dispose();
+    public ClusterMetricsTests() => _kit = new NodeKit { Meters = _meters };
+
+    public void Dispose()
+    {
+        _meters.Dispose();
+        _kit.Dispose();
+    }
+
+    /// <summary>The first node of each test has the same id, and the tests of other classes run at the same time.</summary>
+    [Fact]
+    public async Task Read_NodeOfAnotherTestHasTheSameId_IgnoresIt()
+    {
+        await using SwarmNode node = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
+        await node.StartAsync(TestContext.Current.CancellationToken);
+        using var other = new Meter("another test");
+        other.CreateObservableGauge("swarm.node.ready", () =>
+            new Measurement<long>(0, new KeyValuePair<string, object?>("swarm.node.id", node.NodeId))
+        );
+
+        Assert.Single(Read("swarm.node.ready", node));
+    }
 
     [Fact]
     public async Task Leader_ReportsTheCluster_AWorkerOnlyItself()
@@ -107,9 +130,9 @@ public sealed class ClusterMetricsTests : IDisposable
             Replicated = new ReplicatedService { Replicas = 1 },
         };
 
-    private static IReadOnlyList<double> Read(string metric, SwarmNode node, params (string Name, string Value)[] labels)
+    private IReadOnlyList<double> Read(string metric, SwarmNode node, params (string Name, string Value)[] labels)
     {
-        using var recorder = new MetricRecorder(metric);
+        using var recorder = new MetricRecorder(metric, _meters);
         return recorder.Read([("swarm.node.id", node.NodeId), .. labels]);
     }
 }
