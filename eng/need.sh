@@ -222,7 +222,8 @@ need_for_smoke_tests() {
 # need_for_long_tests: installs what the long level needs in addition.
 need_for_long_tests() {
   need git git openssl openssl faketime faketime pebble pebble debootstrap debootstrap systemd-container systemd-nspawn openssh-client ssh
-  need python3 /usr/bin/python3
+  need python3 /usr/bin/python3 gcc gcc
+  [ -e /usr/include/stdio.h ] || need libc6-dev /usr/include/stdio.h
   need_prometheus
   need_python_client
   need_docker_modules

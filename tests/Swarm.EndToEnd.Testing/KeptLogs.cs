@@ -4,7 +4,7 @@ using Xunit;
 namespace Swarm.EndToEnd.Testing;
 
 /// <summary>Keeps the logs of the programs that a test starts, in <c>artifacts/test-logs/PROJECT/CLASS.METHOD</c>.</summary>
-internal static class KeptLogs
+public static class KeptLogs
 {
     /// <summary>Gets the path for a log of the current test, or of the current fixture. Its folder exists.</summary>
     /// <param name="name">The name of the log, without an ending.</param>

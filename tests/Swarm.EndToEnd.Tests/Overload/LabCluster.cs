@@ -1,0 +1,337 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Swarm.Overload.Host;
+
+namespace Swarm.EndToEnd.Tests.Overload;
+
+/// <summary>Runs processes of <c>Swarm.Overload.Host</c> under a steady load, and causes faults. Three of the hosts are managers.</summary>
+internal sealed class LabCluster : IAsyncDisposable
+{
+    private const int Managers = 3;
+    private const int EndlessRequests = 6;
+    private const int NoHost = -1;
+
+    // A blocked pool adds up to six threads per second. These requests keep all new threads for more than a minute.
+    private const int BlockedRequests = 600;
+
+    private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("overload-");
+    private readonly string _secret = RandomNumberGenerator.GetHexString(64);
+    private readonly HttpClient _http = new() { Timeout = TestLimits.Hang };
+    private readonly int[] _webPorts;
+    private readonly int[] _peerPorts;
+    private readonly SortedDictionary<int, NodeProcess> _running = [];
+    private readonly List<IDisposable> _faults = [];
+    private readonly List<Finding> _findings = [];
+    private readonly History _history = new();
+    private readonly EventReader _reader;
+    private Knobs _knobs = new();
+
+    public LabCluster(int hosts = Managers)
+    {
+        Hosts = [.. Enumerable.Range(0, hosts)];
+        _webPorts = [.. Hosts.Select(static _ => TestPorts.Take())];
+        _peerPorts = [.. Hosts.Select(static _ => TestPorts.Take())];
+        _reader = new EventReader([.. Hosts.Append(NoHost).Select(EventFile)]);
+    }
+
+    public int Keys { get; init; } = 1000;
+
+    /// <summary>Gets whether <see cref="DelayDisks"/> works. It needs gcc.</summary>
+    public bool CanDelayDisks { get; init; }
+
+    public IReadOnlyList<int> Hosts { get; }
+
+    public int Leader => Read().Leader;
+
+    public int Follower => Hosts.First(host => host != Leader);
+
+    private string SlowDiskLibrary => PathOf("slowdisk.so");
+
+    /// <summary>Lets a fault last. The hosts have real clocks, so no virtual time can shorten it.</summary>
+    public static Task LastAsync(int seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), TimeProvider.System);
+
+    /// <summary>Starts all hosts, and waits until all work runs. Everything after that counts as the fault.</summary>
+    public async Task StartAsync()
+    {
+        if (CanDelayDisks)
+        {
+            string source = Path.Combine(Tool.Root, "tests", "Swarm.EndToEnd.Tests", "Overload", "slowdisk.c");
+            (await Tool.RunProgramAsync("gcc", null, "-shared", "-fPIC", "-O2", "-o", SlowDiskLibrary, source)).Succeeded();
+        }
+
+        await SetAsync(static knobs => knobs);
+        await StartHostsAsync(Hosts);
+        await UntilAsync("all hosts know all managers", history =>
+            Hosts.All(host => LastNumber(history, EventKind.Managers, host) == Managers)
+        );
+        await PostAsync($"/keys?count={Keys}");
+        await PostAsync($"/endless?count={EndlessRequests}");
+        await SetAsync(static knobs => knobs with { IsProducing = true });
+        await UntilAllWorkRunsAsync();
+        Record(EventKind.Fault);
+    }
+
+    /// <summary>Starts hosts with the disks that they had before, and waits until they are ready.</summary>
+    public async Task StartHostsAsync(params IReadOnlyList<int> hosts)
+    {
+        foreach (int host in hosts)
+        {
+            _running.Add(host, NodeProcess.StartProgram(Tool.Path("Swarm.Overload.Host"), EnvironmentOf(host)));
+        }
+
+        foreach (int host in hosts)
+        {
+            await Eventually.TrueAsync($"host {host} is ready", () => IsReadyAsync(host), DescribeAsync);
+        }
+    }
+
+    /// <summary>Changes the knobs of all hosts, and waits until they use them.</summary>
+    public Task SetAsync(Func<Knobs, Knobs> change)
+    {
+        _knobs = change(_knobs) with { Version = _knobs.Version + 1 };
+        ReplaceFile(PathOf("knobs.json"), JsonSerializer.Serialize(_knobs));
+        return UntilAsync("all hosts use the knobs", history =>
+            _running.Keys.All(host => LastNumber(history, EventKind.Knobs, host) == _knobs.Version)
+        );
+    }
+
+    public async Task PostAsync(string path)
+    {
+        using HttpResponseMessage response = await _http.PostAsync(UrlOf(_running.Keys.First(), path), content: null);
+        Assert.True(response.IsSuccessStatusCode, $"{path} failed with {response.StatusCode}.\n{Describe()}");
+    }
+
+    /// <summary>Sends many HTTP requests that keep their threads until <see cref="ReleasePoolsAsync"/>.</summary>
+    public async Task BlockPoolsAsync(BlockMode mode, params IReadOnlyList<int> hosts)
+    {
+        // A blocked host accepts no connection, so all connections come first.
+        var sockets = new List<Socket>();
+        foreach (int host in Enumerable.Repeat(hosts, BlockedRequests).SelectMany(static all => all))
+        {
+            var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+            _faults.Add(socket);
+            sockets.Add(socket);
+            await socket.ConnectAsync(IPAddress.Loopback, _webPorts[host]);
+        }
+
+        byte[] request = Encoding.ASCII.GetBytes($"GET /block?mode={mode} HTTP/1.1\r\nHost: lab\r\n\r\n");
+        foreach (Socket socket in sockets)
+        {
+            await socket.SendAsync(request);
+        }
+    }
+
+    /// <summary>Waits until one work item has waited so long in the pool of each host. This proves that the pools are blocked.</summary>
+    public Task UntilPoolsWereBlockedAsync(int seconds, params IReadOnlyList<int> hosts) =>
+        UntilAsync($"the pools are blocked for {seconds} s", history =>
+            hosts.All(host => history.SinceFault(EventKind.PoolBlocked).Any(e => e.Host == host && e.Number >= seconds))
+        );
+
+    public Task ReleasePoolsAsync() => SetAsync(static knobs => knobs with { AreRequestsReleased = true });
+
+    /// <summary>Sets the time that each <c>fsync</c> needs. It also applies to calls that already wait.</summary>
+    public void DelayDisks(int milliseconds, params IReadOnlyList<int> hosts)
+    {
+        foreach (int host in hosts)
+        {
+            ReplaceFile(PathOf($"delay-{host}"), $"{milliseconds}");
+        }
+    }
+
+    /// <summary>Limits the CPU time of each host until the end of the test. It needs root.</summary>
+    public void LimitCpus(double cpus)
+    {
+        foreach (NodeProcess process in _running.Values)
+        {
+            var limit = new CpuLimit(process.Pid);
+            _faults.Add(limit);
+            limit.Set(cpus);
+        }
+    }
+
+    public async Task PauseAsync(int seconds, params IReadOnlyList<int> hosts)
+    {
+        foreach (int host in hosts)
+        {
+            Record(EventKind.Pause, host);
+            _running[host].Pause();
+        }
+
+        await LastAsync(seconds);
+        foreach (int host in hosts)
+        {
+            _running[host].Resume();
+            Record(EventKind.Resume, host);
+        }
+    }
+
+    /// <summary>Sends SIGKILL.</summary>
+    public async Task KillAsync(int host)
+    {
+        await _running[host].KillAsync();
+        await RemoveAsync(host);
+    }
+
+    /// <summary>Sends SIGTERM, and waits until the process ends.</summary>
+    public async Task StopAsync(int host)
+    {
+        await _running[host].StopAsync();
+        await RemoveAsync(host);
+    }
+
+    public Task UntilAsync(string what, Func<History, bool> condition) =>
+        Eventually.TrueAsync(what, () => Task.FromResult(condition(Read())), DescribeAsync);
+
+    /// <summary>Checks a rule now. <see cref="FinishAsync"/> reports the findings.</summary>
+    public void Check(Func<History, IEnumerable<Finding>> rule) => _findings.AddRange(rule(Read()));
+
+    /// <summary>Checks a rule now, and ends the test if there are findings.</summary>
+    public void AssertNone(Func<History, IEnumerable<Finding>> rule)
+    {
+        Check(rule);
+        Assert.True(_findings.Count == 0, Describe());
+    }
+
+    /// <summary>Waits until all work runs again, and until the queue is empty. Then it checks the safety rules, and the rules of the test.</summary>
+    public async Task FinishAsync(params Func<History, IEnumerable<Finding>>[] rules)
+    {
+        Record(EventKind.Healed);
+
+        // Some effects of a fault come after its end.
+        await LastAsync(seconds: 3);
+        await UntilAllWorkRunsAsync();
+        await SetAsync(static knobs => knobs with { IsProducing = false });
+        await UntilAsync("all acknowledged requests have succeeded", static history => !Checker.LostRequests(history).Any());
+
+        // No further read: it could find a new request that has not had its time yet.
+        _findings.AddRange(rules.SelectMany(rule => rule(_history)));
+        Assert.True(_findings.Count == 0 && !Checker.Safety(_history).Any(), Describe());
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (int host in _running.Keys.ToList())
+        {
+            await KillAsync(host);
+        }
+
+        _faults.ForEach(static fault => fault.Dispose());
+        _http.Dispose();
+        _home.Delete(recursive: true);
+    }
+
+    private static long? LastNumber(History history, EventKind kind, int host) =>
+        history.Of(kind).LastOrDefault(e => e.Host == host)?.Number;
+
+    // A host must never read half of a file.
+    private static void ReplaceFile(string path, string text)
+    {
+        File.WriteAllText($"{path}.new", text);
+        File.Move($"{path}.new", path, overwrite: true);
+    }
+
+    private Task UntilAllWorkRunsAsync()
+    {
+        double start = LabEvent.Now;
+        return UntilAsync("all work runs", history =>
+            history.Running("key").Count == Keys
+            && history.Running("endless").Count == EndlessRequests
+            && history.Running("leader").Count == 1
+            && history.Running("kept").Count == 1
+            && history.Holds.Any(hold => hold.Kind == "turn" && hold.Start > start)
+            && Hosts.All(host => history.CompletedRequests(start).Any(e => e.Host == host))
+        );
+    }
+
+    private History Read()
+    {
+        ThrowIfCrashed();
+        _history.Add(_reader.ReadNew());
+        return _history;
+    }
+
+    private void ThrowIfCrashed()
+    {
+        foreach ((int host, NodeProcess process) in _running)
+        {
+            if (!process.IsRunning)
+            {
+                Assert.Fail($"Host {host} ended with the exit code {process.ExitCode}. See {EventFile(host)}.\n{process.Output}");
+            }
+        }
+    }
+
+    private Task<string> DescribeAsync() => Task.FromResult(Describe());
+
+    private string Describe()
+    {
+        string[] kinds = ["key", "endless", "leader", "kept"];
+        return Checker.Report([.. Checker.Safety(_history), .. _findings])
+            + $"Running: {string.Join(", ", kinds.Select(kind => $"{_history.Running(kind).Count} {kind}"))}.\n"
+            + $"Since the fault: {Checker.LostLeases(_history).Count()} lost leases, {Checker.Elections(_history).Count()} elections.\n"
+            + $"The fault began at {_history.FaultTime:F1} s. All events: sort -n {KeptLogs.PathOf($"{_home.Name}-*")}";
+    }
+
+    private async Task<bool> IsReadyAsync(int host)
+    {
+        Read();
+        try
+        {
+            using HttpResponseMessage response = await _http.GetAsync(UrlOf(host, "/health/ready"));
+            return response.IsSuccessStatusCode;
+        }
+        catch (HttpRequestException)
+        {
+            return false;
+        }
+    }
+
+    private async Task RemoveAsync(int host)
+    {
+        Record(EventKind.Exit, host);
+        await _running[host].DisposeAsync();
+        _running.Remove(host);
+    }
+
+    private Dictionary<string, string> EnvironmentOf(int host)
+    {
+        var environment = new Dictionary<string, string>
+        {
+            // The size of the thread pool must not depend on the machine.
+            ["DOTNET_PROCESSOR_COUNT"] = "2",
+            ["ASPNETCORE_URLS"] = $"http://127.0.0.1:{_webPorts[host]}",
+            ["ASPNETCORE_CONTENTROOT"] = Directory.CreateDirectory(PathOf("content")).FullName,
+            ["Swarm__Peers"] = string.Join(',', _peerPorts.Select(static port => $"127.0.0.1:{port}")),
+            ["Swarm__Listen"] = $"127.0.0.1:{_peerPorts[host]}",
+            ["Swarm__Secret"] = _secret,
+            ["Swarm__Hostname"] = $"host-{host}",
+            ["Swarm__Managers"] = $"{Managers}",
+            ["Swarm__StateDirectory"] = PathOf($"state-{host}"),
+            ["Swarm__IsEphemeral"] = "false",
+            ["Lab__Host"] = $"{host}",
+            ["Lab__Events"] = EventFile(host),
+            ["Lab__Knobs"] = PathOf("knobs.json"),
+        };
+        if (CanDelayDisks)
+        {
+            environment["LD_PRELOAD"] = SlowDiskLibrary;
+            environment["Lab__SlowDiskLibrary"] = SlowDiskLibrary;
+            environment["SLOW_DISK_FILE"] = PathOf($"delay-{host}");
+        }
+
+        return environment;
+    }
+
+    private void Record(EventKind kind, int host = NoHost) =>
+        File.AppendAllText(EventFile(NoHost), new LabEvent(LabEvent.Now, host, kind).ToLine());
+
+    private string EventFile(int host) => KeptLogs.PathOf(host == NoHost ? $"{_home.Name}-test" : $"{_home.Name}-host-{host}");
+
+    private string PathOf(string name) => Path.Combine(_home.FullName, name);
+
+    private Uri UrlOf(int host, string path) => new($"http://127.0.0.1:{_webPorts[host]}{path}");
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting;
+
+namespace Swarm.Overload.Host;
+
+/// <summary>Reads the knobs, and watches the node and the thread pool. It has its own thread, so it also works while the pool is blocked.</summary>
+internal sealed class HostMonitor(SwarmNode node, KnobFile knobs, Recorder recorder)
+{
+    private ulong _term;
+    private int _managers;
+    private volatile bool _isProbeWaiting;
+    private double _probeQueued;
+    private int _reportedSeconds;
+
+    public void Start() => new Thread(Run) { IsBackground = true, Name = "Lab monitor" }.Start();
+
+    private void Run()
+    {
+        while (true)
+        {
+            knobs.Read();
+            recorder.FindCancellations();
+            WatchNode();
+            WatchPool();
+            Blocker.Sleep(100);
+        }
+    }
+
+    private void WatchNode()
+    {
+        ulong term = node.Manager?.Writer.LeadingTerm ?? 0;
+        if (term > _term)
+        {
+            _term = term;
+            recorder.Write(EventKind.Leader, number: (long)term);
+        }
+
+        int managers = node.Status.Managers.Count;
+        if (managers != _managers)
+        {
+            _managers = managers;
+            recorder.Write(EventKind.Managers, number: managers);
+        }
+    }
+
+    private void WatchPool()
+    {
+        if (!_isProbeWaiting)
+        {
+            _isProbeWaiting = true;
+            _probeQueued = LabEvent.Now;
+            _reportedSeconds = 0;
+            ThreadPool.QueueUserWorkItem(_ => _isProbeWaiting = false);
+            return;
+        }
+
+        int seconds = (int)(LabEvent.Now - _probeQueued);
+        if (seconds > _reportedSeconds)
+        {
+            _reportedSeconds = seconds;
+            recorder.Write(EventKind.PoolBlocked, number: seconds, text: $"{ThreadPool.ThreadCount} threads");
+        }
+    }
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text.Json;
+
+namespace Swarm.Overload.Host;
+
+/// <summary>Reads the knobs that the test writes.</summary>
+internal sealed class KnobFile(string path, Recorder recorder)
+{
+    private readonly TaskCompletionSource _released = new();
+    private volatile Knobs _current = new();
+
+    public Knobs Current => _current;
+
+    /// <summary>Gets a task that ends with <see cref="Knobs.AreRequestsReleased"/>.</summary>
+    public Task RequestsReleased => _released.Task;
+
+    public void Read()
+    {
+        Knobs knobs = JsonSerializer.Deserialize<Knobs>(File.ReadAllBytes(path))!;
+        if (knobs == _current)
+        {
+            return;
+        }
+
+        _current = knobs;
+        if (knobs.AreRequestsReleased)
+        {
+            _released.TrySetResult();
+        }
+
+        recorder.Write(EventKind.Knobs, number: knobs.Version, text: knobs.ToString());
+    }
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+using Swarm.Hosting;
+
+namespace Swarm.Overload.Host;
+
+/// <summary>Enqueues 20 requests per second, also while earlier calls wait. Two groups get their next request after an acknowledgement.</summary>
+internal sealed class Producer(IJobQueue jobs, Recorder recorder, KnobFile knobs) : BackgroundService
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+
+    private readonly string _process = Guid.NewGuid().ToString("N")[..8];
+    private int _lastId;
+
+    /// <summary>Enqueues a request, and repeats the call until the cluster acknowledges it.</summary>
+    public async Task EnqueueAsync<TRequest>(string kind, TRequest request, string? group, CancellationToken token)
+    {
+        var options = new EnqueueOptions { Id = NextId(), Group = group };
+        while (!await TryEnqueueAsync(kind, request, options))
+        {
+            await Task.Delay(Pause, TimeProvider.System, token);
+        }
+    }
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
+        Task.WhenAll(
+            ProduceAsync(stoppingToken),
+            FillGroupAsync($"{_process}-a", stoppingToken),
+            FillGroupAsync($"{_process}-b", stoppingToken)
+        );
+
+    private async Task ProduceAsync(CancellationToken token)
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+        while (await timer.WaitForNextTickAsync(token))
+        {
+            if (knobs.Current.IsProducing)
+            {
+                _ = TryEnqueueAsync("quick", new QuickRequest("", 0), new EnqueueOptions { Id = NextId() });
+            }
+        }
+    }
+
+    private async Task FillGroupAsync(string group, CancellationToken token)
+    {
+        for (int position = 1; ; position++)
+        {
+            await Task.Delay(Pause, TimeProvider.System, token);
+            if (knobs.Current.IsProducing)
+            {
+                await EnqueueAsync("quick", new QuickRequest(group, position), group, token);
+            }
+        }
+    }
+
+    private async Task<bool> TryEnqueueAsync<TRequest>(string kind, TRequest request, EnqueueOptions options)
+    {
+        string resource = $"{kind}/{options.Id}";
+        try
+        {
+            await jobs.EnqueueAsync(request, options);
+            recorder.Write(EventKind.Enqueued, resource);
+            return true;
+        }
+        catch (SwarmException e)
+        {
+            recorder.Write(EventKind.Log, resource, text: $"is not enqueued: {e.Message}");
+            return false;
+        }
+    }
+
+    private string NextId() => $"{_process}-{Interlocked.Increment(ref _lastId)}";
+}

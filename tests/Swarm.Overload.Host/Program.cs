@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+// An ordinary web application with jobs, keys, locks and leader-only work. A test can make it block its threads in several ways.
+using System.Globalization;
+using System.Reflection;
+using System.Runtime.InteropServices;
+using Swarm.Hosting;
+using Swarm.Overload.Host;
+
+WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+IConfigurationSection lab = builder.Configuration.GetSection("Lab");
+
+// A P/Invoke searches libc itself. So LD_PRELOAD alone would not delay the fdatasync of the Raft log.
+if (lab["SlowDiskLibrary"] is { } library)
+{
+    NativeLibrary.SetDllImportResolver(Assembly.Load("Swarm.Unix"), (name, _, _) => name == "libc" ? NativeLibrary.Load(library) : 0);
+}
+
+// The monitor writes until the process ends, so nobody disposes the recorder.
+var recorder = new Recorder(lab.GetValue<int>("Host"), lab["Events"]!);
+var knobs = new KnobFile(lab["Knobs"]!, recorder);
+knobs.Read();
+
+builder.Logging.ClearProviders().AddProvider(new EventLoggerProvider(recorder, knobs)).AddFilter("Microsoft", LogLevel.Warning);
+builder.Services.AddSingleton(recorder).AddSingleton(knobs).AddSingleton<HostMonitor>().AddSingleton<Producer>();
+builder.Services.AddHealthChecks().AddSwarmNode();
+builder
+    .Services.AddSwarmNode(builder.Configuration.GetSection("Swarm"))
+    .AddJob<QuickRequest, QuickHandler>()
+    .AddJob<EndlessRequest, EndlessHandler>()
+    .AddJob<BlockingRequest, BlockingHandler>()
+    .AddKeyedWork<KeyWorker>("key")
+    .AddLeaderOnly<LeaderWork>()
+    .AddLocks();
+builder.Services.AddHostedService(static services => services.GetRequiredService<Producer>()).AddHostedService<LockUser>();
+
+WebApplication app = builder.Build();
+app.MapSwarmProbes();
+app.MapGet("/block", (BlockMode mode) => Blocker.BlockUntil(mode, knobs.RequestsReleased));
+app.MapPost("/keys", (int count, IKeySet<KeyWorker> keys) =>
+    keys.SetAsync(Enumerable.Range(0, count).Select(static i => i.ToString(CultureInfo.InvariantCulture)))
+);
+app.MapPost("/endless", (int count, Producer producer) => EnqueueAsync(producer, count, "endless", new EndlessRequest()));
+app.MapPost("/blocking", (int count, BlockMode mode, int milliseconds, Producer producer) =>
+    EnqueueAsync(producer, count, "blocking", new BlockingRequest(mode, milliseconds))
+);
+
+app.Services.GetRequiredService<HostMonitor>().Start();
+app.Run();
+
+Task EnqueueAsync<TRequest>(Producer producer, int count, string kind, TRequest request) =>
+    Task.WhenAll(
+        Enumerable.Range(0, count).Select(_ => producer.EnqueueAsync(kind, request, group: null, app.Lifetime.ApplicationStopping))
+    );
