@@ -96,7 +96,7 @@ public sealed class SwarmAgent : IAsyncDisposable
 
         _logger = logger ?? NullLogger.Instance;
         _drainTimeout = options.DrainTimeout;
-        _mailbox = mailboxes.Create($"agent-{options.NodeId}");
+        _mailbox = mailboxes.CreateVital($"agent-{options.NodeId}");
         _store = store;
         _managers = managers;
         _observer = observer ?? new NoObserver();

@@ -123,6 +123,10 @@ internal sealed class NodeContext
     /// <summary>Creates a connector that authenticates with the certificate of the node.</summary>
     public IRpcConnector CreateConnector() => Dependencies.Transport.CreateConnector(RpcTrust.Mutual(Credentials));
 
+    /// <summary>Creates a connector whose calls for Raft, leases and sessions need no thread pool. Thread-safe.</summary>
+    public IRpcConnector CreateVitalConnector() =>
+        Dependencies.Transport.CreateVitalConnector(RpcTrust.Mutual(Credentials), Dependencies.Mailboxes);
+
     /// <summary>Gets the first certificate from one of the managers, and saves the new identity.</summary>
     /// <exception cref="SwarmException">The node cannot join. The message says why.</exception>
     public async Task<NodeCredentials> JoinAsync(IReadOnlyList<string> managers, JoinOptions join, CancellationToken cancellationToken)

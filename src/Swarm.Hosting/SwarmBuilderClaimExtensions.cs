@@ -55,7 +55,7 @@ public static class SwarmBuilderClaimExtensions
         var options = new KeyedWorkOptions { RestartDelay = SwarmDefaults.RestartDelay, MaxRestartDelay = SwarmDefaults.RestartDelay };
         ScopeValue<LeaderTerm>.AddTo(builder.Services, nameof(AddLeaderOnly));
         builder.Services.AddSingleton<ClaimWork>(services => new KeyedWork(id, options, (run, runner) =>
-            RunKeyAsync<T, LeaderTerm>(services, new LeaderTerm(name, run.Claim.FencingToken), run, runner)
+            RunKeyAsync<T, LeaderTerm>(services, new LeaderTerm(name, run.Claim.FencingToken) { Run = run }, run, runner)
         ));
         return builder;
     }
@@ -265,25 +265,20 @@ public static class SwarmBuilderClaimExtensions
         SwarmNodeOptions options = services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value;
         return new ClaimRunner(
             work,
-            new ClaimConnection(node.ConnectToManagerAsync, () => FindOwnManager(node)),
+            new ClaimConnection(failures => node.Router.Connect(failures, isVital: true), node.Router.IsOutdated),
             services.GetRequiredService<IMailboxFactory>(),
             services.GetRequiredService<IIdGenerator>().NewId(),
             new LeaseTimes(options.LeaseDuration),
-            services.GetRequiredService<ILogger<SwarmNode>>()
+            services.GetRequiredService<DeferredLoggerFactory>().CreateLogger<SwarmNode>()
         )
         {
             MinFencingToken = options.MinFencingToken,
+            Load = node.Load,
             HostStopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping,
             FindWebEndpoint = new OwnWebServer(services, options.HttpPort).Find,
             OnProblem = problem => node.ClaimProblem = problem,
         };
     }
-
-    // A node that has failed renews no lease, so its work stops and moves.
-    private static Grpc.Core.CallInvoker? FindOwnManager(SwarmNode node) =>
-        node.HasFailed
-            ? throw new SwarmException(SwarmErrorCode.Unavailable, "the node has failed. Restart the application")
-            : node.OwnManager;
 
     private static KeyContext CreateKey(ClaimRun run, ClaimRunner runner) =>
         new(run.Claim.Key, run.Claim.FencingToken, run.Claim.Data.ToStringUtf8()) { Holder = (run, runner) };

@@ -90,11 +90,11 @@ public class SwarmNode : IAsyncDisposable
     /// <summary>Gets a task that completes when a start of the node depends on other machines. Such a start can take minutes.</summary>
     internal Task NeedsOthers => _context.NeedsOthers;
 
-    /// <inheritdoc cref="NodeLifeRunner.OwnManager"/>
-    internal Grpc.Core.CallInvoker? OwnManager => _life.OwnManager;
+    /// <inheritdoc cref="NodeLifeRunner.Router"/>
+    internal ManagerRouter Router => _life.Router;
 
-    /// <inheritdoc cref="NodeLifeRunner.LocalManager"/>
-    internal Grpc.Core.CallInvoker? LocalManager => _life.LocalManager;
+    /// <inheritdoc cref="NodeTelemetry.Load"/>
+    internal LoadMonitor Load => _telemetry.Load;
 
     /// <summary>Gets the number of managers for which a new node waits before it is ready. Null if the node has no peers that change roles.</summary>
     internal int? ManagersOfPeers => _context.Configured.Peers.Count > 0 ? _context.Configured.Managers : null;
@@ -104,9 +104,6 @@ public class SwarmNode : IAsyncDisposable
 
     /// <inheritdoc cref="PeerFormation.Founders"/>
     internal int Founders => _context.Peers?.Founders ?? 0;
-
-    /// <summary>Gets whether an unhandled exception has stopped the node.</summary>
-    internal bool HasFailed => _telemetry.UnhandledError.Length > 0;
 
     /// <summary>Sets what is wrong with the lease or the claims of this host, for the health check. Empty if all is well.</summary>
     internal string ClaimProblem
@@ -153,6 +150,7 @@ public class SwarmNode : IAsyncDisposable
             }
 
             _isStarted = true;
+            _telemetry.Load.Start();
             using Activity? activity = NodeTelemetry.Activities.StartActivity("swarm.node.start");
             try
             {
@@ -391,11 +389,6 @@ public class SwarmNode : IAsyncDisposable
     /// <summary>Treats the failure of a task like an unhandled exception in a part of the node.</summary>
     internal void Observe(Task task) => _context.Mailbox.Observe(task);
 
-    /// <summary>Creates a connection to a manager of the cluster, with the certificate of this node.</summary>
-    /// <param name="attempt">The number of failed attempts. With several managers, another number selects another manager.</param>
-    /// <exception cref="SwarmException">Unavailable: the node does not belong to a cluster now.</exception>
-    internal Task<IRpcConnection> ConnectToManagerAsync(int attempt) => _context.Mailbox.InvokeAsync(() => _life.ConnectToManager(attempt));
-
     // The state of the part is unknown now. A node that stops is safer than a leader that works wrongly: the other nodes replace it.
     private void OnUnhandledException(object? sender, MailboxExceptionEventArgs e)
     {
@@ -466,6 +459,7 @@ public class SwarmNode : IAsyncDisposable
         }
         finally
         {
+            _telemetry.Load.Stop();
             await _context.Dependencies.Tasks.DisposeAsync();
         }
     }

@@ -79,8 +79,12 @@ public sealed class SwarmNodeDependencies
     /// <summary>Gets the factory for the meter of the node's metrics. Default: the node creates its own meter.</summary>
     public IMeterFactory? Meters { get; init; }
 
-    /// <summary>Gets the factory for loggers. Default: no logging.</summary>
-    public ILoggerFactory Loggers { get; init; } = NullLoggerFactory.Instance;
+    /// <summary>Gets the factory for loggers. Lines of Raft, the store and leases reach it on a thread of their own. Default: no logging.</summary>
+    public ILoggerFactory Loggers
+    {
+        get;
+        init => field = DeferredLoggerFactory.Wrap(value);
+    } = NullLoggerFactory.Instance;
 
     /// <summary>Gets or sets how long a peer waits at its stop for another node to take its vote. Platforms usually kill a host after 30 s.</summary>
     internal TimeSpan HandoverTimeout { get; set; } = TimeSpan.FromSeconds(20);

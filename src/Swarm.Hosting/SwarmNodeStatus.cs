@@ -82,6 +82,9 @@ public sealed record SwarmNodeStatus(
     /// <summary>Gets what is wrong with the lease or the claims of this host. Empty if all is well.</summary>
     internal string ClaimProblem { get; init; } = "";
 
+    /// <summary>Gets what overloads this host, and what to do. Empty if it is well.</summary>
+    internal string LoadProblem { get; init; } = "";
+
     /// <summary>Gets the name of keys or of a config that this host has not loaded yet. Empty if it has all.</summary>
     internal string MissingSharedData { get; init; } = "";
 

@@ -53,8 +53,9 @@ public static class SwarmServiceCollectionExtensions
             services.TryAddSingleton<IMailboxFactory>(s => new ThreadPoolMailboxFactory(s.GetRequiredService<TimeProvider>()));
             services.TryAddSingleton<IIdGenerator>(SystemIdGenerator.Instance);
             services.TryAddSingleton<CertificateIssuer>(_ => new OperatingSystemCertificateIssuer());
+            services.AddSingleton(static s => new DeferredLoggerFactory(s.GetRequiredService<ILoggerFactory>()));
             services.AddSingleton(s => new LimitedLoggerFactory(
-                s.GetRequiredService<ILoggerFactory>(),
+                s.GetRequiredService<DeferredLoggerFactory>(),
                 s.GetRequiredService<TimeProvider>()
             ));
             services.TryAddSingleton<INodeTransport>(s => new KestrelNodeTransport(loggers: s.GetRequiredService<LimitedLoggerFactory>()));
@@ -158,7 +159,9 @@ public static class SwarmServiceCollectionExtensions
         // A worker must report wrong options now, and not at its promotion.
         dependencies.Consensus.Validate();
         manager.ValidateLimits();
-        return new SwarmNode(options, dependencies);
+        var node = new SwarmNode(options, dependencies);
+        node.Router.HasClaims = services.GetService<IServiceProviderIsService>()?.IsService(typeof(ClaimRunner)) == true;
+        return node;
     }
 
     // A node with another store for its identity has no directory.

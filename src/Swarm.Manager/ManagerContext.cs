@@ -36,6 +36,9 @@ internal record ManagerContext(
 {
     public Mailbox CreateMailbox(string name) => Mailboxes.Create(name);
 
+    /// <inheritdoc cref="IMailboxFactory.CreateVital"/>
+    public Mailbox CreateVitalMailbox(string name) => Mailboxes.CreateVital(name);
+
     public ILogger CreateLogger<T>() => Loggers.CreateLogger<T>();
 
     /// <summary>Runs a new reactor in each leadership term of this manager.</summary>

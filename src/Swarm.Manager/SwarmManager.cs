@@ -316,7 +316,7 @@ public sealed class SwarmManager : IAsyncDisposable
         new(
             manager.Writer,
             manager.Options.Dispatcher,
-            manager.CreateMailbox("dispatcher"),
+            manager.CreateVitalMailbox("dispatcher"),
             manager.NodeId,
             manager.Options.AdvertiseAddress,
             manager.Ids,
@@ -383,7 +383,7 @@ public sealed class SwarmManager : IAsyncDisposable
             options.Store,
             Consensus.Proposer,
             controllers,
-            options.StoreMailbox(mailboxes.Create("store")),
+            options.StoreMailbox(mailboxes.CreateVital("store")),
             random.NextUInt64(),
             logger
         );

@@ -55,14 +55,7 @@ public sealed class InMemoryHost : IRpcTransport
             credentials,
             options
         );
-        var authorization = new AuthorizationInterceptor(new CallerAuthorizer(options, credentials, mailbox.Time), static context =>
-            ((ServerContext)context).PeerIdentity
-        );
-        var errors = new ErrorMappingInterceptor(_network.Logger);
-        foreach (ServerServiceDefinition service in services)
-        {
-            service.With(errors, authorization).BindService(listener.Methods);
-        }
+        listener.Methods.AddAll(services, new CallerAuthorizer(options, credentials, mailbox.Time), _network.Logger);
 
         _network.Add(listener);
         return listener;

@@ -2,6 +2,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store.Writer;
 
 namespace Swarm.Store;
@@ -56,12 +57,12 @@ internal sealed class ControllerMeter(TimeProvider time) : IControllerObserver
         // Null: nobody collected the metric when the run started.
         if (_started is { } started)
         {
-            StoreMeter.ControllerDuration.Record(time.GetElapsedTime(started).TotalSeconds, Label(controller));
+            StoreMeter.ControllerDuration.Measure(time.GetElapsedTime(started).TotalSeconds, Label(controller));
         }
     }
 
     public void Counted(string controller, string name) =>
-        StoreMeter.ControllerEvents.Add(1, Label(controller), new KeyValuePair<string, object?>("event", name));
+        StoreMeter.ControllerEvents.Measure(1, Label(controller), new KeyValuePair<string, object?>("event", name));
 
     private static KeyValuePair<string, object?> Label(string controller) => new("controller", controller);
 }

@@ -276,7 +276,7 @@ public sealed class StoreWriter : IAsyncDisposable
         {
             long started = _mailbox.Time.GetTimestamp();
             _machine.RunTurn(now);
-            StoreMeter.TurnDuration.Record(_mailbox.Time.GetElapsedTime(started).TotalSeconds);
+            StoreMeter.TurnDuration.Measure(_mailbox.Time.GetElapsedTime(started).TotalSeconds);
         }
 
         Pump();
@@ -321,20 +321,20 @@ public sealed class StoreWriter : IAsyncDisposable
             switch (output)
             {
                 case WriterOutput.Propose propose:
-                    StoreMeter.EntriesProposed.Add(1);
+                    StoreMeter.EntriesProposed.Measure(1);
                     _proposer.Propose(propose.Proposal);
                     break;
                 case WriterOutput.Publish publish:
                     Volatile.Write(ref _committed, publish.Item.View);
                     Feed.Publish(publish.Item);
-                    StoreMeter.ChangesCommitted.Add(publish.Item.Changes.Count);
+                    StoreMeter.ChangesCommitted.Measure(publish.Item.Changes.Count);
                     break;
                 case WriterOutput.Reply { Error: { } error } reply:
-                    StoreMeter.CommandsFailed.Add(1);
+                    StoreMeter.CommandsFailed.Measure(1);
                     reply.Command.Fail(error);
                     break;
                 case WriterOutput.Reply reply:
-                    StoreMeter.CommandsCompleted.Add(1);
+                    StoreMeter.CommandsCompleted.Measure(1);
                     reply.Command.Complete(reply.Committed!);
                     break;
                 case WriterOutput.LeadershipChanged changed:
@@ -347,7 +347,7 @@ public sealed class StoreWriter : IAsyncDisposable
                     _proposer.StepDown(down.Term, down.Reason);
                     break;
                 case WriterOutput.ControllerError error:
-                    StoreMeter.Errors.Add(1);
+                    StoreMeter.Errors.Measure(1);
                     StoreLog.ControllerError(_logger, error.Message, error.Cause);
                     break;
                 case WriterOutput.ControllerWarning warning:

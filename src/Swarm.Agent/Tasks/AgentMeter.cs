@@ -66,7 +66,7 @@ internal static class AgentMeter
 
         if (outcome.Operation != TaskOperation.Wait && OperationDuration.Enabled)
         {
-            OperationDuration.Record(
+            OperationDuration.Measure(
                 duration.TotalSeconds,
                 new KeyValuePair<string, object?>("operation", outcome.Operation.ToString().ToLowerInvariant()),
                 new KeyValuePair<string, object?>("outcome", outcome.Kind.ToString().ToLowerInvariant())

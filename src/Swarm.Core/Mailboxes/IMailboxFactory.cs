@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Swarm.Core.Internal;
+
 namespace Swarm.Core;
 
 /// <summary>Creates mailboxes. Real programs and simulations use different factories. Thread-safe.</summary>
@@ -16,6 +19,25 @@ public interface IMailboxFactory
     /// <param name="name">A name for logs and traces.</param>
     /// <returns>The new mailbox.</returns>
     Mailbox Create(string name);
+
+    /// <summary>
+    /// Creates a mailbox whose work and timers continue while the application blocks the thread pool. It is for Raft, the store and leases. Its
+    /// work must not block, and must not call the application. By default, it is an ordinary mailbox.
+    /// </summary>
+    /// <param name="name">A name for logs and traces.</param>
+    /// <returns>The new mailbox.</returns>
+    Mailbox CreateVital(string name) => Create(name);
+
+    /// <summary>
+    /// Cancels a token of the application soon, also while the thread pool is blocked. Its callbacks can block, and delay no other token.
+    /// </summary>
+    /// <param name="cancel">Cancels the token. It must not throw.</param>
+    void PostCancellation(Action cancel) => CreateVital("cancellation").Post(cancel);
+
+    /// <summary>Measures the process. Null if the clock does not follow the work of the process, such as a fake clock.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    ProcessUsage? ReadUsage() => null;
 
     /// <summary>Runs code of the application, which can block. By default, it gets a new mailbox, so that a simulation can follow it.</summary>
     /// <param name="name">A name for logs and traces.</param>

@@ -1,86 +1,140 @@
 // SPDX-License-Identifier: Apache-2.0
-using Grpc.Core;
-using Swarm.Core;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 
-/// <summary>The way from this host to the leader. All calls share it, so a failed renewal also ends calls that would hang. Belongs to one mailbox.</summary>
+/// <summary>
+/// The way from this host to the leader. All calls share it. If it has not responded to a renewal, the next renewal tries another way. That way
+/// replaces it only by responding first, so a leader that is only slow keeps its calls and its stream. Belongs to one mailbox.
+/// </summary>
 /// <param name="connect">Connects to a manager. Receives the number of failures, to select another manager after each one.</param>
-/// <param name="findOwnManager">Gets the manager in this process, if it knows the leader. Calls to it need no TLS.</param>
-internal sealed class ClaimConnection(Func<int, Task<IRpcConnection>> connect, Func<CallInvoker?> findOwnManager)
+/// <param name="isOutdated">Checks whether a new connection would use a better manager.</param>
+internal sealed class ClaimConnection(Func<int, IRpcConnection> connect, Func<IRpcConnection, bool> isOutdated)
 {
-    private IRpcConnection? _remote;
+    private readonly List<ClaimRoute> _open = [];
+    private long _responses;
     private int _failures;
+    private bool _isAnswered = true;
 
-    /// <summary>Gets the way that the last renewal has selected. Null after a failure.</summary>
+    /// <summary>Gets the way on which the leader has confirmed a renewal. Null after a failure.</summary>
     public ClaimRoute? Route { get; private set; }
 
-    /// <summary>Gets whether an exception is the failure of a call, and not a bug.</summary>
-    public static bool IsCallError(Exception error) =>
-        error is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException;
-
-    public static SwarmException ToError(Exception error) =>
-        error switch
-        {
-            SwarmException known => known,
-            RpcException { StatusCode: StatusCode.DeadlineExceeded } => new SwarmException(
-                SwarmErrorCode.DeadlineExceeded,
-                "the manager has not responded in time",
-                error
-            ),
-            RpcException failed => RpcErrors.ToSwarmException(failed),
-            _ => new SwarmException(SwarmErrorCode.Unavailable, "the connection to the manager was closed", error),
-        };
-
-    /// <summary>Selects the way for a renewal. Only one call can be in progress.</summary>
-    public async Task<ClaimRoute> OpenAsync()
+    /// <summary>Selects the way for a renewal. Call <see cref="EndRenewalAsync"/> after it.</summary>
+    public ClaimRoute BeginRenewal()
     {
-        CallInvoker? own = findOwnManager();
-        if (Route is { } current && (own is null ? _remote is not null : current.Invoker == own))
+        _failures = _isAnswered ? _failures : (_failures + 1) % int.MaxValue;
+        _isAnswered = false;
+        if (Route is not { IsSilent: false } route || isOutdated(route.Connection))
         {
-            return current;
+            Route?.IsSilent = true;
+            route = new ClaimRoute(connect(_failures)) { OpenedAfter = _responses };
+            _open.Add(route);
         }
 
-        await CloseAsync();
-        if (own is null)
-        {
-            _remote = await connect(_failures);
-        }
-
-        Route = new ClaimRoute(own ?? _remote!.Invoker);
-        return Route;
+        route.IsSilent = true;
+        route.Renewals++;
+        return route;
     }
 
-    public ValueTask FailAsync()
+    /// <summary>Notes the response to a renewal.</summary>
+    /// <param name="route">Its way.</param>
+    /// <param name="term">The term of the leader. Null if a later renewal already has its response.</param>
+    public void OnResponse(ClaimRoute route, ulong? term)
     {
-        _failures = (_failures + 1) % int.MaxValue;
-        return CloseAsync();
+        route.IsSilent = false;
+        route.LastResponse = ++_responses;
+        _isAnswered = true;
+        if (term is not { } newest)
+        {
+            return;
+        }
+
+        if (route != Route && (Route is null || Route.LastResponse <= route.OpenedAfter))
+        {
+            Route?.CancelCalls();
+            Route = route;
+        }
+
+        Route.SetTerm(newest);
+    }
+
+    /// <summary>Notes the failure of a renewal. Calls that would hang on its way end, too.</summary>
+    public void OnFailure(ClaimRoute route)
+    {
+        if (route == Route && route.IsSilent)
+        {
+            Route = null;
+            route.CancelCalls();
+        }
+    }
+
+    public async ValueTask EndRenewalAsync(ClaimRoute route)
+    {
+        route.Renewals--;
+        foreach (ClaimRoute unused in _open.FindAll(open => open != Route && open.Renewals == 0))
+        {
+            await CloseAsync(unused);
+        }
     }
 
     public async ValueTask CloseAsync()
     {
-        ClaimRoute? route = Route;
-        IRpcConnection? remote = _remote;
         Route = null;
-        _remote = null;
-        route?.Closing.Cancel();
-        if (remote is not null)
+        foreach (ClaimRoute route in _open.ToList())
         {
-            await remote.DisposeAsync();
+            await CloseAsync(route);
         }
+    }
+
+    private ValueTask CloseAsync(ClaimRoute route)
+    {
+        route.CancelCalls();
+        return _open.Remove(route) ? route.Connection.DisposeAsync() : ValueTask.CompletedTask;
     }
 }
 
 /// <summary>The calls to one manager.</summary>
-internal sealed class ClaimRoute(CallInvoker invoker)
+#pragma warning disable CA1001 // The token source has no timer.
+internal sealed class ClaimRoute(IRpcConnection connection)
+#pragma warning restore CA1001
 {
-    public CallInvoker Invoker { get; } = invoker;
+    private CancellationTokenSource _closing = new();
 
-    public Api.Ext.Claims.ClaimsClient Client { get; } = new(invoker);
+    public IRpcConnection Connection => connection;
 
-    /// <summary>Gets or sets the leadership term of the last renewal on this way. 0 before the first one.</summary>
-    public ulong Term { get; set; }
+    public Api.Ext.Claims.ClaimsClient Client { get; } = new(connection.Invoker);
 
-    public CancellationTokenSource Closing { get; } = new();
+    /// <summary>Gets the leadership term of the last renewal. 0 before the first one.</summary>
+    public ulong Term { get; private set; }
+
+    /// <summary>Gets the token for all calls except renewals. It is cancelled when they would wait for a former leader.</summary>
+    public CancellationToken Closing => _closing.Token;
+
+    /// <summary>Gets or sets whether no response has arrived since the start of the last renewal.</summary>
+    public bool IsSilent { get; set; }
+
+    /// <summary>Gets or sets the number of renewals that wait for their responses.</summary>
+    public int Renewals { get; set; }
+
+    /// <summary>Gets the number of responses on all ways before this one was opened.</summary>
+    public long OpenedAfter { get; init; }
+
+    /// <summary>Gets or sets the number of the last response on this way.</summary>
+    public long LastResponse { get; set; }
+
+    public void SetTerm(ulong term)
+    {
+        if (term != Term)
+        {
+            Term = term;
+            CancelCalls();
+        }
+    }
+
+    public void CancelCalls()
+    {
+        CancellationTokenSource earlier = _closing;
+        _closing = new CancellationTokenSource();
+        earlier.Cancel();
+    }
 }

@@ -38,10 +38,9 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 43,
         Level = LogLevel.Critical,
-        Message = "{Work} ignores its stop request. Another host can now run the same work at the same time. "
-            + "The work must end within {Seconds} s after the cancellation of its token"
+        Message = "{Work} has not ended within {Seconds} s after the cancellation of its token, so another host can now run it at the same time. {Cause}"
     )]
-    public static partial void WorkOverdue(ILogger logger, string work, double seconds);
+    public static partial void WorkOverdue(ILogger logger, string work, double seconds, string cause);
 
     [LoggerMessage(
         EventId = 44,
@@ -67,10 +66,9 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 48,
         Level = LogLevel.Warning,
-        Message = "{Work} ignores its stop request, so no other host can start it. Pass the cancellation token to all calls. "
-            + "To continue now, restart this host"
+        Message = "{Work} has not ended after its stop request, so no other host can start it. {Cause}. To continue now, restart this host"
     )]
-    public static partial void WorkHangs(ILogger logger, string work);
+    public static partial void WorkHangs(ILogger logger, string work, string cause);
 
     [LoggerMessage(
         EventId = 49,

@@ -17,16 +17,13 @@ namespace Swarm.Hosting;
 /// <param name="onEmpty">Called when no command waits any more.</param>
 internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute> getRoute, Action onEmpty)
 {
-    /// <summary>The time without a response after which a caller gets an error. It is longer than an election.</summary>
-    public static readonly TimeSpan MaxOutage = TimeSpan.FromSeconds(10);
-
     private const int MaxWaiting = 100_000;
     private const int MinBusyBatch = 4;
 
     private static readonly TimeSpan MaxLinger = TimeSpan.FromMilliseconds(2);
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMilliseconds(250);
+
+    // Slow disks can need this time. If the leader is silent, the renewals end the call much earlier.
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     private readonly LinkedList<Pending> _waiting = [];
     private long _lastResponse = mailbox.Time.GetTimestamp();
@@ -99,14 +96,11 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
                 failures = 0;
                 await LingerAsync(batch.Commands.Count);
             }
-            catch (Exception e) when (ClaimConnection.IsCallError(e))
+            catch (Exception e) when (ManagerRouter.IsCallError(e))
             {
                 failures++;
-                FailOldCommands(ClaimConnection.ToError(e));
-                await Task.Delay(
-                    _isClosed ? TimeSpan.Zero : ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, failures),
-                    mailbox.Time
-                );
+                FailOldCommands(ManagerRouter.ToError(e));
+                await Task.Delay(_isClosed ? TimeSpan.Zero : ManagerRouter.GetRetryDelay(failures), mailbox.Time);
             }
         }
 
@@ -170,11 +164,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
             Number = _lastCall,
         };
         DateTime deadline = (mailbox.Time.GetUtcNow() + CallTimeout).UtcDateTime;
-        using AsyncUnaryCall<ClaimResults> call = route.Client.WriteAsync(
-            batch,
-            deadline: deadline,
-            cancellationToken: route.Closing.Token
-        );
+        using AsyncUnaryCall<ClaimResults> call = route.Client.WriteAsync(batch, deadline: deadline, cancellationToken: route.Closing);
         ClaimResults response = await call;
         _lastResponse = mailbox.Time.GetTimestamp();
         foreach (ClaimResult result in response.Results.Take(batch.Commands.Count))
@@ -186,17 +176,19 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
 
     private void FailOldCommands(SwarmException cause)
     {
-        if (mailbox.Time.GetElapsedTime(_lastResponse) < MaxOutage)
+        if (mailbox.Time.GetElapsedTime(_lastResponse) < ManagerRouter.MaxOutage)
         {
             return;
         }
 
-        string message =
-            $"no leader has responded for {MaxOutage.TotalSeconds:0} s ({cause.Message.TrimEnd('.')}). "
-            + "If the call changes something, this may or may not be stored. Repeat the call with the same id or key";
-        foreach (Pending old in _waiting.Where(pending => !pending.IsReport && mailbox.Time.GetElapsedTime(pending.Added) >= MaxOutage))
+        const string Advice = "If the call changes something, this may or may not be stored. Repeat the call with the same id or key";
+        foreach (
+            Pending old in _waiting.Where(pending =>
+                !pending.IsReport && mailbox.Time.GetElapsedTime(pending.Added) >= ManagerRouter.MaxOutage
+            )
+        )
         {
-            old.Response?.TrySetException(new SwarmException(SwarmErrorCode.Unavailable, message, cause));
+            old.Response?.TrySetException(ManagerRouter.CreateOutageError(cause, Advice));
         }
     }
 

@@ -10,6 +10,9 @@ namespace Swarm.Hosting;
 internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 #pragma warning restore CA1001
 {
+    private volatile bool _hasBegun;
+    private volatile bool _isGone;
+
     public string Id => id;
 
     /// <summary>Gets the claim as the leader has granted it. Any thread can read it.</summary>
@@ -18,6 +21,19 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     public ClaimWork Work => work;
 
     public CancellationTokenSource Cancellation { get; } = new();
+
+    /// <summary>Gets or sets the deadline of the lease. It is set before the work starts.</summary>
+    public LeaseDeadline? Lease { get; set; }
+
+    /// <summary>Gets whether no other host can have the claim now, by the clock. Thread-safe.</summary>
+    public bool IsHeld => !_isGone && Lease is { IsValid: true };
+
+    /// <summary>Gets or sets whether the code of the application has got a thread. Thread-safe.</summary>
+    public bool HasBegun
+    {
+        get => _hasBegun;
+        set => _hasBegun = value;
+    }
 
     public RunStage Stage { get; set; }
 
@@ -37,6 +53,9 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 
     /// <summary>Gets or sets the receiver of the response to the last report. Null if nobody waits for it.</summary>
     public TaskCompletionSource<Claim?>? Reported { get; set; }
+
+    /// <summary>Notes that the claim no longer belongs to this run.</summary>
+    public void SetGone() => _isGone = true;
 
     /// <summary>Creates a command that only this holder can send. Thread-safe.</summary>
     public ClaimCommand CreateReport(ClaimAction action) =>
@@ -67,7 +86,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 
 internal enum RunStage
 {
-    /// <summary>Too many other keys are starting.</summary>
+    /// <summary>Too many other keys are starting, or have just started.</summary>
     Queued,
     Starting,
     Running,
@@ -87,3 +106,7 @@ internal enum StopReason
     /// <summary>The claim no longer belongs to this host, or will not in a moment.</summary>
     Lost,
 }
+
+/// <summary>The work of a claim has not started, because the claim was lost while the work waited for a thread.</summary>
+#pragma warning disable CA1032, CA1064 // Only the runner throws and catches it.
+internal sealed class ClaimLostException : Exception;

@@ -10,11 +10,10 @@ internal sealed partial class ClaimRunner
 {
     private const int UnsupportedLimit = 8;
 
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
-
     private CancellationTokenSource _leaseLost = new();
+    private LeaseDeadline _deadline;
     private CancellationTokenSource? _stream;
-    private ulong _streamTerm;
+
     private string _problem = "the host has not started. Start it first, or wait for ApplicationStarted";
     private string _rejection = "";
     private bool _isUnsupported;
@@ -39,28 +38,12 @@ internal sealed partial class ClaimRunner
 
     private async Task<T> RetryAsync<T>(Func<ClaimRoute, Task<T>> call, CancellationToken cancellationToken)
     {
-        long started = Mailbox.Time.GetTimestamp();
-        while (_phase != Phase.Ended)
-        {
-            try
-            {
-                return await call(GetRoute());
-            }
-            catch (Exception e) when (ClaimConnection.IsCallError(e))
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-                if (Mailbox.Time.GetElapsedTime(started) >= ClaimOutbox.MaxOutage)
-                {
-                    string cause = ClaimConnection.ToError(e).Message.TrimEnd('.');
-                    string message = $"no leader has responded for {ClaimOutbox.MaxOutage.TotalSeconds:0} s ({cause}). Try again later";
-                    throw new SwarmException(SwarmErrorCode.Unavailable, message, e);
-                }
-            }
-
-            await Task.Delay(RetryDelay, Mailbox.Time, cancellationToken);
-        }
-
-        throw ClaimOutbox.Stopped();
+        (bool hasEnded, T? result) = await ManagerRouter.RetryAsync<(bool, T?)>(
+            async () => _phase == Phase.Ended ? (true, default) : (false, await call(GetRoute())),
+            Mailbox.Time,
+            cancellationToken
+        );
+        return hasEnded ? throw ClaimOutbox.Stopped() : result!;
     }
 
     private void CheckLease()
@@ -72,14 +55,40 @@ internal sealed partial class ClaimRunner
 
         if (_phase < Phase.Releasing)
         {
+            _problem = ExplainLoss();
             ClaimLog.LeaseLost(Logger, _problem);
         }
 
         OnLeaseLost();
     }
 
+    private string ExplainLoss()
+    {
+        if (Load?.Current is { StandsStill: true } standing)
+        {
+            return $"this host gave it up: {standing.Problem}";
+        }
+
+        if (Load?.DescribePause() is { Length: > 0 } pause)
+        {
+            return pause;
+        }
+
+        if (!_deadline.HasRunOut && !_deadline.IsValid)
+        {
+            return "the clock was set forward, or the machine was suspended";
+        }
+
+        // The other causes do not delay renewals.
+        return Load?.Current is { Cause: LoadCause.Cpu or LoadCause.GarbageCollector } load
+            ? $"{_problem}. Also, {load.Problem}"
+            : _problem;
+    }
+
     private void OnLeaseLost()
     {
+        _hasLease = false;
+        _deadline = new LeaseDeadline(Mailbox.Time);
         CloseStream();
         _runs.OnLeaseLost(_clock.Now);
         Owners.Clear();
@@ -95,6 +104,7 @@ internal sealed partial class ClaimRunner
             IsStopping = _phase > Phase.Running,
             Release = _phase == Phase.Releasing,
             Web = FindWebEndpoint(),
+            IsUnwell = Load is { Current.IsWell: false },
         };
         if (!_lease.IsHeld)
         {
@@ -110,57 +120,67 @@ internal sealed partial class ClaimRunner
         return request;
     }
 
-    private async Task RenewAsync(RenewLeaseRequest request)
+    private async Task RenewAsync(Renewal renewal, RenewLeaseRequest request)
     {
+        ClaimRoute? route = null;
         try
         {
-            ClaimRoute route = await _connection.OpenAsync();
-            DateTime deadline = (Mailbox.Time.GetUtcNow() + _times.CallTimeout).UtcDateTime;
+            route = _phase == Phase.Ended ? throw ClaimOutbox.Stopped() : _connection.BeginRenewal();
+
+            // A later response could not extend the lease. But a call that ends cancels a creation that waits for slow disks.
+            TimeSpan timeout = request.Create is null ? _times.StopAfter : _times.Duration;
             using AsyncUnaryCall<RenewLeaseResponse> call = route.Client.RenewAsync(
                 request,
-                deadline: deadline,
-                cancellationToken: route.Closing.Token
+                deadline: (Mailbox.Time.GetUtcNow() + timeout).UtcDateTime
             );
-            OnRenewed(await call, route);
+            OnRenewed(renewal, await call, route);
         }
-        catch (Exception e) when (ClaimConnection.IsCallError(e))
+        catch (Exception e) when (ManagerRouter.IsCallError(e))
         {
-            OnRenewalFailed(ClaimConnection.ToError(e));
-            await _connection.FailAsync();
-            _lease.OnFailure(_clock.Now);
+            OnRenewalFailed(ManagerRouter.ToError(e));
+            _lease.OnFailure(renewal, _clock.Now);
+            if (route is not null)
+            {
+                _connection.OnFailure(route);
+            }
         }
 
         OnTimer();
-        _hasLease = _lease.IsHeld;
-        OnProblem(FindProblem());
-        if (_phase == Phase.Ended)
+        if (route is not null)
         {
-            await _connection.CloseAsync();
+            await _connection.EndRenewalAsync(route);
         }
     }
 
-    private void OnRenewed(RenewLeaseResponse response, ClaimRoute route)
+    private void OnRenewed(Renewal renewal, RenewLeaseResponse response, ClaimRoute route)
     {
         CheckLease();
-        route.Term = response.Term;
+        bool isNewest = _phase != Phase.Ended && _lease.OnResponse(renewal, response.IsValid, _clock.Now);
+        _connection.OnResponse(route, isNewest ? response.Term : null);
+        if (!isNewest)
+        {
+            return;
+        }
+
         _isUnsupported = false;
         _unsupportedCount = 0;
-        _problem = response.IsValid
-            ? "this process or the leader was paused, or the clock was set forward"
-            : "the leader has ended the lease";
-        _lease.OnResponse(response.IsValid, _clock.Now);
+        _problem = response.IsValid ? "no manager has responded in time" : "the leader has ended the lease";
         CheckLease();
+        if (_lease.ValidUntil is { } end)
+        {
+            _deadline.Set(end, _clock);
+            _hasLease = true;
+        }
+
         if (response.Rejection.Length > 0 && response.Rejection != _rejection)
         {
             ClaimLog.LeaseRejected(Logger, response.Rejection);
         }
 
         _rejection = response.Rejection;
-        bool isFollowing = _stream is { IsCancellationRequested: false } && _streamTerm == response.Term;
-        if (_lease.IsHeld && _phase < Phase.Releasing && !isFollowing)
+        if (_lease.IsHeld && _phase < Phase.Releasing && _stream is not { IsCancellationRequested: false })
         {
-            _streamTerm = response.Term;
-            Mailbox.Observe(FollowAsync(route));
+            Mailbox.Observe(FollowAsync(_connection.Route!));
         }
     }
 
@@ -181,7 +201,8 @@ internal sealed partial class ClaimRunner
     {
         if (_runs.Overdue.ToList() is { Count: > 0 } overdue)
         {
-            return $"{Describe(overdue)} ignores its stop request";
+            return $"{Describe(overdue)} "
+                + (Load is { Current.IsWell: false } ? "has not ended after its stop request" : "ignores its stop request");
         }
 
         if (_runs.SlowStarts.Count > 0)
@@ -202,7 +223,7 @@ internal sealed partial class ClaimRunner
     private async Task FollowAsync(ClaimRoute route)
     {
         CloseStream();
-        using var stream = CancellationTokenSource.CreateLinkedTokenSource(route.Closing.Token);
+        using var stream = CancellationTokenSource.CreateLinkedTokenSource(route.Closing);
         _stream = stream;
         _runs.OnStreamOpened();
         Owners.OnStreamOpened();
@@ -222,7 +243,7 @@ internal sealed partial class ClaimRunner
                 Step();
             }
         }
-        catch (Exception e) when (ClaimConnection.IsCallError(e))
+        catch (Exception e) when (ManagerRouter.IsCallError(e))
         {
             // The next renewal opens a new stream, or reports the problem.
         }

@@ -55,7 +55,8 @@ internal sealed partial class ClaimRunner : IHostedService
         _mailboxes = mailboxes;
         _times = times;
         Logger = logger;
-        Mailbox = mailboxes.Create("claims");
+        Mailbox = mailboxes.CreateVital("claims");
+        _deadline = new LeaseDeadline(Mailbox.Time);
         _clock = new LeaseClock(Mailbox.Time);
         _lease = new LeaseMachine(hostId, times);
         _runs = new ClaimRunsMachine(work, times);
@@ -93,6 +94,12 @@ internal sealed partial class ClaimRunner : IHostedService
 
     public long MinFencingToken { get; init; }
 
+    /// <summary>Gets the measurements of this host. Null: it is always well.</summary>
+    public LoadMonitor? Load { get; init; }
+
+    /// <summary>Gets the clock for the code of the application. Its timers must not run that code on a vital thread. Thread-safe.</summary>
+    public TimeProvider ApplicationTime => _mailboxes.Time;
+
     /// <summary>Gets the receiver of the text for the health check. The text is empty if all is well.</summary>
     public Action<string> OnProblem { get; init; } = static _ => { };
 
@@ -101,6 +108,9 @@ internal sealed partial class ClaimRunner : IHostedService
 
     /// <summary>Gets whether the leader has confirmed the last renewal. Thread-safe.</summary>
     public bool HasLease => _hasLease;
+
+    /// <summary>Gets the number of leases that this host has lost.</summary>
+    public int LostLeases => _lease.LostLeases;
 
     /// <summary>Starts to request a lease. Thread-safe.</summary>
     public Task StartAsync(CancellationToken cancellationToken)
@@ -149,13 +159,30 @@ internal sealed partial class ClaimRunner : IHostedService
         Mailbox.RunAsync(() => RetryAsync(route => ReadListAsync(route, request, cancellationToken), cancellationToken));
 
     /// <summary>Runs code of the application outside of this mailbox, because it can block.</summary>
-    public Task RunApplicationCodeAsync(ClaimRun run, Func<Task> code) => _mailboxes.RunApplicationCodeAsync(run.Claim.Work, code);
+    /// <exception cref="ClaimLostException">The claim was lost while the code waited for a thread. It has not run.</exception>
+    public Task RunApplicationCodeAsync(ClaimRun run, Func<Task> code) => _mailboxes.RunApplicationCodeAsync(run.Claim.Work, () =>
+        {
+            run.HasBegun = true;
+            return run.IsHeld ? code() : Task.FromException(new ClaimLostException());
+        });
+
+    /// <summary>Reads or logs an exception outside of this mailbox, because its members are code of the application.</summary>
+    public async Task<ClaimCommand> ReportFailureAsync(ClaimRun run, Func<ClaimCommand> createReport)
+    {
+        ClaimCommand? report = null;
+        await _mailboxes.RunApplicationCodeAsync(run.Claim.Work, () =>
+        {
+            report = createReport();
+            return Task.CompletedTask;
+        });
+        return report!;
+    }
 
     /// <summary>Reports that a key has started, so that the next one can start. Thread-safe.</summary>
     public void OnStarted(ClaimRun run) =>
         Mailbox.Post(() =>
         {
-            _runs.OnStarted(run);
+            _runs.OnStarted(run, _clock.Now);
             PostStep();
         });
 
@@ -169,7 +196,7 @@ internal sealed partial class ClaimRunner : IHostedService
 
     private static async Task<List<Claim>> ReadListAsync(ClaimRoute route, ListClaimsRequest request, CancellationToken cancellationToken)
     {
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(route.Closing.Token, cancellationToken);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(route.Closing, cancellationToken);
         using AsyncServerStreamingCall<ListClaimsResponse> call = route.Client.List(request, cancellationToken: end.Token);
         var claims = new List<Claim>();
         while (await call.ResponseStream.MoveNext(end.Token))
@@ -180,7 +207,7 @@ internal sealed partial class ClaimRunner : IHostedService
         return claims;
     }
 
-    private static Task CancelToken(ClaimRun run)
+    private static void CancelToken(ClaimRun run)
     {
         try
         {
@@ -190,8 +217,6 @@ internal sealed partial class ClaimRunner : IHostedService
         {
             // A callback of the work failed. The work itself decides whether this is an error.
         }
-
-        return Task.CompletedTask;
     }
 
     private void HandOver()
@@ -254,6 +279,7 @@ internal sealed partial class ClaimRunner : IHostedService
         }
 
         Step();
+        OnProblem(FindProblem());
     }
 
     // One step serves all inputs that are in the mailbox.
@@ -275,6 +301,7 @@ internal sealed partial class ClaimRunner : IHostedService
         }
 
         CheckLease();
+        _runs.StartDelayed(_clock.Now);
         ExecuteOutputs();
         ContinueShutdown();
         if (_phase == Phase.Ended)
@@ -282,15 +309,19 @@ internal sealed partial class ClaimRunner : IHostedService
             return;
         }
 
-        if (_lease.TryStartCall(_clock.Now))
+        if (_phase == Phase.Running && Load is { Current.StandsStill: true })
+        {
+            _lease.Postpone(_clock.Now);
+        }
+        else if (_lease.TryStartCall(_clock.Now) is { } renewal)
         {
             RenewLeaseRequest request = CreateRenewal();
-            Mailbox.Post(() => RenewAsync(request));
+            Mailbox.Post(() => RenewAsync(renewal, request));
         }
 
         // This clock can jump forward. So the delay is calculated again, also if the due time has not changed.
         _timer.Set(null);
-        _timer.Set(_lease.NextTimer);
+        _timer.Set(_runs.NextStart < _lease.NextTimer ? _runs.NextStart : _lease.NextTimer);
     }
 
     private void ContinueShutdown()
@@ -330,11 +361,12 @@ internal sealed partial class ClaimRunner : IHostedService
             switch (output)
             {
                 case RunOutput.Start:
+                    run.Lease = _deadline;
                     Mailbox.Observe(RunAsync(run));
                     break;
                 case RunOutput.Cancel:
                     ClaimLog.OnStop(Logger, run);
-                    Mailbox.Observe(RunApplicationCodeAsync(run, () => CancelToken(run)));
+                    _mailboxes.PostCancellation(() => CancelToken(run));
                     break;
                 case RunOutput.Report report:
                     Reports.Report(report.Command, run.Reported);
@@ -345,14 +377,19 @@ internal sealed partial class ClaimRunner : IHostedService
             }
         }
 
+        // Work that waits for a thread cannot end, although it obeys its token.
+        string cause =
+            overdue.Count > 0 && Load?.Current is { Cause: not (LoadCause.None or LoadCause.Disk) } load
+                ? $"The host is overloaded: {load.Problem}"
+                : "It ignores its stop request. Pass the cancellation token to all calls";
         if (overdue.FindAll(static run => run.Stop == StopReason.Lost) is { Count: > 0 } lost)
         {
-            ClaimLog.WorkOverdue(Logger, Describe(lost), (_times.EndAfter - _times.StopAfter).TotalSeconds);
+            ClaimLog.WorkOverdue(Logger, Describe(lost), (_times.EndAfter - _times.StopAfter).TotalSeconds, cause);
         }
 
         if (overdue.FindAll(static run => run.Stop != StopReason.Lost) is { Count: > 0 } hanging)
         {
-            ClaimLog.WorkHangs(Logger, Describe(hanging));
+            ClaimLog.WorkHangs(Logger, Describe(hanging), cause);
         }
     }
 
@@ -364,6 +401,10 @@ internal sealed partial class ClaimRunner : IHostedService
             // The lease can have expired since the decision to start.
             report = run.Stop is null ? await run.Work.RunAsync(run, this) : run.CreateReport(ClaimAction.Released);
         }
+        catch (ClaimLostException)
+        {
+            report = run.CreateReport(ClaimAction.Released);
+        }
         catch (Exception e)
         {
             // The text of an exception and the loggers are code of the application, too. One request must not stop all hosts in turn.
@@ -372,7 +413,7 @@ internal sealed partial class ClaimRunner : IHostedService
             report.IsFinal = true;
         }
 
-        _runs.OnEnded(run, report);
+        _runs.OnEnded(run, report, _clock.Now);
         PostStep();
     }
 

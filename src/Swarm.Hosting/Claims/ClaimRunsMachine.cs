@@ -24,6 +24,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     private readonly HashSet<ClaimRun> _stopping = [];
     private readonly HashSet<ClaimRun> _slowStarts = [];
     private readonly HashSet<ClaimRun> _inHandover = [];
+    private readonly StartPace _pace = new();
     private Queue<ClaimRun> _keysToHandOver = [];
     private DateTimeOffset? _handoverAt;
     private DateTimeOffset? _shutdownAt;
@@ -40,6 +41,22 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
     /// <summary>Gets the keys that are still starting after <see cref="MaxStartTime"/>.</summary>
     public IReadOnlyCollection<ClaimRun> SlowStarts => _slowStarts;
+
+    /// <summary>Gets the time for <see cref="StartDelayed"/>. Null if no key waits for it.</summary>
+    public DateTimeOffset? NextStart => _pace.NextTimer;
+
+    /// <summary>Starts the keys that have waited for their turn.</summary>
+    public void StartDelayed(DateTimeOffset now)
+    {
+        if (_pace.NextTimer <= now)
+        {
+            _pace.OnTimer();
+            foreach (StartQueue queue in _work.Values)
+            {
+                StartNext(queue, now);
+            }
+        }
+    }
 
     public void OnStreamOpened()
     {
@@ -82,6 +99,8 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     {
         _assigned.Keys.ToList().ForEach(id => Remove(id, now));
 
+        _pace.Restart();
+
         // The next lease can belong to a new cluster.
         _index = 0;
     }
@@ -123,7 +142,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
             run.StartingSince ??= now;
             if (now - run.StartingSince >= MaxStartTime)
             {
-                OnStarted(run);
+                OnStarted(run, now);
                 _slowStarts.Add(run);
             }
         }
@@ -135,7 +154,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         }
     }
 
-    public void OnStarted(ClaimRun run)
+    public void OnStarted(ClaimRun run, DateTimeOffset now)
     {
         _slowStarts.Remove(run);
         if (run.Stage == RunStage.Starting)
@@ -143,16 +162,21 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
             run.Stage = RunStage.Running;
             StartQueue queue = _work[run.Claim.Work];
             queue.Starting.Remove(run);
-            StartNext(queue);
+            StartNext(queue, now);
         }
     }
 
-    public void OnEnded(ClaimRun run, ClaimCommand report)
+    public void OnEnded(ClaimRun run, ClaimCommand report, DateTimeOffset now)
     {
-        OnStarted(run);
+        OnStarted(run, now);
         _executing.Remove(run);
         _stopping.Remove(run);
         run.Stage = report.Action == ClaimAction.Returned ? RunStage.Returned : RunStage.Ended;
+        if (run.Stage == RunStage.Ended)
+        {
+            run.SetGone();
+        }
+
         if (run.Stage == RunStage.Returned && run.Stop is not null)
         {
             Release(run);
@@ -216,15 +240,21 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
             Stop(run, claim.Stop == Claim.Types.Stop.Move ? StopReason.Moved : StopReason.Cancelled, now);
         }
 
-        StartNext(queue);
+        StartNext(queue, now);
     }
 
-    private void StartNext(StartQueue queue)
+    private void StartNext(StartQueue queue, DateTimeOffset now)
     {
         // A request that ends during the stop of the host can still need a lock.
         bool isClosed = _handoverAt is not null && queue.Work.Kind != WorkKind.Lock;
-        while ((isClosed || queue.Starting.Count < queue.Work.MaxStarting) && queue.Waiting.TryDequeue(out ClaimRun? run))
+        while ((isClosed || queue.Starting.Count < queue.Work.MaxStarting) && queue.Waiting.TryPeek(out ClaimRun? run))
         {
+            if (run is { Stage: RunStage.Queued, Work.Kind: WorkKind.Keyed } && !isClosed && !_pace.TryStart(run, now))
+            {
+                return;
+            }
+
+            queue.Waiting.Dequeue();
             if (run.Stage == RunStage.Queued && isClosed)
             {
                 Release(run);
@@ -243,6 +273,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     {
         if (_assigned.Remove(id, out ClaimRun? run))
         {
+            run.SetGone();
             _inHandover.Remove(run);
             Stop(run, StopReason.Lost, now);
         }
@@ -250,6 +281,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
     private void Release(ClaimRun run)
     {
+        run.SetGone();
         run.Stage = RunStage.Ended;
         Outputs.Enqueue(new RunOutput.Report(run, run.CreateReport(ClaimAction.Released)));
     }

@@ -15,33 +15,44 @@ namespace Swarm.Hosting;
 internal sealed class LocalControl : IAsyncDisposable
 {
     private const string Address = "unix:///in-process";
-    private readonly IAsyncDisposable _listener;
-    private readonly IRpcConnector _connector;
+    private readonly (IAsyncDisposable Listener, IRpcConnector Connector) _ordinary;
+    private readonly (IAsyncDisposable Listener, IRpcConnector Connector) _vital;
     private readonly IRpcConnection _connection;
 
     public LocalControl(SwarmManager manager, NodeCredentialsSource credentials, IMailboxFactory mailboxes)
     {
-        var network = new InMemoryNetwork(new InMemoryNetworkOptions { PassesObjects = true });
-        InMemoryHost host = network.AddHost("in-process", mailboxes.Create("in-process/client"));
-        _listener = host.Listen(
-            Address,
-            manager.LocalServices,
-            credentials,
-            mailboxes.Create("in-process/control"),
-            new InMemoryListenOptions { IsLocal = true }
-        );
-        _connector = host.CreateConnector(RpcTrust.Unverified);
-        _connection = Connect();
+        _ordinary = Listen(manager, credentials, mailboxes.Create);
+        _vital = Listen(manager, credentials, mailboxes.CreateVital);
+        _connection = Connect(isVital: false);
     }
 
     public CallInvoker Invoker => _connection.Invoker;
 
     /// <summary>Opens a further connection, which has its own limit of open calls. Thread-safe.</summary>
-    public IRpcConnection Connect() => _connector.Connect(Address, SwarmRoleNames.Manager);
+    public IRpcConnection Connect(bool isVital) => (isVital ? _vital : _ordinary).Connector.Connect(Address, SwarmRoleNames.Manager);
 
     public async ValueTask DisposeAsync()
     {
         await _connection.DisposeAsync();
-        await _listener.DisposeAsync();
+        await _ordinary.Listener.DisposeAsync();
+        await _vital.Listener.DisposeAsync();
+    }
+
+    private static (IAsyncDisposable, IRpcConnector) Listen(
+        SwarmManager manager,
+        NodeCredentialsSource credentials,
+        Func<string, Mailbox> createMailbox
+    )
+    {
+        var network = new InMemoryNetwork(new InMemoryNetworkOptions { PassesObjects = true });
+        InMemoryHost host = network.AddHost("in-process", createMailbox("in-process/client"));
+        IAsyncDisposable listener = host.Listen(
+            Address,
+            manager.LocalServices,
+            credentials,
+            createMailbox("in-process/control"),
+            new InMemoryListenOptions { IsLocal = true }
+        );
+        return (listener, host.CreateConnector(RpcTrust.Unverified));
     }
 }

@@ -13,6 +13,7 @@ namespace Swarm.Hosting;
 /// <see cref="SwarmNodeOptions.Peers"/> has fewer managers than it should have. Or a manager is not reachable, or the cluster has
 /// two managers. Or a service that the program declares cannot be written. Or the host has no lease for its keys and requests, or
 /// such work hangs in its start or ignores its stop request. Or a shared config or a Data Protection key cannot be used.
+/// Or the host is overloaded: its thread pool, its CPU, its garbage collector or its disk delays work.
 /// Unhealthy: all other cases.
 /// The description lists each problem. The data contain the state of the session, the leader, the certificate and each executor.
 /// </remarks>
@@ -144,6 +145,11 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
         if (status.DeclarationProblem.Length > 0)
         {
             yield return status.DeclarationProblem;
+        }
+
+        if (status.LoadProblem.Length > 0)
+        {
+            yield return $"this host is overloaded: {status.LoadProblem}";
         }
 
         if (status.ClaimProblem.Length > 0)

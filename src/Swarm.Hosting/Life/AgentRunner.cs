@@ -17,6 +17,7 @@ namespace Swarm.Hosting.Life;
 /// <param name="managerPart">The manager part of this node.</param>
 /// <param name="address">The addresses of this manager part.</param>
 /// <param name="managers">The other managers.</param>
+/// <param name="router">Connects to the managers.</param>
 /// <param name="telemetry">Receives the state of the session and of the executors.</param>
 /// <param name="report">Receives events in the node's mailbox.</param>
 internal sealed class AgentRunner(
@@ -24,6 +25,7 @@ internal sealed class AgentRunner(
     ManagerRunner managerPart,
     ManagerAddress address,
     KnownManagers managers,
+    ManagerRouter router,
     NodeTelemetry telemetry,
     Action<NodeLifeInput> report
 ) : IAgentObserver
@@ -82,7 +84,7 @@ internal sealed class AgentRunner(
             CreateOptions(isManager),
             context.Dependencies.Executors,
             context.Dependencies.Tasks,
-            new AgentConnector(new OwnAddressConnector(context.CreateConnector(), address), address, managerPart),
+            router.CreateAgentConnector(),
             picker,
             context.Dependencies.Mailboxes,
             random.Fork(),
@@ -278,14 +280,5 @@ internal sealed class AgentRunner(
         PlacementPluginReport.AddTo(options.EngineLabels, context.Dependencies.Manager.PlacementPlugins);
 
         return options;
-    }
-
-    private sealed class AgentConnector(IRpcConnector network, ManagerAddress own, ManagerRunner managerPart) : IRpcConnector
-    {
-        public IRpcConnection Connect(string address, string serverName)
-        {
-            IRpcConnection? inProcess = own.IsOwn(address) ? managerPart.ConnectInProcess() : null;
-            return inProcess ?? network.Connect(address, serverName);
-        }
     }
 }

@@ -31,7 +31,7 @@ internal sealed class NodeLifeRunner : IDisposable
     private readonly ManagerRunner _manager;
     private readonly AgentRunner _agent;
     private readonly Handover _handover;
-    private readonly ControlApiInvoker _controlApi;
+
     private readonly SeededRandom _random;
     private CancellationTokenSource _stopping = new();
     private CancellationTokenSource? _managerStart;
@@ -65,15 +65,15 @@ internal sealed class NodeLifeRunner : IDisposable
             removed: withNode => Step(new NodeLifeInput.MemberRemoved(withNode)),
             foundCopy: () => Step(new NodeLifeInput.CopyFound())
         );
-        _agent = new AgentRunner(context, _manager, _address, _managers, telemetry, Step);
+        Router = new ManagerRouter(context, _manager, _address, _managers, telemetry);
+        _agent = new AgentRunner(context, _manager, _address, _managers, Router, telemetry, Step);
         _handover = new Handover(context, _manager, _agent);
         _managers.Found = _agent.AddManagers;
         telemetry.Manager = () => _manager.Manager;
         telemetry.ManagerAddresses = () => _managers.Addresses;
         telemetry.MissingManagers = () => _managers.Missing;
         telemetry.Agent = () => _agent.Agent;
-        _controlApi = new ControlApiInvoker(context, FindOwnControlApi, _managers, telemetry);
-        Client = new SwarmClient(_controlApi, context.Time, SwarmClient.DefaultCallTimeout);
+        Client = new SwarmClient(Router.ControlApi, context.Time, SwarmClient.DefaultCallTimeout);
     }
 
     /// <summary>Gets the running manager part. Null if there is none. Thread-safe.</summary>
@@ -82,11 +82,8 @@ internal sealed class NodeLifeRunner : IDisposable
     /// <summary>Gets the replicated log of the manager part, also while the manager part is starting. Null if there is none.</summary>
     public ManagerConsensus? Consensus => _manager.Consensus;
 
-    /// <summary>Gets the calls to the manager part, if it can forward them to the leader. Otherwise null. Thread-safe.</summary>
-    public Grpc.Core.CallInvoker? OwnManager => _manager.HasLeader ? _manager.ControlApi : null;
-
-    /// <summary>Gets the calls to the manager part, also without a leader. Null if it does not run. Thread-safe.</summary>
-    public Grpc.Core.CallInvoker? LocalManager => _manager.ControlApi;
+    /// <summary>Gets the object that selects the manager for the calls of this host. Thread-safe.</summary>
+    public ManagerRouter Router { get; }
 
     /// <summary>Gets a client that calls the manager part, or another manager. Thread-safe.</summary>
     public SwarmClient Client { get; }
@@ -102,16 +99,6 @@ internal sealed class NodeLifeRunner : IDisposable
 
     /// <summary>Gets the relation between the node and its cluster.</summary>
     public SwarmNodeState State => _machine.State;
-
-    // The managers to call for a certificate. The manager part of this node forwards the call to the leader, if it knows the leader.
-    private IReadOnlyList<string> ManagersToCall => _manager.HasLeader || _managers.Others.Count == 0 ? [_address.Local] : _managers.Others;
-
-    // The manager of the current session is reachable. The other known addresses can be old, or belong to nodes that are no longer
-    // managers.
-    private IReadOnlyList<string> ManagersForRenewal =>
-        !_manager.HasLeader && _telemetry.SessionManager is { Length: > 0 } manager && !(_manager.IsDemoted && _address.IsOwn(manager))
-            ? [manager]
-            : ManagersToCall;
 
     /// <summary>Loads the identity of the node and starts its parts.</summary>
     /// <param name="otherwise">The action if the node does not belong to a cluster yet.</param>
@@ -160,27 +147,6 @@ internal sealed class NodeLifeRunner : IDisposable
 
     /// <summary>Stops the parts of the node after an unexpected error.</summary>
     public void OnFault(Exception error) => Step(new NodeLifeInput.Faulted(error));
-
-    public IRpcConnection ConnectToManager(int attempt)
-    {
-        if (_context.Credentials.Current is null)
-        {
-            throw new SwarmException(SwarmErrorCode.Unavailable, "the node does not belong to a cluster");
-        }
-
-        // A call over TLS would start the web server, and could not end the lease of the former process.
-        if (_context.Peers is null && _context.Current.Role == NodeRole.Manager && _managers.Others.Count == 0)
-        {
-            return _manager.ConnectInProcess()
-                ?? throw new SwarmException(
-                    SwarmErrorCode.Unavailable,
-                    "the manager of this node does not run, and the node knows no other one"
-                );
-        }
-
-        IReadOnlyList<string> managers = ManagersToCall;
-        return _context.CreateConnector().Connect(managers[attempt % managers.Count], SwarmRoleNames.Manager);
-    }
 
     /// <summary>Releases the timer. Call it after the node has stopped, on any thread.</summary>
     public void Dispose()
@@ -234,9 +200,6 @@ internal sealed class NodeLifeRunner : IDisposable
         _isStepping = false;
         _timer.Set(_machine.NextDue);
     }
-
-    // Only a peer keeps its rights after its demotion.
-    private Grpc.Core.CallInvoker? FindOwnControlApi() => _context.Peers is not null && _manager.IsDemoted ? null : _manager.ControlApi;
 
     private void OnManagerAccepted()
     {
@@ -355,7 +318,7 @@ internal sealed class NodeLifeRunner : IDisposable
             dependencies.Issuer,
             _context.Mailbox,
             _random.Fork(),
-            () => ManagersForRenewal,
+            () => Router.ForCertificates,
             _context.Logger,
             _telemetry
         )
@@ -373,7 +336,7 @@ internal sealed class NodeLifeRunner : IDisposable
         };
         _renewer.Start(_stopping.Token);
         _addressWatching = _addressWatch.RunAsync(_stopping.Token);
-        _controlApi.Open();
+        Router.Open();
     }
 
     private Task StopAgentAsync(bool endTasks)
@@ -470,8 +433,8 @@ internal sealed class NodeLifeRunner : IDisposable
 
         _renewer = null;
         await _addressWatching;
-        bool isRemoved = !deletesState && await _handover.TryRemoveNodeAsync(_controlApi.Others);
-        await _controlApi.CloseAsync();
+        bool isRemoved = !deletesState && await _handover.TryRemoveNodeAsync(Router.Others);
+        await Router.CloseAsync();
         _keys.Close();
         if (deletesState || isRemoved)
         {

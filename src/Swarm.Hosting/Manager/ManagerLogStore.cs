@@ -126,6 +126,7 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
             RemoteApiName = "temporary API for joining the managers",
             RemoteServices = joining.Services,
             Time = context.Time,
+            Mailboxes = context.Dependencies.Mailboxes,
         };
         INodeTransport transport = context.Dependencies.Transport;
         await using IAsyncDisposable server = await transport.ServeAsync(serve, context.Credentials, cancellationToken);

@@ -81,7 +81,8 @@ internal sealed class ManagerRunner(
     private SwarmNodeDependencies Dependencies => context.Dependencies;
 
     /// <summary>Connects to the manager part without a network and without TLS. Null if it is not running. Thread-safe.</summary>
-    public IRpcConnection? ConnectInProcess() => _running?.Local.Connect();
+    /// <param name="isVital">True if the calls must not need the thread pool. The application must not await them.</param>
+    public IRpcConnection? ConnectInProcess(bool isVital) => _running?.Local.Connect(isVital);
 
     /// <summary>Starts the manager part, and waits until it has the cluster state.</summary>
     /// <param name="bootstrap">The data of the cluster if this node created it. Null on other managers.</param>
@@ -259,6 +260,7 @@ internal sealed class ManagerRunner(
             WorkerClientRole = manager.GetWorkerClientRole,
             CertificateRejected = manager.SecondCluster.OnRejected,
             Time = context.Time,
+            Mailboxes = Dependencies.Mailboxes,
         };
         return Dependencies.Transport.ServeAsync(options, context.Credentials, cancellationToken);
     }
@@ -290,7 +292,7 @@ internal sealed class ManagerRunner(
 
     private ManagerConsensus CreateConsensus(ManagerDisk disk, ulong seed, CancellationToken stopping)
     {
-        var connector = new OwnAddressConnector(context.CreateConnector(), address);
+        var connector = new OwnAddressConnector(context.CreateVitalConnector(), address);
         return new ManagerConsensus(Dependencies.Consensus, disk, connector, Dependencies.Mailboxes, seed, Dependencies.Loggers)
         {
             UnlockKeyChanged = change => context.Mailbox.Post(() => keys.Reprotect(!change.WasLocked && change.IsLocked, stopping)),

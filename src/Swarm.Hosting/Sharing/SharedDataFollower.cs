@@ -15,7 +15,7 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
 #pragma warning restore CA1001
 {
     /// <summary>How long the application waits for the cluster. This is enough for an election.</summary>
-    protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    protected static readonly TimeSpan Patience = ManagerRouter.MaxOutage;
 
     // A manager responds to a long poll within 12 seconds.
     private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(15);
@@ -107,11 +107,9 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
         _mailbox.RunAsync(async () =>
         {
             var request = new AddSharedKeyRequest { Data = key, OnlyIfVersion = onlyIfVersion };
-            await using var connection = new SharingConnection(_node, Time);
-            await connection.CallAsync(
+            await _node.Router.CallAsync(
                 (invoker, end) => new SharedKeys.SharedKeysClient(invoker).AddAsync(request, cancellationToken: end).ResponseAsync,
                 CallTimeout,
-                Patience,
                 _stop.Token
             );
         });
@@ -161,12 +159,11 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
 
     private async Task FollowAsync()
     {
-        await using var connection = new SharingConnection(_node, Time);
         try
         {
             while (!_stop.IsCancellationRequested)
             {
-                bool isNew = await PollAsync(connection);
+                bool isNew = await PollAsync();
                 if (_copy is { } copy)
                 {
                     await ApplyAsync(copy, isNew);
@@ -180,18 +177,13 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
     }
 
     // Returns whether the copy has changed.
-    private async Task<bool> PollAsync(SharingConnection connection)
+    private async Task<bool> PollAsync()
     {
         string known = _copy?.Version ?? "";
         TimeSpan timeout = _copy is null ? CallTimeout : PollTimeout;
         try
         {
-            SharedDataCopy read = await connection.CallAsync(
-                (invoker, end) => ReadAsync(invoker, known, end),
-                timeout,
-                2 * PollTimeout,
-                _stop.Token
-            );
+            SharedDataCopy read = await _node.Router.CallAsync((invoker, end) => ReadAsync(invoker, known, end), timeout, _stop.Token);
             _isFailing = false;
             if (read.Version != known)
             {

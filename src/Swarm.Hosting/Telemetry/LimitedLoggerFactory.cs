@@ -15,6 +15,8 @@ internal sealed class LimitedLoggerFactory(ILoggerFactory inner, TimeProvider ti
 {
     private readonly LineLimit _lines = new(time);
 
+    public bool IsDeferred => inner is DeferredLoggerFactory;
+
     public ILogger CreateLogger(string categoryName) => new LimitedLogger(inner.CreateLogger(categoryName), _lines);
 
     public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);

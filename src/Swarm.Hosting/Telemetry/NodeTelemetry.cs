@@ -6,6 +6,7 @@ using System.Diagnostics.Metrics;
 using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
@@ -60,6 +61,7 @@ internal sealed class NodeTelemetry : IDisposable
     {
         _context = context;
         IMeterFactory? meters = context.Dependencies.Meters;
+        Load = new LoadMonitor(context.Dependencies.Mailboxes, () => Manager()?.Consensus.OldestWriteAge ?? TimeSpan.Zero, context.Logger);
         _ownsMeter = meters is null;
         _meter = meters?.Create(new MeterOptions(SwarmTelemetry.Hosting)) ?? new Meter(SwarmTelemetry.Hosting);
         _sessionsOpened = _meter.CreateCounter<long>("swarm.node.sessions.opened", "{session}", "Sessions with a manager");
@@ -68,6 +70,7 @@ internal sealed class NodeTelemetry : IDisposable
         _meter.CreateObservableGauge("swarm.node.ready", Ready, "{node}", "1 if the node can run tasks and accept requests, otherwise 0");
         _meter.CreateObservableGauge("swarm.node.certificate.remaining", CertificateRemaining, "s", "Time until the certificate expires");
         _meter.CreateObservableGauge("swarm.node.tasks", Tasks, "{task}", "Tasks on the node by state, until they are deleted");
+        AddLoadMetrics();
         _swarmKitMeter = meters?.Create(new MeterOptions(SwarmTelemetry.SwarmKit)) ?? new Meter(SwarmTelemetry.SwarmKit);
         new SwarmKitMetrics(
             () => Manager(),
@@ -85,6 +88,9 @@ internal sealed class NodeTelemetry : IDisposable
         );
         new ClusterMetrics(() => Phase == SwarmNodePhase.Running ? Manager() : null, NodeTags, context.Time).AddTo(_meter);
     }
+
+    /// <summary>Gets the object that measures the thread pool, the garbage collector and the disk of this host.</summary>
+    public LoadMonitor Load { get; }
 
     /// <summary>Gets the object that measures the start of tasks on the leader.</summary>
     public TaskStarts TaskStarts { get; }
@@ -117,13 +123,13 @@ internal sealed class NodeTelemetry : IDisposable
     public void SessionOpened(string manager)
     {
         _session = new SessionState(manager, "");
-        _sessionsOpened.Add(1, NodeTags());
+        _sessionsOpened.Measure(1, NodeTags());
     }
 
     public void SessionLost(string reason)
     {
         _session = new SessionState("", reason, _session.LostAt ?? _context.Time.GetTimestamp());
-        _sessionsLost.Add(1, NodeTags());
+        _sessionsLost.Measure(1, NodeTags());
     }
 
     /// <summary>Records the result of a certificate renewal.</summary>
@@ -174,6 +180,7 @@ internal sealed class NodeTelemetry : IDisposable
             RecoveryAdvice = GetRecoveryAdvice(manager),
             DeclarationProblem = DeclarationProblem,
             ClaimProblem = ClaimProblem,
+            LoadProblem = Load.Current.Problem,
             MissingSharedData = SharedData.FirstOrDefault(static data => !data.Loaded.IsCompleted)?.Subject ?? "",
             SharedDataProblem = string.Join("; ", SharedData.Select(static data => data.Problem).Where(static text => text.Length > 0)),
             UnhandledError = UnhandledError,
@@ -199,6 +206,55 @@ internal sealed class NodeTelemetry : IDisposable
         options is { Peers.Count: > 0 and var peers, Managers: { } wanted }
             ? HandoverRules.GetTarget(wanted, peers == 1 ? options.MinPeers : peers)
             : 0;
+
+    private void AddLoadMetrics()
+    {
+        Add(
+            "swarm.node.thread_pool.delay",
+            static last => last.PoolDelay.TotalSeconds,
+            "s",
+            "Time for which work waits for the thread pool"
+        );
+        Add(
+            "swarm.node.disk.write.age",
+            static last => last.WriteAge.TotalSeconds,
+            "s",
+            "Time for which the oldest write to the log has waited"
+        );
+        Add(
+            "swarm.node.gc.pause.ratio",
+            static last => last.Used.GcPauseTime / last.Interval,
+            "1",
+            "Share of the last second in pauses of the garbage collector"
+        );
+        _meter.CreateObservableGauge("swarm.node.overloaded", Overloads, "{node}", "1 for the cause that overloads the host, otherwise 0");
+
+        void Add(string name, Func<LoadSample, double> read, string unit, string description) =>
+            _meter.CreateObservableGauge<double>(
+                name,
+                () =>
+                    Load is { IsRunning: true, Current.Last: { Interval.Ticks: > 0 } last }
+                        ? [new Measurement<double>(read(last), NodeTags())]
+                        : [],
+                unit,
+                description
+            );
+    }
+
+    private IEnumerable<Measurement<long>> Overloads()
+    {
+        (LoadCause Cause, string Name)[] causes =
+        [
+            (LoadCause.ThreadPool, "thread_pool"),
+            (LoadCause.Cpu, "cpu"),
+            (LoadCause.GarbageCollector, "gc"),
+            (LoadCause.Disk, "disk"),
+        ];
+        LoadCause current = Load.Current.Cause;
+        return Load.IsRunning
+            ? causes.Select(c => new Measurement<long>(c.Cause == current ? 1 : 0, [.. NodeTags(), new("cause", c.Name)]))
+            : [];
+    }
 
     private string GetRecoveryAdvice(SwarmManager? manager)
     {

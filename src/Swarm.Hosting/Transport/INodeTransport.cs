@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using Swarm.Core;
 using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 
@@ -18,6 +19,12 @@ public interface INodeTransport : IRpcTransport
     /// <returns>The server. Dispose it to stop it.</returns>
     /// <exception cref="Swarm.Core.SwarmException">An address or socket is in use or not valid. The message names it.</exception>
     Task<IAsyncDisposable> ServeAsync(RpcServerOptions options, NodeCredentialsSource credentials, CancellationToken cancellationToken);
+
+    /// <summary>Creates a connector whose calls for Raft, leases and sessions need no thread pool. By default, an ordinary connector.</summary>
+    /// <param name="trust">The servers to trust, and the credentials of this node.</param>
+    /// <param name="mailboxes">Creates the vital mailboxes in which the connections run.</param>
+    /// <returns>The connector.</returns>
+    IRpcConnector CreateVitalConnector(RpcTrust trust, IMailboxFactory mailboxes) => CreateConnector(trust);
 
     /// <summary>Selects a free port for a server. Called if <see cref="SwarmNodeOptions.Listen"/> has port 0.</summary>
     /// <param name="address">The address on which the server will listen.</param>

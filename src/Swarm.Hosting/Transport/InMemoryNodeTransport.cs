@@ -12,6 +12,9 @@ namespace Swarm.Hosting.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) : INodeTransport
 {
+    /// <summary>Gets the mailbox for the methods that a real server runs on links. Only a simulation can set it. Default: that of the services.</summary>
+    public Mailbox? VitalServices { get; init; }
+
     /// <inheritdoc/>
     public IRpcConnector CreateConnector(RpcTrust trust) => host.CreateConnector(trust);
 
@@ -37,8 +40,9 @@ public sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) :
                     IsLastCertificate = options.IsLastCertificate,
                     WorkerClientRole = options.WorkerClientRole,
                     CertificateRejected = options.CertificateRejected,
+                    OtherMethods = services,
                 };
-                listeners.Add(host.Listen(options.RemoteAddress, options.RemoteServices, credentials, services, listen));
+                listeners.Add(host.Listen(options.RemoteAddress, options.RemoteServices, credentials, VitalServices ?? services, listen));
             }
 
             if (options.ControlSocketPath is not null)

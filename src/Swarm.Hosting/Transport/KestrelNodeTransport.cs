@@ -3,10 +3,11 @@ using System.Net;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>Connects real nodes with gRPC over mutual TLS. Thread-safe.</summary>
+/// <summary>Connects real nodes over mutual TLS: with gRPC, and with links that need no thread pool. Thread-safe.</summary>
 /// <param name="client">The options for outgoing connections. Default: all default values.</param>
 /// <param name="loggers">Creates the loggers. Default: no logging.</param>
 public sealed class KestrelNodeTransport(RpcClientOptions? client = null, ILoggerFactory? loggers = null) : INodeTransport
@@ -15,6 +16,10 @@ public sealed class KestrelNodeTransport(RpcClientOptions? client = null, ILogge
 
     /// <inheritdoc/>
     public IRpcConnector CreateConnector(RpcTrust trust) => _grpc.CreateConnector(trust);
+
+    /// <inheritdoc/>
+    public IRpcConnector CreateVitalConnector(RpcTrust trust, IMailboxFactory mailboxes) =>
+        new LinkConnector(trust, client ?? new RpcClientOptions(), mailboxes);
 
     /// <inheritdoc/>
     public async Task<IAsyncDisposable> ServeAsync(

@@ -49,8 +49,8 @@ internal sealed class ClaimFeature : ManagerFeature
         ILogger logger = manager.CreateLogger<ClaimService>();
 
         // A flood of claims must not delay a renewal, so the leases have their own mailbox.
-        var leases = new LeaseRenewals(manager.Writer, manager.CreateMailbox("leases"), manager.Group.ReadAsync, logger);
-        var service = new ClaimService(manager.Writer, leases, manager.CreateMailbox("claims"), manager.Group.ReadAsync, logger);
+        var leases = new LeaseRenewals(manager.Writer, manager.CreateVitalMailbox("leases"), manager.Group.ConfirmLeadershipAsync, logger);
+        var service = new ClaimService(manager.Writer, leases, manager.CreateVitalMailbox("claims"), manager.Group.ReadAsync, logger);
         manager.Parts.Add(leases);
         manager.Parts.Add(service);
         manager.LeaderServices.Add(Api.Ext.Claims.BindService(service));

@@ -64,11 +64,7 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
         if (!hasWrites)
         {
             // No commit proves that this manager was still the leader. So "it already exists" could be out of date.
-            await _read(context.CancellationToken);
-            if (_writer.LeadingTerm != term)
-            {
-                throw LeaderErrors.NotLeader();
-            }
+            await _leases.ConfirmLeadershipAsync(term);
         }
 
         return results;
@@ -151,7 +147,7 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
                 await stream.WriteAsync(response, CancellationToken.None);
             }
 
-            // A search in a long queue takes seconds. Raft needs the threads meanwhile.
+            // A search in a long queue takes seconds. Writes need the mailbox meanwhile.
             await _runner.Mailbox.InvokeAsync(static () => true);
             cancellationToken.ThrowIfCancellationRequested();
         }

@@ -6,7 +6,7 @@ using Swarm.Raft;
 namespace Swarm.Manager.Internal;
 
 /// <summary>
-/// A Raft work queue that runs in a mailbox. Simulations and tests use it to control the order of the work. Thread-safe.
+/// A Raft work queue that runs in a mailbox: on vital threads, or in the order that a simulation selects. Thread-safe.
 /// </summary>
 /// <param name="mailbox">The mailbox. Only this work queue may use it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -43,7 +43,7 @@ public sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue, IAsyncDi
     public static RaftWorkQueues CreateAll(IMailboxFactory mailboxes)
     {
         ArgumentNullException.ThrowIfNull(mailboxes);
-        MailboxWorkQueue WorkQueue(string name) => new(mailboxes.Create(name));
+        MailboxWorkQueue WorkQueue(string name) => new(mailboxes.CreateVital(name));
         return new RaftWorkQueues(WorkQueue("raft"), WorkQueue("raft-log"), WorkQueue("raft-apply"), WorkQueue("raft-snapshot"));
     }
 }

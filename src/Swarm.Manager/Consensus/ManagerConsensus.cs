@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
@@ -71,7 +72,16 @@ public sealed class ManagerConsensus : IAsyncDisposable
         _storage = new RaftDiskStorage(disk.Log, workQueues.Snapshots, workQueues.Writing);
         Transport = CreateTransport(mailboxes, loggers);
         Proposer = new RaftProposer(Members, random.NextUInt64(), loggers.CreateLogger<RaftProposer>());
-        Node = new RaftNode(node, disk.Initial, _storage, Proposer, Transport, Proposer, workQueues, _mailbox.Time);
+        Node = new RaftNode(
+            node,
+            disk.Initial,
+            _storage,
+            Proposer,
+            Transport,
+            Proposer,
+            workQueues,
+            mailboxes.CreateVital("raft-clock").Time
+        );
         ConnectParts();
     }
 
@@ -94,6 +104,9 @@ public sealed class ManagerConsensus : IAsyncDisposable
 
     /// <summary>Gets the id of this member in the Raft group.</summary>
     public ulong RaftId => Node.Id;
+
+    /// <inheritdoc cref="RaftNode.OldestWriteAge"/>
+    public TimeSpan OldestWriteAge => Node.OldestWriteAge;
 
     /// <summary>The members of the Raft group.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -240,8 +253,18 @@ public sealed class ManagerConsensus : IAsyncDisposable
     }
 
     // Disk operations block, so they need threads of their own. Tests and simulations must control all work through their mailboxes.
-    private static RaftWorkQueues CreateWorkQueues(IMailboxFactory mailboxes, ulong member) =>
-        mailboxes is ThreadPoolMailboxFactory ? RaftWorkQueues.OfThreads(member) : MailboxWorkQueue.CreateAll(mailboxes);
+    private static RaftWorkQueues CreateWorkQueues(IMailboxFactory mailboxes, ulong member)
+    {
+        if (mailboxes is not ThreadPoolMailboxFactory)
+        {
+            return MailboxWorkQueue.CreateAll(mailboxes);
+        }
+
+        var threads = RaftWorkQueues.OfThreads(member);
+        var deciding = new MailboxWorkQueue(mailboxes.CreateVital("raft"));
+        var applying = new MailboxWorkQueue(mailboxes.CreateVital("raft-apply"));
+        return new RaftWorkQueues(deciding, threads.Writing, applying, threads.Snapshots) { RunListeners = VitalThread.PostMeasurement };
+    }
 
     private void LogLosses(ManagerDisk disk)
     {
@@ -252,7 +275,13 @@ public sealed class ManagerConsensus : IAsyncDisposable
     }
 
     private RaftTransport CreateTransport(IMailboxFactory mailboxes, ILoggerFactory loggers) =>
-        new(Members, Connector, mailboxes.Create("raft-peers"), mailboxes.Create("raft-snapshots"), loggers.CreateLogger<RaftTransport>());
+        new(
+            Members,
+            Connector,
+            mailboxes.CreateVital("raft-peers"),
+            mailboxes.Create("raft-snapshots"),
+            loggers.CreateLogger<RaftTransport>()
+        );
 
     private void ConnectParts()
     {

@@ -33,7 +33,7 @@ internal sealed class ManagerGroup : IOtherManagers
         _forwarding = new LeaderForwarding(
             leaders,
             consensus.Connector,
-            context.CreateMailbox("forwarding"),
+            context.CreateVitalMailbox("forwarding"),
             consensus.Options.Forwarding,
             context.CreateLogger<LeaderForwarding>()
         );
@@ -43,7 +43,7 @@ internal sealed class ManagerGroup : IOtherManagers
             consensus,
             context.Writer,
             leaders,
-            context.CreateMailbox("roster"),
+            context.CreateVitalMailbox("roster"),
             logger
         );
         _forwarding.GetQuorumAdvice = () => statuses.QuorumAdvice;
@@ -129,6 +129,9 @@ internal sealed class ManagerGroup : IOtherManagers
 
     /// <summary>Returns the state for a read. It includes all changes that any manager acknowledged before the call.</summary>
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => _consensus.Proposer.ReadAsync(cancellationToken);
+
+    /// <inheritdoc cref="RaftProposer.ConfirmLeadershipAsync"/>
+    public Task ConfirmLeadershipAsync(ulong term) => _consensus.Proposer.ConfirmLeadershipAsync(term);
 
     /// <summary>Wraps the services that only the leader executes. If this manager is not the leader, calls go to the leader.</summary>
     public IReadOnlyList<ServerServiceDefinition> ForwardToLeader(SecuredServices services) =>

@@ -117,6 +117,20 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         }
     }
 
+    /// <summary>Waits until a quorum has confirmed that this manager still leads in a term. It waits for no disk.</summary>
+    /// <exception cref="SwarmException">As for <see cref="ReadAsync"/>.</exception>
+    internal async Task ConfirmLeadershipAsync(ulong term)
+    {
+        try
+        {
+            await _node!.ConfirmLeadershipAsync(term);
+        }
+        catch (RaftException e)
+        {
+            throw ToReadError(e);
+        }
+    }
+
     object? IRaftStateMachine.Apply(in LogEntry entry)
     {
         // MembersChanged reports a membership change after it takes effect. So the caller finds the updated table, and can request the next
@@ -173,6 +187,11 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         HasFailed?.Invoke(this, EventArgs.Empty);
     }
 
+    private static SwarmException ToReadError(RaftException error) =>
+        error.Code == RaftErrorCode.NotLeader
+            ? new SwarmException(SwarmErrorCode.NotLeader, LeaderForwarding.NoLeader, error) { Reason = LeaderForwarding.NoLeaderReason }
+            : new SwarmException(SwarmErrorCode.Unavailable, error.Message, error);
+
     private async Task CompleteReadAsync(TaskCompletionSource<StoreView> view)
     {
         try
@@ -183,14 +202,7 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         }
         catch (RaftException e)
         {
-            view.TrySetException(
-                e.Code == RaftErrorCode.NotLeader
-                    ? new SwarmException(SwarmErrorCode.NotLeader, LeaderForwarding.NoLeader, e)
-                    {
-                        Reason = LeaderForwarding.NoLeaderReason,
-                    }
-                    : new SwarmException(SwarmErrorCode.Unavailable, e.Message, e)
-            );
+            view.TrySetException(ToReadError(e));
         }
         catch (Exception e)
         {

@@ -45,6 +45,7 @@ internal sealed partial class RaftMachine
                         Context = m.Context,
                     }
                 );
+                RespondToDiskProbe(m);
                 break;
             default:
                 InstallSnapshot(m);

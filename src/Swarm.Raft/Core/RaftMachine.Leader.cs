@@ -215,6 +215,7 @@ internal sealed partial class RaftMachine
         }
 
         ConfirmRound(member, m.Context.Span);
+        ConfirmDiskProbe(m, member);
     }
 
     private void StepForwardedProposal(in RaftMessage m)

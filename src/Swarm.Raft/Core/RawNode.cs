@@ -219,19 +219,26 @@ public sealed class RawNode
         var ready = new Ready
         {
             SoftState = soft != _softState ? soft : null,
-            HardState = hard != _hardState ? hard : null,
+            HardState = hard != _hardState || _machine.FlushRequested ? hard : null,
             Entries = entries,
             Snapshot = HasSnapshot ? log.Pending : null,
             Committed = committed,
             Messages = _now.Take(),
             MessagesAfterPersist = _afterPersist.Take(),
             ReadStates = _machine.TakeReadStates(),
-            MustSync = entries.Length > 0 || HasSnapshot || commitsMembers || hard.Term != _hardState.Term || hard.Vote != _hardState.Vote,
+            MustSync =
+                entries.Length > 0
+                || HasSnapshot
+                || commitsMembers
+                || _machine.FlushRequested
+                || hard.Term != _hardState.Term
+                || hard.Vote != _hardState.Vote,
             VoteForSelf = _machine.VoteForSelf,
         };
         _hardState = hard;
         _softState = soft;
         _machine.ClearVoteForSelf();
+        _machine.FlushRequested = false;
         log.MarkWriting();
         log.MarkPendingTaken();
         if (committed.Length > 0)
@@ -320,6 +327,15 @@ public sealed class RawNode
 
     /// <summary>Returns whether a committed membership change is not applied yet. Until then, this member cannot start an election.</summary>
     internal bool HasUnappliedConfChange => _machine.HasUnappliedConfChange();
+
+    /// <summary>Gets whether this member has voted in an election whose winner it does not know.</summary>
+    internal bool AwaitsElection => Leader == 0 && Role != RaftRole.PreCandidate && _machine.Vote != 0;
+
+    /// <summary>Requests all other voters to flush their disks.</summary>
+    internal void ProbeDisks() => _machine.ProbeDisks();
+
+    /// <inheritdoc cref="RaftMachine.FindSuccessorWithFastDisk"/>
+    internal ulong FindSuccessorWithFastDisk() => _machine.FindSuccessorWithFastDisk();
 
     /// <summary>Gets the last entry of the latest snapshot.</summary>
     internal ulong SnapshotIndex => _machine.Log.Snapshot.Index;

@@ -198,7 +198,7 @@ internal sealed class ApplyQueue(
         if (state.Leader != 0 && term != _observedElection)
         {
             _observedElection = term;
-            RaftMeter.Elections.Add(1, node.Labels);
+            node.Record(RaftMeter.Elections.Add, 1L);
         }
 
         observer?.LeaderChanged(state.Leader, term);

@@ -14,6 +14,7 @@ internal sealed class DecideQueue
     private readonly RaftOptions _options;
     private readonly TimeProvider _time;
     private readonly PendingReads _reads;
+    private readonly SlowDiskRules _slowDisk;
     private RaftInputs _inputs = new();
     private ITimer? _timer;
     private long _tickFrom;
@@ -34,6 +35,7 @@ internal sealed class DecideQueue
         _core = core;
         _options = node.Options.Core;
         _time = node.Time;
+        _slowDisk = new SlowDiskRules(node, core);
         _term = core.Term;
         _committed = core.Committed;
         TickInterval = node.Options.TickInterval;
@@ -170,6 +172,7 @@ internal sealed class DecideQueue
             inputs.Reads.Clear();
         }
 
+        _slowDisk.CheckLeader();
         while (_core.HasReady)
         {
             ProcessReady(_core.TakeReady());
@@ -230,7 +233,11 @@ internal sealed class DecideQueue
         int max = _core.Role == RaftRole.Leader ? 2 * _options.ElectionTicks : 2;
         for (long i = Math.Min(due, max); i > 0; i--)
         {
-            _core.Tick();
+            if (!_slowDisk.DelaysElection())
+            {
+                _core.Tick();
+            }
+
             _reads.Tick(_core);
         }
 
@@ -290,7 +297,7 @@ internal sealed class DecideQueue
 
         foreach (ReadState state in ready.ReadStates)
         {
-            if (_reads.Take(state.Context) is { } reads)
+            if (_reads.Take(state.Context, TryCompleteLeadershipCheck) is { } reads)
             {
                 _node.Applying.Post(new ApplyWork { Reads = reads, Index = state.Index });
             }
@@ -316,6 +323,27 @@ internal sealed class DecideQueue
         {
             _node.Writing.Post(ready);
         }
+    }
+
+    // A member that has lost its leadership gets the read index from its successor.
+    private bool TryCompleteLeadershipCheck(TaskCompletionSource read)
+    {
+        if (read is not LeadershipCheck check)
+        {
+            return false;
+        }
+
+        _node.Inbox.Completed(1);
+        if (_core.Role == RaftRole.Leader && _core.Term == check.Term)
+        {
+            check.TrySetResult();
+        }
+        else
+        {
+            check.TrySetException(new RaftException(RaftErrorCode.NotLeader, _core.Leader));
+        }
+
+        return true;
     }
 
     private void UpdateSoftState(SoftState soft)

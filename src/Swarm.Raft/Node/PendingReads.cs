@@ -32,9 +32,17 @@ internal sealed class PendingReads(int retryTicks, int giveUpTicks, ulong firstI
     /// Gets the reads that belong to a response. They must wait until its index is applied. Null if the request was sent again in the
     /// meantime.
     /// </summary>
-    internal List<TaskCompletionSource>? Take(ReadOnlyMemory<byte> context)
+    /// <param name="context">The context of the response.</param>
+    /// <param name="tryComplete">Completes a read that need not wait, and returns true for it.</param>
+    internal List<TaskCompletionSource>? Take(ReadOnlyMemory<byte> context, Predicate<TaskCompletionSource> tryComplete)
     {
         if (context.Length != 8 || !_requested.Remove(BinaryPrimitives.ReadUInt64BigEndian(context.Span), out Batch? batch))
+        {
+            return null;
+        }
+
+        batch.Reads.RemoveAll(tryComplete);
+        if (batch.Reads.Count == 0)
         {
             return null;
         }
@@ -116,4 +124,10 @@ internal sealed class PendingReads(int retryTicks, int giveUpTicks, ulong firstI
 
         internal bool IsSent { get; set; }
     }
+}
+
+/// <summary>A read that waits only for the confirmation of a quorum, and not for the disk or the state of this member.</summary>
+internal sealed class LeadershipCheck(ulong term) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+{
+    public ulong Term => term;
 }

@@ -91,6 +91,12 @@ public sealed class RaftNode : IAsyncDisposable
     /// </summary>
     public TimeSpan ElectionTimeout => Options.Core.ElectionTicks * Deciding.TickInterval;
 
+    /// <summary>
+    /// Gets the time since which the oldest unfinished write to the log has waited. Zero if there is none. If it exceeds
+    /// <see cref="ElectionTimeout"/> on a leader, the leader transfers its leadership, but only if a quorum of the others has fast disks.
+    /// </summary>
+    public TimeSpan OldestWriteAge => Writing.OldestAge;
+
     internal RaftNodeOptions Options { get; }
 
     internal TimeProvider Time { get; }
@@ -210,6 +216,23 @@ public sealed class RaftNode : IAsyncDisposable
         var read = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Inbox.AddRead(read);
         return cancellationToken.CanBeCanceled ? read.Task.WaitAsync(cancellationToken) : read.Task;
+    }
+
+    /// <summary>
+    /// Waits until a quorum has confirmed that this member still leads. Unlike <see cref="ReadBarrierAsync"/>, it waits for no disk. So the state of
+    /// this member can lack committed entries of its own term.
+    /// </summary>
+    /// <param name="term">A term that <see cref="LeadingTerm"/> had before this call.</param>
+    /// <returns>Completes if no other member was elected before this call.</returns>
+    /// <exception cref="RaftException">
+    /// NotLeader: the term has ended, or no quorum responded within two election timeouts. Busy: too many requests are waiting. Stopped: the member
+    /// has stopped.
+    /// </exception>
+    public Task ConfirmLeadershipAsync(ulong term)
+    {
+        var check = new LeadershipCheck(term);
+        Inbox.AddRead(check);
+        return check.Task;
     }
 
     /// <summary>
@@ -409,8 +432,16 @@ public sealed class RaftNode : IAsyncDisposable
         }
     }
 
-    internal void RecordTime(Histogram<double> histogram, long started) =>
-        histogram.Record(Time.GetElapsedTime(started).TotalSeconds, Labels);
+    internal void RecordTime(Histogram<double> histogram, long started)
+    {
+        if (histogram.Enabled)
+        {
+            Record(histogram.Record, Time.GetElapsedTime(started).TotalSeconds);
+        }
+    }
+
+    internal void Record<T>(Action<T, KeyValuePair<string, object?>[]> record, T value) =>
+        WorkQueues.RunListeners(() => record(value, Labels));
 
     /// <summary>Passes messages to the transport. The decide queue and the write queue call this method.</summary>
     internal void Send(ReadOnlySpan<RaftMessage> messages)

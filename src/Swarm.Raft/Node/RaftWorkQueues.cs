@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Raft;
 
 /// <summary>
@@ -34,6 +36,11 @@ public sealed class RaftWorkQueues : IAsyncDisposable
 
     /// <summary>Gets the queue that writes snapshots.</summary>
     public IRaftWorkQueue Snapshots { get; }
+
+    /// <summary>Gets the function that runs the listeners of metrics. By default, they run in the queue that measures.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Action<Action> RunListeners { get; init; } = static record => record();
 
     private IRaftWorkQueue[] All => [Snapshots, Writing, Applying, Deciding];
 

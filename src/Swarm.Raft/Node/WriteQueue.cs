@@ -14,12 +14,40 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
     private bool _writePosted;
     private ulong _compactTo;
     private bool _restoring;
+    private long? _waitingSince;
+    private long? _writingSince;
+    private TimeSpan _lastWriteTime;
+
+    /// <summary>Gets the time since which the oldest unfinished write has waited. Zero if there is none. Thread-safe.</summary>
+    internal TimeSpan OldestAge
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return (_writingSince ?? _waitingSince) is { } since ? node.Time.GetElapsedTime(since) : TimeSpan.Zero;
+            }
+        }
+    }
+
+    /// <summary>Gets the time that the last write with a flush took, including its wait. Thread-safe.</summary>
+    internal TimeSpan LastWriteTime
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _lastWriteTime;
+            }
+        }
+    }
 
     internal void Post(in Ready ready)
     {
         lock (_gate)
         {
             _toWrite.Add(ready);
+            _waitingSince ??= node.Time.GetTimestamp();
             if (_writePosted)
             {
                 return;
@@ -51,12 +79,16 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
             int now = CountToNextSnapshot();
             if (now == 0 && _toWrite.Count > 0)
             {
+                // The batches wait for the program, not for the disk.
+                _waitingSince = null;
                 return;
             }
 
             (_toWrite, _writing) = (_writing, _toWrite);
             _toWrite.AddRange(CollectionsMarshal.AsSpan(_writing)[now..]);
             _writing.RemoveRange(now, _writing.Count - now);
+            _writingSince = _waitingSince ?? node.Time.GetTimestamp();
+            _waitingSince = null;
             compactTo = _compactTo;
             _compactTo = 0;
         }
@@ -76,6 +108,16 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
         {
             // The content of the disk is unknown now, so no message can depend on it.
             node.Stop(e);
+        }
+
+        lock (_gate)
+        {
+            if (_writing.Exists(static ready => ready.MustSync))
+            {
+                _lastWriteTime = node.Time.GetElapsedTime(_writingSince!.Value);
+            }
+
+            _writingSince = null;
         }
 
         _writing.Clear();

@@ -42,6 +42,9 @@ internal sealed class Progress(ulong id, Inflights inflights)
     /// <summary>The latest round of heartbeats that the member confirmed.</summary>
     internal ulong RoundConfirmed { get; set; }
 
+    /// <summary>The latest probe of its disk to which the member responded.</summary>
+    internal ulong DiskProbeConfirmed { get; set; }
+
     internal bool IsPaused =>
         State switch
         {

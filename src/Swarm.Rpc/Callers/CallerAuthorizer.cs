@@ -15,6 +15,9 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
     /// <summary>Identifies the peer of a connection. A peer whose certificate is not accepted has no role.</summary>
     public CallerRole GetRole(PeerIdentity peer) => Identify(peer, credentials.Current, out _).Role;
 
+    /// <summary>Identifies the peer of a connection. A demoted manager counts as a worker, although it still has its certificate.</summary>
+    internal CallerRole GetCurrentRole(PeerIdentity peer) => WithStoredRole(Identify(peer, credentials.Current, out _), method: "").Role;
+
     /// <summary>
     /// Checks whether the peer of a connection may call a method. This needs only the path of the request, so a server can reject the call
     /// before it reads the body.

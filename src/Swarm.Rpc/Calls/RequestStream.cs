@@ -23,7 +23,7 @@ internal sealed class RequestStream<T>(IAsyncStreamReader<T> inner) : IAsyncStre
     /// <summary>Creates a stream.</summary>
     /// <param name="requests">The requests as they arrive.</param>
     /// <returns>
-    /// Null for in-memory connections. They need no such stream, and it would continue outside of the mailbox of the service.
+    /// Null for links and in-memory connections. They need no such stream, and it would continue outside of the mailbox of the service.
     /// </returns>
     public static RequestStream<T>? Create(IAsyncStreamReader<T> requests) =>
         requests is InboxReader<T> ? null : new RequestStream<T>(requests);

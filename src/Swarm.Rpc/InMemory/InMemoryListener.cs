@@ -21,9 +21,12 @@ internal sealed class InMemoryListener(
 
     public string Key => key;
 
-    public MethodTable Methods { get; } = new(network.Options);
+    public MethodTable Methods { get; } = new(network.Options.MaxResponseSize, network.Options.PassesObjects);
 
     public bool IsClosed { get; private set; }
+
+    /// <summary>Gets the mailbox in which the service of a method runs.</summary>
+    public Mailbox GetMailbox(string method) => VitalMethods.Contains(method) ? end.Mailbox : options.OtherMethods ?? end.Mailbox;
 
     /// <summary>Gets the key of an address. Local addresses belong to one host, other addresses to the network.</summary>
     public static string KeyOf(string address, string? localHost) => localHost is null ? address : $"{localHost} {address}";
@@ -81,74 +84,5 @@ internal sealed class InMemoryListener(
         IsClosed = true;
         network.Remove(this);
         return ValueTask.CompletedTask;
-    }
-}
-
-/// <summary>The methods of a listener, as functions that process packets.</summary>
-internal sealed class MethodTable(InMemoryNetworkOptions options) : ServiceBinderBase
-{
-    private readonly Dictionary<string, Func<ServerCall, ServerContext, Task>> _methods = new(StringComparer.Ordinal);
-
-    public Func<ServerCall, ServerContext, Task>? Find(string method) => _methods.GetValueOrDefault(method);
-
-    public override void AddMethod<TRequest, TResponse>(
-        Method<TRequest, TResponse> method,
-        UnaryServerMethod<TRequest, TResponse>? handler
-    ) => _methods.Add(method.FullName, async (call, context) =>
-        {
-            TRequest request = await ReadOneAsync(call, method.RequestMarshaller);
-            TResponse response = await handler!(request, context);
-            await WriteAsync(call, method.ResponseMarshaller, response);
-        });
-
-    public override void AddMethod<TRequest, TResponse>(
-        Method<TRequest, TResponse> method,
-        ClientStreamingServerMethod<TRequest, TResponse>? handler
-    ) => _methods.Add(method.FullName, async (call, context) =>
-        {
-            TResponse response = await handler!(new InboxReader<TRequest>(call.Inbox, method.RequestMarshaller), context);
-            await WriteAsync(call, method.ResponseMarshaller, response);
-        });
-
-    public override void AddMethod<TRequest, TResponse>(
-        Method<TRequest, TResponse> method,
-        ServerStreamingServerMethod<TRequest, TResponse>? handler
-    ) => _methods.Add(method.FullName, async (call, context) =>
-        {
-            TRequest request = await ReadOneAsync(call, method.RequestMarshaller);
-            await handler!(request, new Writer<TResponse>(this, call, method.ResponseMarshaller), context);
-        });
-
-    public override void AddMethod<TRequest, TResponse>(
-        Method<TRequest, TResponse> method,
-        DuplexStreamingServerMethod<TRequest, TResponse>? handler
-    ) =>
-        _methods.Add(method.FullName, (call, context) =>
-            handler!(
-                new InboxReader<TRequest>(call.Inbox, method.RequestMarshaller),
-                new Writer<TResponse>(this, call, method.ResponseMarshaller),
-                context
-            )
-        );
-
-    private static async Task<T> ReadOneAsync<T>(ServerCall call, Marshaller<T> marshaller) =>
-        await call.Inbox.ReadAsync() is { } request
-            ? request.Open(marshaller)
-            : throw new RpcException(new Status(StatusCode.Internal, "the call ended before its request arrived"));
-
-    private Task WriteAsync<T>(ServerCall call, Marshaller<T> marshaller, T message) =>
-        call.WriteAsync(Packet.Of(message, marshaller, options.MaxResponseSize, options.PassesObjects));
-
-    private sealed class Writer<T>(MethodTable table, ServerCall call, Marshaller<T> marshaller) : IServerStreamWriter<T>
-    {
-        public WriteOptions? WriteOptions { get; set; }
-
-        public Task WriteAsync(T message) => table.WriteAsync(call, marshaller, message);
-
-        public Task WriteAsync(T message, CancellationToken cancellationToken)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            return WriteAsync(message);
-        }
     }
 }

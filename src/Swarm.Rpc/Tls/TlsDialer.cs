@@ -17,7 +17,7 @@ namespace Swarm.Rpc.Tls;
 /// </remarks>
 internal sealed class TlsDialer(EndPoint endPoint, string address, string serverName, RpcTrust trust, RpcClientOptions options)
 {
-    private static readonly TimeSpan UnreachableTimeout = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan UnreachableTimeout = TimeSpan.FromSeconds(5);
 
     private volatile ClientSslStream? _lastStream;
     private long _trustedUntil = DateTimeOffset.MaxValue.UtcTicks;
@@ -38,21 +38,60 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            return await SecureAsync(await ConnectAsync(either.Token), either.Token);
+            return await SecureAsync(await ConnectAsync(either.Token), preferred: null, either.Token);
         }
         catch (OperationCanceledException e) when (timeout.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            throw new SwarmException(
-                SwarmErrorCode.Unavailable,
-                $"no response from {address} within {options.ConnectTimeout.TotalSeconds:0.#} s. "
-                    + "Check the address and that the manager is running.",
-                new NotConnectedException(e)
-            );
+            throw CreateTimeoutError(e);
         }
         catch (SwarmException e)
         {
             throw NotConnectedException.Mark(e);
         }
+    }
+
+    public SwarmException CreateTimeoutError(Exception? cause) =>
+        new(
+            SwarmErrorCode.Unavailable,
+            $"no response from {address} within {options.ConnectTimeout.TotalSeconds:0.#} s. "
+                + "Check the address and that the manager is running.",
+            new NotConnectedException(cause)
+        );
+
+    public SwarmException Explain(SocketException e)
+    {
+        bool local = endPoint is UnixDomainSocketEndPoint;
+        string hint;
+        if (!local)
+        {
+            hint = "Check the address and that the manager is running.";
+        }
+        else if (e.SocketErrorCode == SocketError.AccessDenied)
+        {
+            hint = "Only the user that runs the manager can open its socket.";
+        }
+        else
+        {
+            hint =
+                "Check that a manager is running on this machine, and that this is its control socket (swarmctl: --socket). A worker has none.";
+        }
+
+        // For a path that does not exist, .NET reports "Cannot assign requested address".
+        string reason;
+        if (local && e.SocketErrorCode == SocketError.AddressNotAvailable)
+        {
+            reason = "the socket does not exist";
+        }
+        else if (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain)
+        {
+            reason = "no DNS server knows this name";
+        }
+        else
+        {
+            reason = e.Message;
+        }
+
+        return new SwarmException(SwarmErrorCode.Unavailable, $"cannot connect to {address}: {reason}. {hint}", e);
     }
 
     private async Task<NetworkStream> ConnectAsync(CancellationToken cancellationToken)
@@ -69,37 +108,7 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         catch (SocketException e)
         {
             socket.Dispose();
-            string hint;
-            if (!local)
-            {
-                hint = "Check the address and that the manager is running.";
-            }
-            else if (e.SocketErrorCode == SocketError.AccessDenied)
-            {
-                hint = "Only the user that runs the manager can open its socket.";
-            }
-            else
-            {
-                hint =
-                    "Check that a manager is running on this machine, and that this is its control socket (swarmctl: --socket). A worker has none.";
-            }
-
-            // For a path that does not exist, .NET reports "Cannot assign requested address".
-            string reason;
-            if (local && e.SocketErrorCode == SocketError.AddressNotAvailable)
-            {
-                reason = "the socket does not exist";
-            }
-            else if (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain)
-            {
-                reason = "no DNS server knows this name";
-            }
-            else
-            {
-                reason = e.Message;
-            }
-
-            throw new SwarmException(SwarmErrorCode.Unavailable, $"cannot connect to {address}: {reason}. {hint}", e);
+            throw Explain(e);
         }
         catch
         {
@@ -108,7 +117,11 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         }
     }
 
-    private async Task<Stream> SecureAsync(NetworkStream plain, CancellationToken cancellationToken)
+    /// <summary>Does the handshake of TLS.</summary>
+    /// <param name="plain">The connection. The result owns it.</param>
+    /// <param name="preferred">A protocol that the server can select instead of HTTP/2.</param>
+    /// <param name="cancellationToken">Cancels the handshake.</param>
+    public async Task<SslStream> SecureAsync(Stream plain, SslApplicationProtocol? preferred, CancellationToken cancellationToken)
     {
         string? problem = null;
         SslStreamCertificateContext? own = trust.Current is { } credentials ? TlsMaterial.Of(credentials).Context : null;
@@ -119,7 +132,7 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
                 new SslClientAuthenticationOptions
                 {
                     TargetHost = serverName,
-                    ApplicationProtocols = [SslApplicationProtocol.Http2],
+                    ApplicationProtocols = preferred is { } first ? [first, SslApplicationProtocol.Http2] : [SslApplicationProtocol.Http2],
                     EnabledSslProtocols = TlsMaterial.Protocols,
                     CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
                     ClientCertificateContext = own,
@@ -162,7 +175,11 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         }
 
         // SwarmKit's nodes do not negotiate a protocol after their certificate was renewed. They still use HTTP/2.
-        if (tls.NegotiatedApplicationProtocol is { Protocol.Length: > 0 } named && named != SslApplicationProtocol.Http2)
+        if (
+            tls.NegotiatedApplicationProtocol is { Protocol.Length: > 0 } named
+            && named != SslApplicationProtocol.Http2
+            && named != preferred
+        )
         {
             await tls.DisposeAsync();
             throw new SwarmException(

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Testing;
 
@@ -18,8 +19,11 @@ public sealed class SimulatedHost : IMailboxFactory
         Name = name;
         Id = id;
         ClockOffset = clockOffset;
-        Time = new SimulatedTimeProvider(this);
+        Load = new SimulatedLoad(this);
+        Time = new SimulatedTimeProvider(this, isVital: false);
+        VitalTime = new SimulatedTimeProvider(this, isVital: true);
         TimerContext = (SimulatedMailbox)Create("timers");
+        VitalTimerContext = (SimulatedMailbox)CreateVital("timers");
     }
 
     /// <summary>Gets the simulation of this host.</summary>
@@ -50,14 +54,23 @@ public sealed class SimulatedHost : IMailboxFactory
     // Timer callbacks that await something continue in this mailbox, not on the thread pool.
     internal SimulatedMailbox TimerContext { get; }
 
+    internal SimulatedMailbox VitalTimerContext { get; }
+
+    // Its timers also fire while the thread pool is blocked.
+    internal TimeProvider VitalTime { get; }
+
+    internal SimulatedLoad Load { get; }
+
+    // A node then measures its load once in a second, as a real one does. Simulations of thousands of nodes leave this out.
+    internal bool IsMeasured { get; set; }
+
     /// <inheritdoc/>
-    public Mailbox Create(string name)
-    {
-        TimeProvider time = name == MailboxWithoutSkips ? new SimulatedTimeProvider(this, countsSkips: false) : Time;
-        var mailbox = new SimulatedMailbox(this, $"{Name}/{name}", (Id * 1000) + _made++, time);
-        _mailboxes.Add(mailbox);
-        return mailbox;
-    }
+    public Mailbox Create(string name) => Create(name, MailboxKind.ThreadPool);
+
+    /// <inheritdoc/>
+    public Mailbox CreateVital(string name) => Create(name, name is "raft-log" or "raft-snapshot" ? MailboxKind.Disk : MailboxKind.Vital);
+
+    ProcessUsage? IMailboxFactory.ReadUsage() => IsMeasured ? Load.Usage : null;
 
     /// <summary>
     /// Simulates code that blocks its thread, for example with synchronous I/O. The mailbox that runs now processes no other work until the
@@ -108,5 +121,20 @@ public sealed class SimulatedHost : IMailboxFactory
         }
 
         Loop.Trace.Note($"{Loop.Now:O} crash {Name}");
+    }
+
+    internal int CountWaitingForPool() => _mailboxes.Count(static m => m is { Kind: MailboxKind.ThreadPool, HasWork: true });
+
+    private SimulatedMailbox Create(string name, MailboxKind kind)
+    {
+        TimeProvider time = kind == MailboxKind.ThreadPool ? Time : VitalTime;
+        if (name == MailboxWithoutSkips)
+        {
+            time = new SimulatedTimeProvider(this, kind != MailboxKind.ThreadPool, countsSkips: false);
+        }
+
+        var mailbox = new SimulatedMailbox(this, $"{Name}/{name}", (Id * 1000) + _made++, time, kind);
+        _mailboxes.Add(mailbox);
+        return mailbox;
     }
 }

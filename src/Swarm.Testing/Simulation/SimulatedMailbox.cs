@@ -4,10 +4,12 @@ using Swarm.Core;
 namespace Swarm.Testing;
 
 /// <summary>A mailbox whose items run when the loop selects it.</summary>
-internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, TimeProvider time) : Mailbox
+internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, TimeProvider time, MailboxKind kind) : Mailbox
 {
     private readonly Queue<(SendOrPostCallback Work, object? State)> _queue = new();
     private bool _isBlocked;
+    private bool _isDelayed;
+    private bool _hasWaited;
 
     public override string Name => name;
 
@@ -15,7 +17,11 @@ internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, 
 
     public int Id => id;
 
-    public bool CanRun => _queue.Count > 0 && !_isBlocked;
+    public MailboxKind Kind => kind;
+
+    public bool HasWork => _queue.Count > 0;
+
+    public bool CanRun => _queue.Count > 0 && !_isBlocked && !_isDelayed;
 
     public override void Post(SendOrPostCallback d, object? state)
     {
@@ -26,7 +32,7 @@ internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, 
 
         host.Loop.CheckThread();
         _queue.Enqueue((d, state));
-        if (_queue.Count == 1 && !_isBlocked)
+        if (_queue.Count == 1 && CanRun)
         {
             host.Loop.MarkReady(this);
         }
@@ -37,11 +43,18 @@ internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, 
     public void Block(TimeSpan time)
     {
         _isBlocked = true;
-        Time.CreateTimer(static state => ((SimulatedMailbox)state!).Unblock(), this, time, Timeout.InfiniteTimeSpan);
+        host.VitalTime.CreateTimer(static state => ((SimulatedMailbox)state!).Unblock(), this, time, Timeout.InfiniteTimeSpan);
     }
 
     public void RunOne()
     {
+        if (host.Load.TryDelay(this, _hasWaited))
+        {
+            _hasWaited = true;
+            return;
+        }
+
+        _hasWaited = false;
         // The item stays in the queue while it runs. So if it posts more items, this mailbox is not marked as ready twice.
         (SendOrPostCallback work, object? state) = _queue.Peek();
         SynchronizationContext? before = Current;
@@ -64,13 +77,33 @@ internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, 
         }
     }
 
-    private void Unblock()
+    /// <summary>Stops the mailbox until <see cref="EndDelay"/>.</summary>
+    public void Delay() => _isDelayed = true;
+
+    public void EndDelay()
     {
-        bool wasBlocked = _isBlocked;
-        _isBlocked = false;
-        if (wasBlocked && _queue.Count > 0)
+        _isDelayed = false;
+        if (CanRun)
         {
             host.Loop.MarkReady(this);
         }
     }
+
+    private void Unblock()
+    {
+        bool wasBlocked = _isBlocked;
+        _isBlocked = false;
+        if (wasBlocked && CanRun)
+        {
+            host.Loop.MarkReady(this);
+        }
+    }
+}
+
+/// <summary>The threads that a mailbox would use in a real process.</summary>
+internal enum MailboxKind
+{
+    ThreadPool,
+    Vital,
+    Disk,
 }

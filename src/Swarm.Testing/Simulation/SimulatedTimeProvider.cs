@@ -2,7 +2,7 @@
 namespace Swarm.Testing;
 
 /// <summary>The clock of one simulated host.</summary>
-internal sealed class SimulatedTimeProvider(SimulatedHost host, bool countsSkips = true) : TimeProvider
+internal sealed class SimulatedTimeProvider(SimulatedHost host, bool isVital, bool countsSkips = true) : TimeProvider
 {
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
@@ -14,14 +14,14 @@ internal sealed class SimulatedTimeProvider(SimulatedHost host, bool countsSkips
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        var timer = new SimulatedTimer(host, callback, state);
+        var timer = new SimulatedTimer(host, isVital, callback, state);
         timer.Change(dueTime, period);
         return timer;
     }
 }
 
 /// <summary>A timer of one simulated host. It ends when the host crashes.</summary>
-internal sealed class SimulatedTimer(SimulatedHost host, TimerCallback callback, object? state) : ITimer
+internal sealed class SimulatedTimer(SimulatedHost host, bool isVital, TimerCallback callback, object? state) : ITimer
 {
     private DateTimeOffset? _due;
     private TimeSpan _period = Timeout.InfiniteTimeSpan;
@@ -29,6 +29,8 @@ internal sealed class SimulatedTimer(SimulatedHost host, TimerCallback callback,
     public SimulatedHost Host => host;
 
     public TimeSpan Delay { get; private set; }
+
+    public SimulatedMailbox Context => isVital ? host.VitalTimerContext : host.TimerContext;
 
     // A changed timer leaves its old entry in the queue of the loop. Only the entry with the current due time is valid.
     public bool IsDue(DateTimeOffset entry) => !host.Crashed && _due == entry;
@@ -39,6 +41,12 @@ internal sealed class SimulatedTimer(SimulatedHost host, TimerCallback callback,
         if (host.PausedUntil > host.Loop.Now)
         {
             Arm(host.PausedUntil - host.Loop.Now);
+            return;
+        }
+
+        if (!isVital && host.Load.PoolBlockedUntil > host.Loop.Now)
+        {
+            Arm(host.Load.PoolBlockedUntil - host.Loop.Now);
             return;
         }
 

@@ -215,7 +215,7 @@ public sealed class SimulationLoop
         FiredTimers++;
         Trace.Add(Now, -1 - timer.Host.Id);
         SynchronizationContext? before = SynchronizationContext.Current;
-        SynchronizationContext.SetSynchronizationContext(timer.Host.TimerContext);
+        SynchronizationContext.SetSynchronizationContext(timer.Context);
         try
         {
             timer.Fire();

@@ -41,7 +41,7 @@ public sealed class ClaimRunnerTests
         IRpcConnector connector = network.CreateConnector(RpcTrust.Mutual(credentials));
         LeaderOnlyRunner.Start(
             ["invoices"],
-            _ => Task.FromResult(connector.Connect("node1:4242", SwarmRoleNames.Manager)),
+            _ => connector.Connect("node1:4242", SwarmRoleNames.Manager),
             static (_, _) => throw new InvalidOperationException("the work must not run"),
             host,
             "program1",

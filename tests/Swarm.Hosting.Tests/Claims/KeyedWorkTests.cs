@@ -313,7 +313,7 @@ public sealed class KeyedWorkTests : IDisposable
                     },
                 },
             };
-            _world.Call(0, c => new ClaimRoute(c.Node.OwnManager!).Client.WriteAsync(call).ResponseAsync);
+            _world.Call(0, c => new ClaimRoute(c.Node.Router.Connect(0, isVital: false)).Client.WriteAsync(call).ResponseAsync);
         }
     }
 

@@ -11,7 +11,7 @@ internal static class LeaderOnlyRunner
 {
     public static void Start(
         string[] names,
-        Func<int, Task<IRpcConnection>> connect,
+        Func<int, IRpcConnection> connect,
         Func<LeaderTerm, CancellationToken, Task> run,
         IMailboxFactory mailboxes,
         string hostId,
@@ -25,7 +25,7 @@ internal static class LeaderOnlyRunner
             );
 
         string id = string.Concat(hostId.Where(char.IsAsciiLetterOrDigit));
-        var connection = new ClaimConnection(connect, static () => null);
+        var connection = new ClaimConnection(connect, static _ => false);
         _ = new ClaimRunner([.. names.Select(Create)], connection, mailboxes, id, times ?? LeaseTimes.Default, logger).StartAsync(default);
     }
 }

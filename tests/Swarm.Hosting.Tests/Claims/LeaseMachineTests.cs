@@ -9,41 +9,80 @@ public sealed class LeaseMachineTests
     [Fact]
     public void NoResponse_LosesTheLease_CountedFromTheLastRequestThatSucceeded()
     {
-        Assert.True(_lease.TryStartCall(At(0)));
-        _lease.OnResponse(isValid: true, At(0.9));
-        Assert.True(_lease.TryStartCall(At(0.9)));
+        _lease.OnResponse(Send(0), isValid: true, At(0.9));
+        Send(0.9);
 
-        Assert.Equal(At(4), _lease.NextTimer);
         Assert.False(_lease.TryExpire(At(3.9)));
         Assert.True(_lease.TryExpire(At(4)));
     }
 
     [Fact]
+    public void EachResponseNeedsAlmostThreeSeconds_TheLeaseLasts()
+    {
+        _lease.OnResponse(Send(0), isValid: true, At(0));
+        var open = new Queue<Renewal>([Send(0.5), Send(1.5), Send(2.5)]);
+
+        for (double now = 3.5; now < 60; now++)
+        {
+            Assert.False(_lease.TryExpire(At(now - 0.1)));
+ _lease.OnResponse(open.Dequeue(), isValid: true, At(now - 0.1));
+            open.Enqueue(Send(now));
+        }
+    }
+
+    [Fact]
+    public void RequestWaits_TheNextOneStartsOnlyAfterTheHedgeDelay()
+    {
+        Send(0);
+        _lease.Hurry();
+
+        Assert.Null(_lease.TryStartCall(At(0.9)));
+        Assert.Equal(At(1), _lease.NextTimer);
+    }
+
+    [Fact]
+    public void ResponseIsOvertaken_DoesNotShortenTheLease()
+    {
+        Renewal first = Send(0);
+        _lease.OnResponse(Send(1), isValid: true, At(1));
+
+        Assert.False(_lease.OnResponse(first, isValid: true, At(2)));
+        Assert.Equal(At(5), _lease.ValidUntil);
+    }
+
+    [Fact]
     public void ResponseForALostLease_DoesNotConfirmTheNextOne()
     {
-        _lease.TryStartCall(At(0));
-        _lease.OnResponse(isValid: true, At(0));
-        string first = _lease.LeaseId;
-        _lease.TryStartCall(At(3.5));
+        _lease.OnResponse(Send(0), isValid: true, At(0));
+        Renewal late = Send(3.5);
 
         _lease.TryExpire(At(4));
-        _lease.OnResponse(isValid: true, At(4.1));
+        _lease.OnResponse(late, isValid: true, At(4.1));
 
         Assert.False(_lease.IsHeld);
-        Assert.NotEqual(first, _lease.LeaseId);
+        Assert.NotEqual(late.LeaseId, _lease.LeaseId);
     }
 
-    [Theory]
-    [InlineData(true, 5)]
-    [InlineData(false, 0.1)]
-    public void LateOrNegativeResponse_LosesTheLeaseAtOnce(bool isValid, double seconds)
+    [Fact]
+    public void NegativeResponse_LosesTheLeaseAtOnce()
     {
-        _lease.TryStartCall(At(0));
+        _lease.OnResponse(Send(0), isValid: false, At(0.1));
 
-        _lease.OnResponse(isValid, At(seconds));
-
-        Assert.True(_lease.TryExpire(At(seconds)));
+        Assert.True(_lease.TryExpire(At(0.1)));
     }
+
+    [Fact]
+    public void CreationTakesLongerThanTheLease_TheNextRequestRenewsIt()
+    {
+        Renewal creation = Send(0);
+
+        _lease.OnResponse(creation, isValid: true, At(5));
+
+        Assert.False(_lease.IsHeld);
+        Assert.Equal(creation.LeaseId, Send(5).LeaseId);
+    }
+
+    private Renewal Send(double seconds) => Assert.IsType<Renewal>(_lease.TryStartCall(At(seconds)));
 
     private static DateTimeOffset At(double seconds) => DateTimeOffset.UnixEpoch.AddSeconds(seconds);
 }

@@ -114,7 +114,7 @@ internal sealed class LeaseWorld
         IRpcConnector connector = _managers.Connector(host.Name, node, mailboxes.Create("rpc"));
         LeaderOnlyRunner.Start(
             Work,
-            attempt => Task.FromResult(connector.Connect($"host{1 + ((node + (ulong)attempt) % 3)}:4242", SwarmRoleNames.Manager)),
+            attempt => connector.Connect($"host{1 + ((node + (ulong)attempt) % 3)}:4242", SwarmRoleNames.Manager),
             (term, stop) => RunAsync(host, mailboxes.Time, term, stop),
             mailboxes,
             $"program {_programs++}",

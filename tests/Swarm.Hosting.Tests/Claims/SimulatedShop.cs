@@ -21,6 +21,8 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     // Work needs this time to end after its stop request, or after the end of a pause.
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan DeviceStartCost = TimeSpan.FromMilliseconds(10);
+
     private readonly SeededRandom _random = loop.ForkRandom();
     private readonly List<Holder> _holders = [];
     private readonly Dictionary<string, SortedSet<long>> _tokens = [];
@@ -38,6 +40,10 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     public string? Violation { get; private set; }
 
     public int Completed => _completed.Count;
+
+    /// <summary>Gets the number of devices that run. The start of each of them costs CPU time.</summary>
+    public int Devices =>
+        _holders.Count(static h => h.Name.StartsWith("key/device/", StringComparison.Ordinal) && !h.Stop.IsCancellationRequested);
 
     /// <summary>Gets the longest time between the end of a shard and its next start.</summary>
     public TimeSpan LongestGap { get; private set; }
@@ -61,9 +67,14 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         node.AddJob<Order, OrderHandler>(static job => job.RetryDelay = TimeSpan.FromSeconds(1))
             .AddKeyedWork<Shard>("shard", static work => work.Shards = Shards)
             .AddKeyedWork<Tenant>("tenant")
+            .AddKeyedWork<Device>("device")
             .AddLocks();
         node.Services.AddHostedService<Customers>();
     }
+
+    /// <summary>Sets the number of devices.</summary>
+    public static Task SetDevicesAsync(IServiceProvider host, int count) =>
+        host.GetRequiredService<IKeySet<Device>>().SetAsync(Enumerable.Range(0, count).Select(static number => $"{number}"));
 
     /// <summary>Finds a rule that does not hold yet, although the faults have ended.</summary>
     public string? FindProblem(StoreView state)
@@ -109,6 +120,9 @@ internal sealed class SimulatedShop(SimulationLoop loop)
 
     private bool WasPaused(SimulatedHost host) => loop.Now - host.PausedUntil <= StopTime;
 
+    // Work that waits for a thread cannot end.
+    private bool WasBusy(SimulatedHost host) => host.Load.IsPoolWaiting || loop.Now - host.Load.LastPoolWait <= StopTime;
+
     private void Require(bool holds, string problem)
     {
         if (!holds)
@@ -117,15 +131,22 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         }
     }
 
-    private Holder Enter(string name, long token, SimulatedHost host)
+    private Holder Enter(string name, long token, SimulatedHost host, Func<bool> isHeld, CancellationToken stop)
     {
         _tokens.TryAdd(name, []);
         Require(_tokens[name].Add(token), $"{name} has started twice with the token {token}");
-        var holder = new Holder(this, name, host, IsNewest: token == _tokens[name].Max);
-        Require(holder.IsNewest || WasPaused(host), $"{name} has started on {host.Name} with the old token {token}");
-        foreach (Holder other in _holders.Where(h => h.Name == name && !h.Host.Crashed))
+        var holder = new Holder(this, name, host, IsNewest: token == _tokens[name].Max, isHeld, stop);
+        Require(holder.IsNewest || !isHeld(), $"{name} is held on {host.Name} with the old token {token}");
+        Require(
+            holder.IsNewest || WasPaused(host) || stop.IsCancellationRequested,
+            $"{name} has started on {host.Name} with the old token {token}"
+        );
+        foreach (Holder other in _holders.Where(h => holder.IsNewest && h.Name == name && !h.Host.Crashed))
         {
-            Require(!holder.IsNewest || WasPaused(other.Host), $"{name} has started on {host.Name}, but still runs on {other.Host.Name}");
+            string started = $"{name} has started on {host.Name}, but {other.Host.Name}";
+            Require(!other.IsHeld(), $"{started} believes that it still holds it");
+            Require(other.Stop.IsCancellationRequested || WasPaused(other.Host), $"{started} has not cancelled its token");
+            Require(WasPaused(other.Host) || WasBusy(other.Host), $"{started} still runs it");
         }
 
         if (_shardEnds.Remove(name, out DateTimeOffset end) && loop.Now - end > LongestGap)
@@ -148,14 +169,22 @@ internal sealed class SimulatedShop(SimulationLoop loop)
 
     private sealed record Order(string Group, int Number);
 
-    private sealed record Holder(SimulatedShop Shop, string Name, SimulatedHost Host, bool IsNewest) : IDisposable
+    private sealed record Holder(
+        SimulatedShop Shop,
+        string Name,
+        SimulatedHost Host,
+        bool IsNewest,
+        Func<bool> IsHeld,
+        CancellationToken Stop
+    ) : IDisposable
     {
         public void Dispose() => Shop.Leave(this);
     }
 
     private sealed record Branch(SimulatedShop Shop, SimulatedHost Host)
     {
-        public Holder Enter(string name, long token) => Shop.Enter(name, token, Host);
+        public Holder Enter(string name, long token, Func<bool> isHeld, CancellationToken stop) =>
+            Shop.Enter(name, token, Host, isHeld, stop);
 
         public bool OneIn(int count) => Shop._random.Next(count) == 0;
 
@@ -180,7 +209,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         public async Task HandleAsync(Order request, JobAttempt attempt, CancellationToken cancellationToken)
         {
             SimulatedShop shop = branch.Shop;
-            using Holder holder = branch.Enter(request.Group, attempt.FencingToken);
+            using Holder holder = branch.Enter(request.Group, attempt.FencingToken, () => attempt.IsHeld, cancellationToken);
             if (holder.IsNewest)
             {
                 shop.Require(request.Number >= shop._lastOfGroup.GetValueOrDefault(request.Group), $"{request} runs after a later request");
@@ -202,7 +231,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
             SimulatedShop shop = branch.Shop;
-            using Holder holder = branch.Enter($"key/shard/{key.Key}", key.FencingToken);
+            using Holder holder = branch.Enter($"key/shard/{key.Key}", key.FencingToken, () => key.IsHeld, stoppingToken);
             int position = int.Parse("0" + key.Checkpoint, CultureInfo.InvariantCulture);
             shop.Require(
                 !holder.IsNewest || position >= shop._checkpoints.GetValueOrDefault(key.Key),
@@ -225,13 +254,23 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     {
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
-            using Holder holder = branch.Enter($"key/tenant/{key.Key}", key.FencingToken);
+            using Holder holder = branch.Enter($"key/tenant/{key.Key}", key.FencingToken, () => key.IsHeld, stoppingToken);
             do
             {
                 await branch.WorkAsync(60, stoppingToken);
             } while (!branch.Shop.IsOpen);
 
             throw new IOException("the database of the tenant is down");
+        }
+    }
+
+    private sealed class Device(Branch branch, KeyContext key) : SimulatedService
+    {
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            branch.Host.Load.Spend(DeviceStartCost);
+            using Holder holder = branch.Enter($"key/device/{key.Key}", key.FencingToken, () => key.IsHeld, stoppingToken);
+            await Task.Delay(Timeout.InfiniteTimeSpan, branch.Host.Time, stoppingToken);
         }
     }
 
@@ -300,7 +339,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
             await using IClusterLock? held = await locks.TryAcquireAsync("import", branch.UpTo(branch.OneIn(3) ? 0 : 15));
             if (held is not null)
             {
-                using Holder holder = branch.Enter("import", held.FencingToken);
+                using Holder holder = branch.Enter("import", held.FencingToken, () => held.IsHeld, held.Lost);
                 await branch.WorkAsync(branch.OneIn(5) ? 15 : 1, held.Lost);
             }
         }

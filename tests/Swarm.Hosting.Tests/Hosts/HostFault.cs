@@ -32,13 +32,39 @@ internal enum HostFaultKind
 
     /// <summary>All faults end.</summary>
     Heal,
+
+    /// <summary>The application blocks all threads of its pool for some time. The vital threads run.</summary>
+    BlockPool,
+
+    /// <summary>Each piece of work waits for the thread pool, until the next <see cref="Heal"/>.</summary>
+    SlowPool,
+
+    /// <summary>Each write of the process is slow or stalls, until the next <see cref="Heal"/>.</summary>
+    SlowDisk,
+
+    // The following faults happen to a cluster without other faults, and have rules of their own.
+
+    /// <summary>The pools of all hosts are blocked for a minute. Nothing happens to the cluster.</summary>
+    BlockAllPools,
+
+    /// <summary>The leader is killed while the pools of all hosts are blocked. The others elect a leader, and keep their leases.</summary>
+    KillLeaderOfBlockedPools,
+
+    /// <summary>The disk of the leader is slow or stalls. Another manager leads, and jobs continue.</summary>
+    SlowLeaderDisk,
+
+    /// <summary>All disks are slow. Nobody is elected, and nobody loses a lease.</summary>
+    SlowAllDisks,
+
+    /// <summary>All hosts lose their leases, and have little CPU for the start of many keys. Nobody loses a second lease.</summary>
+    OutageWithLittleCpu,
 }
 
 /// <summary>A fault of <see cref="SimulatedHosts"/>.</summary>
 /// <param name="Kind">The kind of the fault.</param>
 /// <param name="Host">The index of the machine.</param>
 /// <param name="Other">The index of another machine.</param>
-/// <param name="Length">The length of a pause.</param>
+/// <param name="Length">The length of a pause or of a delay.</param>
 /// <param name="ClockOffset">The error of a clock.</param>
 /// <param name="Wait">The simulated time until the next fault.</param>
 internal sealed record HostFault(
@@ -52,11 +78,21 @@ internal sealed record HostFault(
 {
     private static readonly HostFaultKind[] Kinds =
     [
-        .. Enum.GetValues<HostFaultKind>(),
+        .. Enum.GetValues<HostFaultKind>().Where(static kind => kind <= HostFaultKind.Heal),
         HostFaultKind.SetClock,
         HostFaultKind.Crash,
         HostFaultKind.Heal,
         HostFaultKind.Heal,
+    ];
+
+    private static readonly HostFaultKind[] LoadKinds =
+    [
+        .. Enum.GetValues<HostFaultKind>().Where(static kind => kind > HostFaultKind.Heal),
+        HostFaultKind.BlockPool,
+        HostFaultKind.BlockPool,
+        HostFaultKind.SlowPool,
+        HostFaultKind.SlowDisk,
+        HostFaultKind.SlowDisk,
     ];
 
     private static readonly TimeSpan[] ClockOffsets =
@@ -70,9 +106,10 @@ internal sealed record HostFault(
     ];
 
     // Draws all numbers for each fault. So a change of one kind does not change the other faults.
-    public static HostFault Create(SeededRandom random, int hosts)
+    public static HostFault Create(SeededRandom random, int hosts, bool isLoad)
     {
-        HostFaultKind kind = Kinds[random.Next(Kinds.Length)];
+        HostFaultKind[] kinds = isLoad ? LoadKinds : Kinds;
+        HostFaultKind kind = kinds[random.Next(kinds.Length)];
         int host = random.Next(hosts);
         int other = (host + 1 + random.Next(hosts - 1)) % hosts;
         TimeSpan length = random.NextTimeSpan(TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(random.Next(2) == 0 ? 4 : 60));
@@ -93,8 +130,10 @@ internal sealed record HostFault(
     public override string ToString() =>
         Kind switch
         {
-            HostFaultKind.Heal => $"{Kind}",
-            HostFaultKind.Pause => $"{Kind} host-{Host + 1} for {Length}",
+            HostFaultKind.SlowLeaderDisk => $"{Kind} by {Length}",
+            HostFaultKind.Heal or >= HostFaultKind.BlockAllPools => $"{Kind}",
+            HostFaultKind.Pause or HostFaultKind.BlockPool or HostFaultKind.SlowPool or HostFaultKind.SlowDisk =>
+                $"{Kind} host-{Host + 1} for {Length}",
             HostFaultKind.SetClock or HostFaultKind.StartWithWrongClock => $"{Kind} host-{Host + 1} by {ClockOffset}",
             HostFaultKind.CopyOtherDirectory => $"{Kind} of host-{Other + 1} to host-{Host + 1}",
             _ => $"{Kind} host-{Host + 1}",

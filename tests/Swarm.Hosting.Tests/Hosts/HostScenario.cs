@@ -8,17 +8,24 @@ namespace Swarm.Hosting.Tests.Hosts;
 internal sealed record HostScenario(ulong Seed, IReadOnlyList<int> Kept) : Scenario(Seed, Kept)
 {
     private const int Faults = 8;
+    private const int LoadFaults = 3;
     private const ulong FaultStream = 1;
 
+    // The faults of the load have the last numbers, and happen between the others.
     public HostScenario(ulong seed)
-        : this(seed, [.. Enumerable.Range(0, Faults)]) { }
+        : this(seed, [0, 8, 1, 2, 3, 9, 4, 5, 10, 6, 7]) { }
 
     public override string Name => "hosts";
 
     public override SimulatedResult Run(bool keepsLogs = false) => Run(Seed, keepsLogs, hosts =>
         {
             var random = new SeededRandom(Seed, FaultStream);
-            HostFault[] faults = [.. Enumerable.Range(0, Faults).Select(_ => HostFault.Create(random, hosts.Machines.Count))];
+            HostFault[] faults =
+            [
+                .. Enumerable
+                    .Range(0, Faults + LoadFaults)
+                    .Select(i => HostFault.Create(random, hosts.Machines.Count, isLoad: i >= Faults)),
+            ];
             foreach (int index in Kept)
             {
                 hosts.Execute(faults[index]);

@@ -126,7 +126,7 @@ internal sealed class SimulatedApplication
 
         private async Task FollowAsync(int attempt, CancellationToken stoppingToken)
         {
-            await using IRpcConnection connection = await node.ConnectToManagerAsync(attempt);
+            await using IRpcConnection connection = node.Router.Connect(attempt, isVital: false);
             using AsyncServerStreamingCall<HostChanges> call = new Gateways.GatewaysClient(connection.Invoker).Follow(
                 new FollowHostsRequest(),
                 cancellationToken: stoppingToken

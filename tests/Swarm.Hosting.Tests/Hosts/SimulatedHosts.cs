@@ -24,7 +24,7 @@ namespace Swarm.Hosting.Tests.Hosts;
 /// Complete applications with <see cref="SwarmNodeOptions.Peers"/>, in one thread with simulated time. The seed selects their number, their
 /// options and their limits. No operator helps them. The same seed gives the same run.
 /// </summary>
-internal sealed class SimulatedHosts : IDisposable
+internal sealed partial class SimulatedHosts : IDisposable
 {
     // The time in which the cluster notices a lost machine, and has a leader again.
     private static readonly TimeSpan FailoverTime = TimeSpan.FromSeconds(20);
@@ -173,6 +173,9 @@ internal sealed class SimulatedHosts : IDisposable
             case HostFaultKind.Heal:
                 Heal();
                 break;
+            case > HostFaultKind.Heal:
+                Overload(machine, fault);
+                break;
             default:
                 ReplaceDirectory(machine, fault);
                 break;
@@ -242,6 +245,7 @@ internal sealed class SimulatedHosts : IDisposable
             machine.IsIsolated = false;
             machine.ClockOffset = TimeSpan.Zero;
             machine.Host.ClockOffset = TimeSpan.Zero;
+            machine.Host.Load.Reset();
             if (machine.IsOff)
             {
                 Start(machine);
@@ -314,12 +318,12 @@ internal sealed class SimulatedHosts : IDisposable
         TurnOff(machine);
     }
 
-    private void TurnOff(SimulatedMachine machine)
+    private void TurnOff(SimulatedMachine machine, bool? silently = null)
     {
         if (!machine.IsOff)
         {
             machine.Host.Crash();
-            _connections.Crash(machine.Name, silently: Pick(true, false));
+            _connections.Crash(machine.Name, silently ?? Pick(true, false));
             machine.Directory.Disk.CutPower();
             Application.Crash(machine.Name);
         }
@@ -329,6 +333,7 @@ internal sealed class SimulatedHosts : IDisposable
     {
         Note($"{machine.Name} starts at {machine.Address}");
         SimulatedHost host = Loop.AddHost(machine.Name, machine.ClockOffset);
+        host.IsMeasured = true;
         machine.Meters?.Dispose();
         machine.Host = host;
         machine.Meters = new SimulatedMeters();
@@ -341,7 +346,10 @@ internal sealed class SimulatedHosts : IDisposable
             Executors = [],
             Identity = machine.Directory.Identity,
             Tasks = machine.Directory.Tasks,
-            Transport = new InMemoryNodeTransport(_connections.AddHost(machine.Name, host.Create("network")), host.Create("services")),
+            Transport = new InMemoryNodeTransport(_connections.AddHost(machine.Name, host.CreateVital("network")), host.Create("services"))
+            {
+                VitalServices = host.CreateVital("links"),
+            },
             Issuer = _issuer,
             Mailboxes = host,
             Ids = new SeededIdGenerator(_random.Fork()),

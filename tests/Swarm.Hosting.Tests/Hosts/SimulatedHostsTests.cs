@@ -105,6 +105,32 @@ public sealed class SimulatedHostsTests
             ]
         );
 
+    [Theory]
+    [InlineData(nameof(HostFaultKind.BlockAllPools), "code of the application blocks its threads")]
+    [InlineData(nameof(HostFaultKind.KillLeaderOfBlockedPools), "started leading")]
+    [InlineData(nameof(HostFaultKind.SlowLeaderDisk), "for the disk")]
+    [InlineData(nameof(HostFaultKind.SlowAllDisks), "for the disk")]
+    [InlineData(nameof(HostFaultKind.OutageWithLittleCpu), "this process did not run for")]
+    public void Overload_KeepsItsRules_AndTheLogNamesTheCause(string kind, string cause) =>
+        Run(ThreeHosts, cause, new HostFault(Enum.Parse<HostFaultKind>(kind), 0));
+
+    [Fact]
+    public void HostWithABlockedPoolIsCutOff_ItsTokensAreCancelledInTime() =>
+        Run(
+            ThreeHosts,
+            "after the cancellation of its token, so another host can now run it at the same time. The host is overloaded: work has waited",
+            new HostFault(HostFaultKind.BlockPool, 1, Length: TimeSpan.FromMinutes(1), Wait: TimeSpan.FromSeconds(5)),
+            new HostFault(HostFaultKind.Isolate, 1, Wait: TimeSpan.FromMinutes(1))
+        );
+
+    [Fact]
+    public void PoolStandsStillForMinutes_TheHostGivesItsWorkAway() =>
+        Run(
+            ThreeHosts,
+            "this host gave it up",
+            new HostFault(HostFaultKind.BlockPool, 1, Length: TimeSpan.FromMinutes(4), Wait: TimeSpan.FromMinutes(4))
+        );
+
     private static string Run(ulong seed, string expected, params HostFault[] faults)
     {
         SimulatedResult result = HostScenario.Run(seed, keepsLogs: true, hosts =>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Agent;
 using Swarm.Agent.Networking.Tests.Following;
@@ -39,6 +40,8 @@ internal sealed class SimulatedMachine(int number)
     public Task Started { get; set; } = Task.CompletedTask;
 
     public SwarmNode Node => Program.Node;
+
+    public int LostLeases => Program.Services.GetRequiredService<ClaimRunner>().LostLeases;
 
     public bool IsOff => Host.Crashed;
 

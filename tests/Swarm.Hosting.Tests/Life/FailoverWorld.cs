@@ -100,7 +100,7 @@ internal sealed class FailoverWorld
         {
             Claims.LeaderOnlyRunner.Start(
                 ["work"],
-                node.Node.ConnectToManagerAsync,
+                failures => node.Node.Router.Connect(failures, isVital: true),
                 WorkAsync,
                 _mailboxes[node],
                 node.Name,

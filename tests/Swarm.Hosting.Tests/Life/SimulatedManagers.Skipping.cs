@@ -7,7 +7,7 @@ namespace Swarm.Hosting.Tests.Life;
 internal sealed partial class SimulatedManagers
 {
     // Raft has the clock of this mailbox. A leader steps down if it sees a long time without responses.
-    private const string RaftClockMailbox = "consensus";
+    private const string RaftClockMailbox = "raft-clock";
 
     private static readonly TimeSpan LongDelay = TimeSpan.FromMinutes(5);
 

@@ -38,6 +38,15 @@ public sealed class JobAttempt
         }
     }
 
+    /// <summary>
+    /// Gets whether this attempt still holds its request. It reads the clock, so it is also right just after a pause of the process, before the token is
+    /// cancelled. If it is true, no other host gets the work for a third of the lease (default: 2 s), unless an operator ends it.
+    /// </summary>
+    /// <remarks>Thread-safe. Always true for an object that a unit test has created.</remarks>
+    public bool IsHeld => Run?.IsHeld ?? true;
+
+    internal ClaimRun? Run { get; init; }
+
     internal Exception? ResultError { get; private set; }
 
     internal ByteString Data { get; private set; } = ByteString.Empty;

@@ -74,7 +74,7 @@ internal sealed class JobQueue(ClaimRunner runner, IEnumerable<ClaimWork> work, 
                 case State.Cancelled:
                     throw new SwarmException(SwarmErrorCode.Aborted, $"{ClaimIds.Describe(claim)} was cancelled");
                 default:
-                    await Task.Delay(delay, runner.Mailbox.Time, cancellationToken);
+                    await Task.Delay(delay, runner.ApplicationTime, cancellationToken);
                     break;
             }
         }
@@ -157,7 +157,7 @@ internal sealed class JobQueue(ClaimRunner runner, IEnumerable<ClaimWork> work, 
             KeepMs = (long)retention.TotalMilliseconds,
         };
 
-        using JobTelemetry operation = JobTelemetry.StartSend(claim, runner.Mailbox.Time);
+        using JobTelemetry operation = JobTelemetry.StartSend(claim, runner.ApplicationTime);
         try
         {
             await runner.CallAsync(

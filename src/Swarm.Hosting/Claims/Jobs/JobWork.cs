@@ -34,6 +34,7 @@ internal abstract class JobWork(string id, JobOptions options, IServiceScopeFact
             Id = run.Claim.Key,
             Number = (int)run.Claim.Failures + 1,
             FencingToken = run.Claim.FencingToken,
+            Run = run,
             PlannedTime = Offer.Cron is null ? null : ClaimIds.ParsePlannedTime(run.Claim.Key),
         };
         using ITimer? timer = options.Timeout is { } timeout
@@ -41,25 +42,25 @@ internal abstract class JobWork(string id, JobOptions options, IServiceScopeFact
             : null;
         try
         {
-            await runner.RunApplicationCodeAsync(run, () => HandleAsync(run, attempt, time));
+            await runner.RunApplicationCodeAsync(run, () => HandleAsync(run, attempt, runner.ApplicationTime));
             ClaimCommand report = run.CreateReport(ClaimAction.Succeeded);
             report.Claim.Data = attempt.Data;
             report.Claim.Error = "";
             return report;
         }
-        catch (Exception e) when (run.Stop == StopReason.TimedOut)
+        catch (Exception e) when (e is not ClaimLostException && run.Stop == StopReason.TimedOut)
         {
             var error = new TimeoutException(
                 $"the attempt has exceeded its timeout of {GoDuration.Format(options.Timeout.GetValueOrDefault())}",
                 e
             );
-            return Fail(run, error, runner.Logger, canRetry: true);
+            return await runner.ReportFailureAsync(run, () => Fail(run, error, runner.Logger, canRetry: true));
         }
-        catch (Exception e)
+        catch (Exception e) when (e is not ClaimLostException)
         {
             // Some libraries report a cancellation with an exception of their own. A deployment must not use up the retries.
             return run.Stop is null
-                ? Fail(run, e, runner.Logger, canRetry: e != attempt.ResultError)
+                ? await runner.ReportFailureAsync(run, () => Fail(run, e, runner.Logger, canRetry: e != attempt.ResultError))
                 : run.CreateReport(ClaimAction.Released);
         }
     }

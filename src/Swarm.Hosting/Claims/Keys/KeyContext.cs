@@ -27,6 +27,13 @@ public sealed class KeyContext(string key, long fencingToken = 1, string checkpo
     /// <summary>Gets the last checkpoint of this or an earlier owner. Empty if there is none.</summary>
     public string Checkpoint { get; private set; } = checkpoint;
 
+    /// <summary>
+    /// Gets whether this host still owns the key. It reads the clock, so it is also right just after a pause of the process, before the token is
+    /// cancelled. If it is true, no other host gets the work for a third of the lease (default: 2 s), unless an operator ends it.
+    /// </summary>
+    /// <remarks>Always true for an object that a unit test has created.</remarks>
+    public bool IsHeld => Holder?.Run.IsHeld ?? true;
+
     internal (ClaimRun Run, ClaimRunner Runner)? Holder { get; init; }
 
     /// <summary>Stores a checkpoint for the next owner. This also works after the stop request, as long as this host owns the key.</summary>

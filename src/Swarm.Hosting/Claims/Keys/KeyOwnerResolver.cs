@@ -11,7 +11,7 @@ internal sealed class KeyOwnerResolver(ClaimRunner runner, IOptions<SwarmNodeOpt
 {
     public TimeProvider Time => runner.Mailbox.Time;
 
-    public TimeSpan FailoverTime => options.Value.LeaseDuration + ClaimOutbox.MaxOutage;
+    public TimeSpan FailoverTime => options.Value.LeaseDuration + ManagerRouter.MaxOutage;
 
     public async ValueTask<Uri> ResolveAsync(string claimId, CancellationToken cancellationToken)
     {

@@ -40,15 +40,18 @@ internal sealed class KeyedWork(string id, KeyedWorkOptions options, Func<ClaimR
         {
             // This is the usual end after a stop request.
         }
-        catch (Exception e)
+        catch (Exception e) when (e is not ClaimLostException)
         {
             uint failures = time.GetElapsedTime(started) < StableTime ? run.Claim.Failures + 1 : 1;
             TimeSpan backoff = ExponentialBackoff.GetDelay(options.RestartDelay, options.MaxRestartDelay, (int)failures);
 
             // Some libraries report a cancellation with an exception of their own. That must not delay the next owner.
             TimeSpan delay = run.Stop is null ? backoff : TimeSpan.Zero;
-            ClaimLog.WorkFailed(runner.Logger, ClaimIds.Describe(run.Claim), GoDuration.Format(delay), e);
-            return run.CreateFailure(e, failures, delay);
+            return await runner.ReportFailureAsync(run, () =>
+            {
+                ClaimLog.WorkFailed(runner.Logger, ClaimIds.Describe(run.Claim), GoDuration.Format(delay), e);
+                return run.CreateFailure(e, failures, delay);
+            });
         }
 
         ClaimCommand report = run.CreateReport(run.Stop is null ? ClaimAction.Returned : ClaimAction.Released);

@@ -13,7 +13,9 @@ internal sealed class LocalKeys
     {
         lock (_running)
         {
-            return _running.GetValueOrDefault(claimId) is { Run.Cancellation.IsCancellationRequested: false } key ? key.Service : null;
+            return _running.GetValueOrDefault(claimId) is { Run: { Cancellation.IsCancellationRequested: false, IsHeld: true } } key
+                ? key.Service
+                : null;
         }
     }
 

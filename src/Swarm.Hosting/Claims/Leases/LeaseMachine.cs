@@ -7,6 +7,7 @@ namespace Swarm.Hosting;
 /// <remarks>
 /// If no request succeeds for <see cref="LeaseTimes.StopAfter"/>, the lease is lost, and all its work must stop. The work then ends before
 /// <see cref="LeaseTimes.Duration"/> has passed, and until then no other host gets its claims. A lost lease is never renewed again.
+/// A request without a response does not delay the next one, and its response still counts when it arrives.
 /// </remarks>
 /// <param name="hostId">Identifies this start of the application.</param>
 /// <param name="times">The times of the lease.</param>
@@ -16,7 +17,11 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
     private const int RetrySteps = 10;
 
     private int _number;
-    private (string LeaseId, DateTimeOffset Sent)? _call;
+    private long _lastCall;
+    private long _lastAnswered;
+
+    // The last request, while it has no result.
+    private Renewal? _call;
     private DateTimeOffset? _validUntil;
     private DateTimeOffset _nextCall;
     private bool _isUrgent;
@@ -24,6 +29,11 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
     public string LeaseId => $"{hostId}x{_number}";
 
     public bool IsHeld => _validUntil is not null;
+
+    /// <summary>Gets the time at which the work must stop. Null if the host has no lease.</summary>
+    public DateTimeOffset? ValidUntil => _validUntil;
+
+    public int LostLeases => _number;
 
     /// <summary>Gets whether this host has never lost a lease.</summary>
     public bool IsFirst => _number == 0;
@@ -34,7 +44,7 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
     /// <summary>Gets the number of failed requests in a row.</summary>
     public int Failures { get; private set; }
 
-    public DateTimeOffset? NextTimer => _call is not null || _validUntil < _nextCall ? _validUntil : _nextCall;
+    public DateTimeOffset NextTimer => _validUntil < _nextCall ? _validUntil.Value : _nextCall;
 
     /// <summary>Sends the next request without a delay, because it has news for the leader.</summary>
     public void Hurry() => _isUrgent = true;
@@ -53,35 +63,69 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
         return true;
     }
 
-    /// <summary>Gets whether a request must be sent now. It ends with <see cref="OnResponse"/> or <see cref="OnFailure"/>.</summary>
-    public bool TryStartCall(DateTimeOffset now)
+    /// <summary>Sends no request for a while, so that the lease ends.</summary>
+    public void Postpone(DateTimeOffset now)
     {
-        if (_call is not null || (now < _nextCall && !_isUrgent))
+        _nextCall = now + times.RenewInterval;
+        _isUrgent = false;
+    }
+
+    /// <summary>Gets the request to send now, or null. It ends with <see cref="OnResponse"/> or <see cref="OnFailure"/>.</summary>
+    public Renewal? TryStartCall(DateTimeOffset now)
+    {
+        if (now < _nextCall && (_call is not null || !_isUrgent))
+        {
+            return null;
+        }
+
+        if (_call is not null)
+        {
+            Failures = Math.Min(Failures + 1, RetrySteps);
+        }
+
+        _lastCall++;
+        _call = new Renewal(_lastCall, LeaseId, now);
+        _nextCall = now + times.HedgeDelay;
+        _isUrgent = false;
+        return _call;
+    }
+
+    /// <returns>False if a later request already has its response.</returns>
+    public bool OnResponse(Renewal call, bool isValid, DateTimeOffset now)
+    {
+        if (call.Number < _lastAnswered)
         {
             return false;
         }
 
-        _call = (LeaseId, now);
-        _isUrgent = false;
+        _lastAnswered = call.Number;
+        Failures = 0;
+        if (call == _call)
+        {
+            _call = null;
+            _nextCall = call.Sent + times.RenewInterval;
+        }
+
+        // The creation of a lease waits for the disks. If that took too long, the next request renews it.
+        DateTimeOffset end = call.Sent + times.StopAfter;
+        if (call.LeaseId == LeaseId && (!isValid || end > now))
+        {
+            _validUntil = isValid ? end : now;
+        }
+
         return true;
     }
 
-    public void OnResponse(bool isValid, DateTimeOffset now)
+    public void OnFailure(Renewal call, DateTimeOffset now)
     {
-        (string leaseId, DateTimeOffset sent) = _call.GetValueOrDefault();
-        _call = null;
-        _nextCall = sent + times.RenewInterval;
-        Failures = 0;
-        if (leaseId == LeaseId)
+        if (call == _call)
         {
-            _validUntil = isValid ? sent + times.StopAfter : now;
+            _call = null;
+            Failures = Math.Min(Failures + 1, RetrySteps);
+            _nextCall = now + (LeaseTimes.RetryDelay * Failures / RetrySteps);
         }
     }
-
-    public void OnFailure(DateTimeOffset now)
-    {
-        _call = null;
-        Failures = Math.Min(Failures + 1, RetrySteps);
-        _nextCall = now + (LeaseTimes.RetryDelay * Failures / RetrySteps);
-    }
 }
+
+/// <summary>One request that creates, renews or releases a lease.</summary>
+internal sealed record Renewal(long Number, string LeaseId, DateTimeOffset Sent);

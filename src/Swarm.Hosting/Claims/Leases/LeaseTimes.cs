@@ -15,10 +15,10 @@ internal sealed record LeaseTimes(TimeSpan Duration)
     public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Gets the timeout for one request. If the leader is silent, two requests can reach this limit before <see cref="StopAfter"/>: one
-    /// through a follower, and one to the leader itself.
+    /// Gets the time after which a further request tries another way (a hedged request). If the leader is silent, two requests can reach this limit
+    /// before <see cref="StopAfter"/>: one through a follower, and one to the leader itself.
     /// </summary>
-    public TimeSpan CallTimeout => Duration / 6;
+    public TimeSpan HedgeDelay => Duration / 6;
 
     /// <summary>Gets the time between two requests of a node that holds a lease.</summary>
     public TimeSpan RenewInterval => Duration / 12;

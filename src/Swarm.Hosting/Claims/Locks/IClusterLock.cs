@@ -13,4 +13,10 @@ public interface IClusterLock : IAsyncDisposable
     /// lock. With the default lease, the work then has 1.2 s until another caller can get the lock.
     /// </summary>
     CancellationToken Lost { get; }
+
+    /// <summary>
+    /// Gets whether this caller still holds the lock. It reads the clock, so it is also right just after a pause of the process, before the token is
+    /// cancelled. If it is true, no other host gets the work for a third of the lease (default: 2 s), unless an operator ends it.
+    /// </summary>
+    bool IsHeld { get; }
 }

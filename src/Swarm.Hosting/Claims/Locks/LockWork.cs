@@ -37,6 +37,8 @@ internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Loc
 
         public CancellationToken Lost => run.Cancellation.Token;
 
+        public bool IsHeld => !Disposed.Task.IsCompleted && run.IsHeld;
+
         public TaskCompletionSource Disposed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public TaskCompletionSource<Claim?> Released { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

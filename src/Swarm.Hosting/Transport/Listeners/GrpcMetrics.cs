@@ -6,6 +6,7 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
@@ -129,8 +130,8 @@ internal static class RpcServerMeter
     );
 
     /// <summary>Counts a connection with a certificate that is not valid.</summary>
-    public static void CertificateRejected() => Rejected.Add(1, new KeyValuePair<string, object?>("reason", "certificate"));
+    public static void CertificateRejected() => Rejected.Measure(1, new KeyValuePair<string, object?>("reason", "certificate"));
 
     /// <summary>Counts a connection that exceeded a limit for callers without a certificate.</summary>
-    public static void LimitExceeded() => Rejected.Add(1, new KeyValuePair<string, object?>("reason", "limit"));
+    public static void LimitExceeded() => Rejected.Measure(1, new KeyValuePair<string, object?>("reason", "limit"));
 }

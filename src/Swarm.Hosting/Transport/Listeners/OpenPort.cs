@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
+using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -8,43 +9,51 @@ using Microsoft.Extensions.Logging;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// A port that is open before its web server exists. It is also the transport of this server, which receives the connection that
-/// <see cref="WaitForClientAsync"/> has accepted, and then all others.
+/// A port that is open before its web server exists. It is also the transport of this server, which receives the connections that are no links.
 /// </summary>
 internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener, IDisposable
 {
-    private readonly SocketTransportOptions _options = new();
-    private readonly Socket _listener;
+    private readonly Channel<(Socket Socket, IDisposable Place)> _accepted = Channel.CreateUnbounded<(Socket, IDisposable)>();
     private readonly ILogger _logger;
     private SocketConnectionContextFactory? _connections;
-    private Socket? _first;
 
     /// <exception cref="SocketException">The port cannot be opened.</exception>
     public OpenPort(IPEndPoint endPoint, ILogger logger)
     {
         _logger = logger;
-        _listener = SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint);
+        Socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint);
         try
         {
-            _listener.Listen(_options.Backlog);
+            Socket.Listen(new SocketTransportOptions().Backlog);
         }
         catch
         {
-            _listener.Dispose();
+            Socket.Dispose();
             throw;
         }
 
-        EndPoint = _listener.LocalEndPoint!;
+        EndPoint = Socket.LocalEndPoint!;
     }
+
+    /// <summary>Gets the socket that listens. The listener for links accepts its connections, and closes it.</summary>
+    public Socket Socket { get; }
 
     public EndPoint EndPoint { get; }
 
-    /// <returns>False if the port was closed.</returns>
-    public async Task<bool> WaitForClientAsync(CancellationToken cancellationToken)
+    /// <summary>Adds a connection for the web server. Thread-safe.</summary>
+    /// <param name="socket">The connection.</param>
+    /// <param name="place">Limits the connections that wait, for example while the thread pool is blocked.</param>
+    public void Add(Socket socket, IDisposable place)
     {
-        _first = await AcceptSocketAsync(cancellationToken);
-        return _first is not null;
+        if (!_accepted.Writer.TryWrite((socket, place)))
+        {
+            socket.Dispose();
+            place.Dispose();
+        }
     }
+
+    /// <returns>False if the port was closed.</returns>
+    public async Task<bool> WaitForClientAsync() => await _accepted.Reader.WaitToReadAsync();
 
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
@@ -55,16 +64,17 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
 
     public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
     {
-        while ((Interlocked.Exchange(ref _first, null) ?? await AcceptSocketAsync(cancellationToken)) is { } socket)
+        await foreach ((Socket socket, IDisposable place) in _accepted.Reader.ReadAllAsync(cancellationToken))
         {
+            place.Dispose();
             try
             {
                 socket.NoDelay = true;
                 return _connections!.Create(socket);
             }
-            catch (SocketException)
+            catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
-                // The client has already reset the connection.
+                // The client has already reset the connection, or too many connections have waited.
                 socket.Dispose();
             }
         }
@@ -74,8 +84,19 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
 
     public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
     {
-        _listener.Dispose();
+        Close();
         return ValueTask.CompletedTask;
+    }
+
+    /// <summary>Rejects the connections that wait, and all later ones.</summary>
+    public void Close()
+    {
+        _accepted.Writer.TryComplete();
+        while (_accepted.Reader.TryRead(out (Socket Socket, IDisposable Place) waiting))
+        {
+            waiting.Socket.Dispose();
+            waiting.Place.Dispose();
+        }
     }
 
     public ValueTask DisposeAsync()
@@ -86,32 +107,7 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
 
     public void Dispose()
     {
-        _listener.Dispose();
-        Interlocked.Exchange(ref _first, null)?.Dispose();
+        Close();
         Interlocked.Exchange(ref _connections, null)?.Dispose();
-    }
-
-    private async Task<Socket?> AcceptSocketAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            try
-            {
-                return await _listener.AcceptAsync(cancellationToken);
-            }
-            catch (Exception e)
-                when (e
-                        is ObjectDisposedException
-                            or OperationCanceledException
-                            or SocketException { SocketErrorCode: SocketError.OperationAborted }
-                )
-            {
-                return null;
-            }
-            catch (SocketException)
-            {
-                // The client has reset the connection while it waited.
-            }
-        }
     }
 }

@@ -34,14 +34,12 @@ namespace Swarm.Hosting;
 /// certificate may only join the cluster. On the control socket, the caller has the identity of this node.
 /// </summary>
 /// <remarks>
-/// Both use TLS 1.2 or later and HTTP/2. New connections use the newest certificate and the newest root of the credentials. Before the
+/// Both use TLS 1.2 or later and HTTP/2. Other nodes can also open links to the remote API, which need no thread pool.
+/// New connections use the newest certificate and the newest root of the credentials. Before the
 /// certificate of a client expires, the server closes the connection gracefully: open calls continue. Thread-safe.
 /// </remarks>
 public sealed class RpcServer : IAsyncDisposable
 {
-    // Timers support only a limited delay.
-    private static readonly TimeSpan MaxConnectionAge = TimeSpan.FromDays(30);
-    private static readonly TimeSpan RenewalTime = TimeSpan.FromMinutes(1);
     private readonly RpcServerOptions _options;
     private readonly NodeCredentialsSource _credentials;
     private readonly ILoggerFactory _loggers;
@@ -51,10 +49,9 @@ public sealed class RpcServer : IAsyncDisposable
     private readonly ConnectionQuota _handshakes;
     private readonly HandshakeQueue _handshakeQueue;
     private readonly ConnectionQuota _anonymousConnections;
-    private volatile CancellationTokenSource _rootReplaced = new();
-    private readonly CancellationTokenSource _stopping = new();
-    private ByteString? _root;
+    private readonly ConnectionRules _rules;
     private OpenPort? _port;
+    private LinkListener? _links;
     private Task _startOnDemand = Task.CompletedTask;
 
     /// <summary>Creates a server. Call <see cref="StartAsync(CancellationToken)"/> to open its listeners.</summary>
@@ -69,13 +66,13 @@ public sealed class RpcServer : IAsyncDisposable
         options.Validate();
         _options = options;
         _credentials = credentials;
-        _loggers = loggers ?? NullLoggerFactory.Instance;
+        _loggers = DeferredLoggerFactory.Wrap(loggers);
         _logger = _loggers.CreateLogger<RpcServer>();
         _authorizer = new CallerAuthorizer(options, credentials, options.Time);
         _handshakes = new ConnectionQuota(options.MaxHandshakes);
         _handshakeQueue = new HandshakeQueue(2 * Environment.ProcessorCount, options.HandshakeTimeout, options.Time);
         _anonymousConnections = new ConnectionQuota(options.AnonymousCallers.MaxConnections);
-        credentials.Replaced += OnReplaced;
+        _rules = new ConnectionRules(options, credentials, _logger);
     }
 
     /// <summary>Gets the address on which the remote API listens. Null before the start, or if the server has no remote API.</summary>
@@ -98,7 +95,6 @@ public sealed class RpcServer : IAsyncDisposable
             );
         }
 
-        OnReplaced(this, EventArgs.Empty);
         try
         {
             if (_options.RemoteAddress is { } address)
@@ -130,8 +126,9 @@ public sealed class RpcServer : IAsyncDisposable
     /// <returns>A task that completes when all connections are closed.</returns>
     public async ValueTask DisposeAsync()
     {
-        _credentials.Replaced -= OnReplaced;
-        _stopping.Cancel();
+        _rules.Dispose();
+        Task linksClosed = _links?.StopAsync(_options.StopGracePeriod) ?? Task.CompletedTask;
+        _port?.Close();
         await _startOnDemand;
         WebApplication[] listeners = [.. _listeners];
         _listeners.Clear();
@@ -149,6 +146,7 @@ public sealed class RpcServer : IAsyncDisposable
             await listener.DisposeAsync();
         }
 
+        await linksClosed;
         _port?.Dispose();
 
         // The listener has already deleted the file of the control socket. Do not delete it here: another manager may already have created
@@ -167,6 +165,15 @@ public sealed class RpcServer : IAsyncDisposable
         }
 
         RemoteEndPoint = new IPEndPoint(endPoint.Address, ((IPEndPoint)_port.EndPoint).Port);
+        IMailboxFactory mailboxes = _options.Mailboxes ?? new ThreadPoolMailboxFactory(_options.Time);
+        _links = new LinkListener(
+            _port.Socket,
+            new LinkHost(this, _port),
+            _options.RemoteServices,
+            _authorizer,
+            mailboxes,
+            CreateCallLogger()
+        );
         if (!_options.StartsOnDemand)
         {
             await ServeRemoteAsync(_port, cancellationToken);
@@ -180,7 +187,7 @@ public sealed class RpcServer : IAsyncDisposable
         try
         {
             // The start needs much CPU time, so it must not return to the mailbox of the node.
-            if (await port.WaitForClientAsync(_stopping.Token).ConfigureAwait(ConfigureAwaitOptions.ForceYielding))
+            if (await port.WaitForClientAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding))
             {
                 await ServeRemoteAsync(port, CancellationToken.None);
             }
@@ -268,77 +275,18 @@ public sealed class RpcServer : IAsyncDisposable
         Func<ServerCallContext, PeerIdentity> peer
     )
     {
-        Interceptor[] interceptors =
-        [
-            new ErrorMappingInterceptor(ServerLoggerFactory.HideCancellations(_loggers.CreateLogger<ErrorMappingInterceptor>())),
-            new AuthorizationInterceptor(_authorizer, peer),
-        ];
+        Interceptor[] interceptors = [new ErrorMappingInterceptor(CreateCallLogger()), new AuthorizationInterceptor(_authorizer, peer)];
         return [.. services.Select(s => s.With(interceptors))];
     }
+
+    private ILogger CreateCallLogger() => ServerLoggerFactory.HideCancellations(_loggers.CreateLogger<ErrorMappingInterceptor>());
 
     private TlsHandshakeCallbackOptions Handshake(bool askClient) =>
         new()
         {
             HandshakeTimeout = _options.HandshakeTimeout,
-            OnConnection = _ =>
-            {
-                TlsMaterial own = TlsMaterial.Of(_credentials.Current!);
-                return ValueTask.FromResult(
-                    new SslServerAuthenticationOptions
-                    {
-                        ServerCertificateContext = own.Context,
-                        EnabledSslProtocols = TlsMaterial.Protocols,
-                        ApplicationProtocols = [SslApplicationProtocol.Http2],
-
-                        // A certificate is optional, because a joining node has none yet. TLS session resumption is disabled because it would skip
-                        // the validation.
-                        ClientCertificateRequired = askClient,
-                        AllowTlsResume = false,
-                        CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
-                        RemoteCertificateValidationCallback = askClient
-                            ? (_, certificate, chain, _) => IsTrusted(own, certificate, chain)
-                            : null,
-                    }
-                );
-            },
+            OnConnection = _ => ValueTask.FromResult(_rules.CreateTlsOptions(askClient)),
         };
-
-    private bool IsTrusted(TlsMaterial own, X509Certificate? certificate, X509Chain? chain)
-    {
-        if (certificate is null)
-        {
-            return true;
-        }
-
-        string? problem = TlsMaterial.Validate(
-            certificate,
-            TlsMaterial.GetSent(chain),
-            own.Roots,
-            CertificatePurpose.Client,
-            _options.Time.GetUtcNow()
-        );
-        if (problem is not null && IsLastCertificate(certificate))
-        {
-            return true;
-        }
-
-        if (problem is not null)
-        {
-            RpcServerMeter.CertificateRejected();
-            _options.CertificateRejected(CertificateSubject.Read((X509Certificate2)certificate));
-            RpcLog.CertificateRejected(_logger, certificate.Subject, problem);
-        }
-
-        return problem is null;
-    }
-
-    // A node that was off for a long time may have missed a change of the root certificate, or its certificate has expired. Clients do not
-    // renew their certificates after such a change. Both must have exactly the certificate that the cluster issued to them. So the key of a
-    // former root is not sufficient.
-    private bool IsLastCertificate(X509Certificate certificate) =>
-        certificate is X509Certificate2 sent && _options.IsLastCertificate(CertificateSubject.Read(sent).CommonName, ToPem(sent));
-
-    private static ByteString ToPem(X509Certificate2 certificate) => ByteString.CopyFromUtf8(certificate.ExportCertificatePem());
 
     // SwarmKit's nodes do not negotiate a protocol after their certificate was renewed. They still use HTTP/2, and this server supports no
     // other protocol.
@@ -353,25 +301,11 @@ public sealed class RpcServer : IAsyncDisposable
             return next(connection);
         };
 
-    // Read the certificate's subject once for each connection. It takes longer than everything else that is done for a call.
     private ConnectionDelegate SetPeerIdentity(ConnectionDelegate next) =>
         connection =>
         {
             X509Certificate2? certificate = connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate;
-            string address = connection.RemoteEndPoint is IPEndPoint ip
-                ? new IPEndPoint(ip.Address.IsIPv4MappedToIPv6 ? ip.Address.MapToIPv4() : ip.Address, ip.Port).ToString()
-                : "";
-            connection.Features.Set(
-                certificate is null
-                    ? new PeerIdentity(null, DateTimeOffset.MaxValue, address)
-                    : new PeerIdentity(CertificateSubject.Read(certificate), certificate.NotAfter.ToUniversalTime(), address)
-                    {
-                        CertificateDigest = PemCertificates.GetDigest(ToPem(certificate)),
-                        NotBefore = certificate.NotBefore.ToUniversalTime(),
-                        IsLastCertificate =
-                            certificate.NotAfter.ToUniversalTime() < _options.Time.GetUtcNow() && IsLastCertificate(certificate),
-                    }
-            );
+            connection.Features.Set(_rules.Identify(certificate, connection.RemoteEndPoint));
             return next(connection);
         };
 
@@ -408,17 +342,18 @@ public sealed class RpcServer : IAsyncDisposable
             await next(connection);
         };
 
-    private IDisposable Enter(ConnectionQuota quota, ConnectionContext connection) => quota.Enter(connection.RemoteEndPoint, () =>
+    private IDisposable Enter(ConnectionQuota quota, ConnectionContext connection) =>
+        Enter(quota, connection.RemoteEndPoint, () =>
+            connection.Abort(new ConnectionAbortedException("there are too many connections of this kind"))
+        );
+
+    private IDisposable Enter(ConnectionQuota quota, EndPoint? peer, Action close) => quota.Enter(peer, () =>
         {
             RpcServerMeter.LimitExceeded();
-            RpcLog.ExcessConnection(_logger, connection.RemoteEndPoint);
-            connection.Abort(new ConnectionAbortedException("there are too many connections of this kind"));
+            RpcLog.ExcessConnection(_logger, peer);
+            close();
         });
 
-    // Calls are authorized with the certificate from the start of their connection. SwarmKit's managers keep connections forever, so their
-    // calls would fail after that certificate expires. So the server closes a connection gracefully after half of the remaining time. With
-    // GOAWAY, open calls continue and new calls use a new connection. If the client has not renewed its certificate yet, the same happens
-    // again. Connections are also closed if the root certificate changes.
     private ConnectionDelegate CloseBeforeExpiry(ConnectionDelegate next) =>
         async connection =>
         {
@@ -428,31 +363,11 @@ public sealed class RpcServer : IAsyncDisposable
                 return;
             }
 
-            // With an expired certificate, the node needs some time to renew it.
-            TimeSpan half = peer.IsLastCertificate ? RenewalTime : (peer.NotAfter - _options.Time.GetUtcNow()) / 2;
-            using ITimer timer = _options.Time.CreateTimer(
-                RequestClose,
-                connection,
-                TimeSpan.FromTicks(Math.Clamp(half.Ticks, 0, MaxConnectionAge.Ticks)),
-                Timeout.InfiniteTimeSpan
+            using IDisposable watch = _rules.WatchCertificate(peer, () =>
+                connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose()
             );
-            using CancellationTokenRegistration replaced = _rootReplaced.Token.Register(RequestClose, connection);
             await next(connection);
         };
-
-    private static void RequestClose(object? connection) =>
-        ((ConnectionContext)connection!).Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
-
-    private void OnReplaced(object? sender, EventArgs e)
-    {
-        if (_credentials.Current is { } now && now.RootPem != _root)
-        {
-            _root = now.RootPem;
-            using CancellationTokenSource before = _rootReplaced;
-            _rootReplaced = new CancellationTokenSource();
-            before.Cancel();
-        }
-    }
 
     private static PeerIdentity RemotePeer(ServerCallContext context) =>
         context.GetHttpContext().Features.Get<PeerIdentity>()
@@ -465,6 +380,21 @@ public sealed class RpcServer : IAsyncDisposable
             Place.Dispose();
             Slot.Dispose();
         }
+    }
+
+    private sealed class LinkHost(RpcServer server, OpenPort port) : ILinkHost
+    {
+        public TimeSpan HandshakeTimeout => server._options.HandshakeTimeout;
+
+        public IDisposable EnterHandshake(EndPoint? peer, Action close) => server.Enter(server._handshakes, peer, close);
+
+        public void AcceptHttp2(Socket socket) => port.Add(socket, EnterHandshake(socket.RemoteEndPoint, socket.Dispose));
+
+        public SslServerAuthenticationOptions CreateTlsOptions() => server._rules.CreateTlsOptions(askClient: true);
+
+        public PeerIdentity Identify(X509Certificate2? certificate, EndPoint? peer) => server._rules.Identify(certificate, peer);
+
+        public IDisposable WatchCertificate(PeerIdentity peer, Action close) => server._rules.WatchCertificate(peer, close);
     }
 
     private sealed class Http2Assumed : ITlsApplicationProtocolFeature

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
+using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
@@ -27,6 +28,9 @@ public sealed class RpcServerOptions : CallerRules
 
     /// <summary>Gets or sets the receiver of an unexpected error in a start on demand. Any thread can call it.</summary>
     internal Action<Exception> StartFailed { get; set; } = static _ => { };
+
+    /// <summary>Gets or sets the factory for the mailboxes of links. Default: a new one with <see cref="Time"/>.</summary>
+    internal IMailboxFactory? Mailboxes { get; set; }
 
     /// <summary>Gets or sets the services of the remote API. Each method requires a role of its caller.</summary>
     public IReadOnlyList<ServerServiceDefinition> RemoteServices { get; set; } = [];

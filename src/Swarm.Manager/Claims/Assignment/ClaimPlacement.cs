@@ -22,7 +22,9 @@ internal static class ClaimPlacement
 
         // A killed host keeps its lease for some seconds. New claims would wait there.
         List<HostIndex> connected = active.FindAll(static host => !host.Node.SeemsLost);
-        return connected.Count > 0 ? connected : active;
+        List<HostIndex> reachable = connected.Count > 0 ? connected : active;
+        List<HostIndex> well = reachable.FindAll(static host => !host.Lease.IsUnwell);
+        return well.Count > 0 ? well : reachable;
     }
 
     /// <summary>Gives the first claims of the queue to the hosts with the lowest load.</summary>

@@ -144,7 +144,7 @@ internal sealed class KeySpreading
             return drained;
         }
 
-        if (!target.Node.AllowsMoves || _delays.IsWaiting(target.Lease.NodeId, now))
+        if (!target.Node.AllowsMoves || target.Lease.IsUnwell || _delays.IsWaiting(target.Lease.NodeId, now))
         {
             return null;
         }

@@ -15,17 +15,20 @@ internal sealed class LeaseRenewals : IStartable
     private readonly LeaseExpiryMachine _machine = new();
     private readonly LeaderMachineRunner _runner;
     private readonly StoreWriter _writer;
-    private readonly Func<CancellationToken, Task<StoreView>> _read;
+    private readonly Func<ulong, Task> _confirm;
+
+    // The last change of each lease that is not committed yet.
+    private readonly Dictionary<string, HostLease> _changing = new(StringComparer.Ordinal);
 
     /// <summary>Creates the adapter.</summary>
     /// <param name="writer">The writer of the store.</param>
     /// <param name="mailbox">Runs the work. Also provides the clock.</param>
-    /// <param name="read">Completes after a quorum has confirmed the leader.</param>
+    /// <param name="confirm">Completes after a quorum has confirmed that this manager leads in a term.</param>
     /// <param name="logger">Receives errors.</param>
-    public LeaseRenewals(StoreWriter writer, Mailbox mailbox, Func<CancellationToken, Task<StoreView>> read, ILogger logger)
+    public LeaseRenewals(StoreWriter writer, Mailbox mailbox, Func<ulong, Task> confirm, ILogger logger)
     {
         _writer = writer;
-        _read = read;
+        _confirm = confirm;
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, output => End((LeaseExpiryMachine.EndLease)output));
     }
 
@@ -37,6 +40,27 @@ internal sealed class LeaseRenewals : IStartable
     {
         LeaseWrites.Validate(request);
         return _runner.Mailbox.RunAsync(() => RenewInMailboxAsync(request, caller, cancellationToken));
+    }
+
+    /// <summary>Waits until a quorum has confirmed that this manager still leads in a term. It waits for no disk.</summary>
+    /// <exception cref="SwarmException">It does not.</exception>
+    public async Task ConfirmLeadershipAsync(ulong term)
+    {
+        RequireTerm(term);
+        await _confirm(term);
+        RequireTerm(term);
+    }
+
+    private static void Update(HostLease lease, RenewLeaseRequest request)
+    {
+        lease.IsStopping |= request.IsStopping;
+        lease.IsUnwell = request.IsUnwell;
+        lease.IsReplaced = false;
+
+        // The copy has no unknown fields, so a host cannot store more than this.
+        lease.Web = request.Web is { } sent ? new WebEndpoint { Port = sent.Port, IsHttps = sent.IsHttps } : lease.Web;
+        lease.HasEnded = request.Release;
+        lease.IsReleased = request.Release;
     }
 
     private async Task<RenewLeaseResponse> RenewInMailboxAsync(
@@ -53,31 +77,44 @@ internal sealed class LeaseRenewals : IStartable
         }
 
         HostLease? lease = _runner.Step(now => _machine.Renew(request.LeaseId, caller.NodeId, now));
-        // The copy has no unknown fields, so a host cannot store more than this.
-        WebEndpoint? web = request.Web is { } sent ? new WebEndpoint { Port = sent.Port, IsHttps = sent.IsHttps } : lease?.Web;
-        bool beginsToStop = request.IsStopping && lease is { IsStopping: false };
-        if (lease is not null && (beginsToStop || request.Release || lease.IsReplaced || !Equals(lease.Web, web)))
+        if (lease is not null && request.Release)
         {
-            await _writer.SubmitAsync(WriteName, tx => LeaseWrites.Change(tx, lease.Id, Update), cancellationToken);
+            await _writer.SubmitAsync(
+                WriteName,
+                tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)),
+                cancellationToken
+            );
+        }
+        else if (lease is not null)
+        {
+            StoreChanges(lease, request);
         }
 
         // If another manager was elected after the request was received, this manager must not promise anything.
-        await _read(cancellationToken);
-        RequireTerm(term);
+        await ConfirmLeadershipAsync(term);
         return new RenewLeaseResponse
         {
             IsValid = lease is not null && !request.Release,
             Rejection = lease?.Rejection ?? "",
             Term = term,
         };
+    }
 
-        void Update(HostLease stored)
+    // The response does not wait for the disk. If the write fails, the next renewal repeats it.
+    private void StoreChanges(HostLease lease, RenewLeaseRequest request)
+    {
+        // A host can send renewals faster than the disk stores them. Only the start of its stop must not wait for an earlier change.
+        bool isWaiting = _changing.TryGetValue(lease.Id, out HostLease? pending) && (pending.IsStopping || !request.IsStopping);
+        HostLease wanted = lease.ShallowCopy();
+        Update(wanted, request);
+        if (!isWaiting && !wanted.Equals(lease))
         {
-            stored.IsStopping |= request.IsStopping;
-            stored.IsReplaced = false;
-            stored.Web = web;
-            stored.HasEnded = request.Release;
-            stored.IsReleased = request.Release;
+            _changing[lease.Id] = wanted;
+            _runner.Post(
+                WriteName,
+                tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)),
+                (_, _) => _changing.Remove(lease.Id)
+            );
         }
     }
 

@@ -276,7 +276,8 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 
         if (state.Leader is { } leader)
         {
-            ForwardingLog.Leader(_logger, leader.NodeId, leader.Address);
+            // Any thread can get here, and a logger can block. Vital threads need the lock.
+            _mailbox.Post(() => ForwardingLog.Leader(_logger, leader.NodeId, leader.Address));
         }
 
         var newRoute = new LeaderRoute(state, state.Leader is { } peer ? _connector.Connect(peer.Address, SwarmRoleNames.Manager) : null);

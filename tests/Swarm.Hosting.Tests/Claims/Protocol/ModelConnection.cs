@@ -11,11 +11,14 @@ namespace Swarm.Hosting.Tests.Claims;
 /// <summary>The calls of one host to one leader, without gRPC. Calls can overtake each other, and can arrive after their caller has given up.</summary>
 internal sealed class ModelConnection(ProtocolWorld world, string host, TimeProvider time, ModelLeader leader)
     : CallInvoker,
+        IRpcConnection,
         ICallerIdentity
 {
     private const int MaxRetransmissions = 10;
 
     public bool HasFailed { get; private set; }
+
+    public CallInvoker Invoker => this;
 
     public CallerRole Role => CallerRole.Worker;
 
@@ -30,6 +33,8 @@ internal sealed class ModelConnection(ProtocolWorld world, string host, TimeProv
     public string ForwardedBy => "";
 
     public string CertificateDigest => "";
+
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
@@ -110,7 +115,7 @@ internal sealed class ModelConnection(ProtocolWorld world, string host, TimeProv
         call.GetAwaiter()
             .OnCompleted(() =>
             {
-                if (call.Exception?.InnerException is { } error && !ClaimConnection.IsCallError(error))
+                if (call.Exception?.InnerException is { } error && !ManagerRouter.IsCallError(error))
                 {
                     throw new InvalidOperationException("the service has a bug", error);
                 }

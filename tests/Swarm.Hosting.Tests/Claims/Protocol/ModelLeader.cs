@@ -43,7 +43,7 @@ internal sealed class ModelLeader : IProposer
             logger,
             start
         );
-        var leases = new LeaseRenewals(Writer, Host.Create("leases"), ReadAsync, logger);
+        var leases = new LeaseRenewals(Writer, Host.Create("leases"), _ => ReadAsync(CancellationToken.None), logger);
         Service = new ClaimService(Writer, leases, Host.Create("claims"), ReadAsync, logger);
         Writer.Start();
         leases.Start();

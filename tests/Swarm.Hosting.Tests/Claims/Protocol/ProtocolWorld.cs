@@ -103,19 +103,13 @@ internal sealed class ProtocolWorld
     private ClaimRunner CreateRunner(SimulatedHost host, ClaimWork[] work, string hostId)
     {
         var mailboxes = new DriftingMailboxes(host, 0.9 + (0.2 * Random.NextDouble()));
-        ModelConnection? current = null;
-        var connection = new ClaimConnection(static _ => throw new NotSupportedException(), Connect);
+        var connection = new ClaimConnection(_ => Connect(), static current => ((ModelConnection)current).HasFailed);
         return new ClaimRunner(work, connection, mailboxes, hostId, LeaseTimes.Default, CreateLogger(host));
 
         ModelConnection Connect()
         {
-            if (current is not { HasFailed: false })
-            {
-                ModelLeader reached = _former is { Writer.IsLeading: true } && Random.Next(5) == 0 ? _former : Leader;
-                current = new ModelConnection(this, host.Name, mailboxes.Time, reached);
-            }
-
-            return current;
+            ModelLeader reached = _former is { Writer.IsLeading: true } && Random.Next(5) == 0 ? _former : Leader;
+            return new ModelConnection(this, host.Name, mailboxes.Time, reached);
         }
     }
 

@@ -3,71 +3,50 @@ using Grpc.Core;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.InMemory;
+namespace Swarm.Rpc;
 
-/// <summary>The server side of a call. All code runs in the server's mailbox.</summary>
+/// <summary>The server side of a call in memory or on a link. Its service runs in a mailbox.</summary>
 #pragma warning disable CA1001 // The token source has no timer. Services can use its token after the call has ended.
-internal sealed class ServerCall
+internal abstract class ServerCall
 #pragma warning restore CA1001
 {
-    private readonly InMemoryLink _link;
-    private readonly ClientCall _client;
     private readonly CancellationTokenSource _cancellation = new();
     private ITimer? _deadline;
     private bool _headersSent;
     private bool _ended;
 
-    private ServerCall(InMemoryLink link, InMemoryNetworkOptions options, ClientCall client)
-    {
-        _link = link;
-        _client = client;
-        Inbox = new Inbox(link.Server.Mailbox, () => link.SendToClient(0, client.SendWindow.Release));
-        SendWindow = new SendWindow(options.WindowMessages);
-    }
+    /// <param name="readsInPlace">See <see cref="Rpc.Inbox"/>.</param>
+    protected ServerCall(bool readsInPlace) => Inbox = new Inbox(readsInPlace, OnTaken);
 
     public Inbox Inbox { get; }
-
-    public SendWindow SendWindow { get; }
 
     public CancellationToken Cancelled => _cancellation.Token;
 
     /// <summary>Starts the service method for a call that arrived.</summary>
-    public static ServerCall Begin(
-        InMemoryLink link,
-        InMemoryNetworkOptions options,
-        ClientCall client,
-        string method,
-        Metadata headers,
-        TimeSpan? timeout
-    )
+    public void Begin(Mailbox mailbox, MethodTable? methods, string method, Metadata headers, TimeSpan? timeout, PeerIdentity peer)
     {
-        var call = new ServerCall(link, options, client);
-        link.Add(call);
-        Mailbox mailbox = link.Server.Mailbox;
         DateTime deadline = DateTime.MaxValue;
         if (timeout is { } left)
         {
             deadline = mailbox.Time.GetUtcNow().UtcDateTime + left;
-            call._deadline = mailbox.Time.CreateTimer(
-                _ => mailbox.Post(call.Abort),
+            _deadline = mailbox.Time.CreateTimer(
+                _ => mailbox.Post(Abort),
                 null,
                 left > TimeSpan.Zero ? left : TimeSpan.Zero,
                 Timeout.InfiniteTimeSpan
             );
         }
 
-        var context = new ServerContext(call, method, headers, deadline, link.Peer!);
-        if (link.Listener?.Methods.Find(method) is { } handler)
+        var context = new ServerContext(this, method, headers, deadline, peer);
+        if (methods?.Find(method) is { } handler)
         {
             // Post the first steps of the service separately, so that they do not delay the next transmissions on the connection.
-            mailbox.Post(() => call.RunAsync(handler, context));
+            mailbox.Post(() => RunAsync(handler, context));
         }
         else
         {
-            call.Finish(new Status(StatusCode.Unimplemented, $"the server does not serve {method}"), []);
+            Finish(new Status(StatusCode.Unimplemented, $"the server does not serve {method}"), []);
         }
-
-        return call;
     }
 
     /// <summary>Notifies the service that the caller disconnected or cancelled. The cancellation token of the call is cancelled.</summary>
@@ -79,11 +58,11 @@ internal sealed class ServerCall
         }
 
         Inbox.End(() => new OperationCanceledException("the caller cancelled the call"), discard: true);
-        SendWindow.End(() => new OperationCanceledException("the caller cancelled the call"));
+        FailWrites(() => new OperationCanceledException("the caller cancelled the call"));
         _cancellation.Cancel();
     }
 
-    public void SendHeaders(Metadata headers)
+    public void WriteHeaders(Metadata headers)
     {
         if (_headersSent)
         {
@@ -91,19 +70,31 @@ internal sealed class ServerCall
         }
 
         _headersSent = true;
-        _link.SendToClient(0, () => _client.OnHeaders(headers));
+        SendHeaders(headers);
     }
 
-    public async Task WriteAsync(Packet message)
+    public Task WriteAsync(Packet message)
     {
         if (!_headersSent)
         {
-            SendHeaders([]);
+            WriteHeaders([]);
         }
 
-        await SendWindow.AcquireAsync();
-        _link.SendToClient(message.Size, () => _client.Inbox.Put(message));
+        return SendAsync(message);
     }
+
+    protected abstract void SendHeaders(Metadata headers);
+
+    /// <summary>Sends a message. Waits until the window has space.</summary>
+    protected abstract Task SendAsync(Packet message);
+
+    protected abstract void SendEnd(Status status, Metadata trailers);
+
+    /// <summary>Lets a write that waits, and all later writes, fail.</summary>
+    protected abstract void FailWrites(Func<Exception> error);
+
+    /// <summary>Called after the service has read a message.</summary>
+    protected abstract void OnTaken();
 
     private async Task RunAsync(Func<ServerCall, ServerContext, Task> handler, ServerContext context)
     {
@@ -134,8 +125,7 @@ internal sealed class ServerCall
     {
         _ended = true;
         _deadline?.Dispose();
-        _link.Remove(this);
-        _link.SendToClient(0, () => _client.OnEnd(status, trailers));
+        SendEnd(status, trailers);
     }
 }
 
@@ -153,7 +143,7 @@ internal sealed class ServerContext(ServerCall call, string method, Metadata hea
 
     protected override string HostCore => "";
 
-    protected override string PeerCore => peer.IsLocal ? "local" : $"memory:{peer.RemoteAddress}";
+    protected override string PeerCore => peer.IsLocal ? "local" : peer.RemoteAddress;
 
     protected override DateTime DeadlineCore => deadline;
 
@@ -177,10 +167,10 @@ internal sealed class ServerContext(ServerCall call, string method, Metadata hea
 
     protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders)
     {
-        call.SendHeaders(responseHeaders);
+        call.WriteHeaders(responseHeaders);
         return Task.CompletedTask;
     }
 
     protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
-        throw new NotSupportedException("in-memory calls do not support propagation tokens. Pass the deadline as a call option.");
+        throw new NotSupportedException("this call does not support propagation tokens. Pass the deadline as a call option.");
 }

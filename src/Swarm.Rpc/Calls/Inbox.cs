@@ -3,7 +3,7 @@ using Grpc.Core;
 using Swarm.Core;
 using Swarm.Core.Internal;
 
-namespace Swarm.Rpc.InMemory;
+namespace Swarm.Rpc;
 
 /// <summary>The received messages of a stream that were not read yet. The sender's window limits their number. Thread-safe.</summary>
 /// <remarks>
@@ -12,13 +12,12 @@ namespace Swarm.Rpc.InMemory;
 /// pool, readers complete without a synchronization context. These continuations then run immediately on the same thread. Continuations
 /// that belong to a mailbox are posted to it.
 /// </remarks>
-/// <param name="mailbox">The mailbox in which messages arrive.</param>
+/// <param name="inPlace">True if readers complete without a synchronization context. Their continuations must not be code of the application.</param>
 /// <param name="taken">Called after each message that the reader took, so that the sender can send another message.</param>
-internal sealed class Inbox(Mailbox mailbox, Action taken)
+internal sealed class Inbox(bool inPlace, Action taken)
 {
     private readonly Lock _gate = new();
     private readonly Queue<Packet> _messages = new();
-    private readonly bool _inPlace = mailbox is not ThreadPoolMailbox;
     private Waiter? _waiter;
     private Func<Exception?>? _end;
 
@@ -106,7 +105,7 @@ internal sealed class Inbox(Mailbox mailbox, Action taken)
                 throw new InvalidOperationException("a stream supports only one read at a time. Await each read.");
             }
 
-            waiter = new Waiter(take, _inPlace ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously);
+            waiter = new Waiter(take, inPlace ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously);
             if (!_messages.TryDequeue(out message))
             {
                 if (_end is not null)
@@ -157,7 +156,7 @@ internal sealed class Inbox(Mailbox mailbox, Action taken)
     {
         waiter.Registration.Unregister();
         SynchronizationContext? before = SynchronizationContext.Current;
-        if (_inPlace)
+        if (inPlace)
         {
             SynchronizationContext.SetSynchronizationContext(null);
         }

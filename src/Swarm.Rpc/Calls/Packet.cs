@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers;
+using System.Runtime.InteropServices;
 using Google.Protobuf;
 using Grpc.Core;
 
-namespace Swarm.Rpc.InMemory;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// A message on its way: its bytes, or a deep copy of the object. So the sender and the receiver never share an object that can change.
@@ -20,6 +21,12 @@ internal sealed class Packet
 
     /// <summary>Gets the size that the message has on a real network.</summary>
     public int Size { get; }
+
+    /// <summary>Gets the bytes of a message that is not passed as an object.</summary>
+    public byte[] Bytes => (byte[])_content;
+
+    /// <summary>Creates the packet for received bytes, which then belong to it.</summary>
+    public static Packet Of(byte[] bytes) => new(bytes, bytes.Length);
 
     /// <summary>Creates the packet for a message. The sender can change its message afterwards.</summary>
     /// <exception cref="RpcException">ResourceExhausted: the message is too large.</exception>
@@ -55,10 +62,14 @@ internal sealed class Packet
 
     private sealed class Serialization : SerializationContext
     {
-        private readonly ArrayBufferWriter<byte> _writer = new();
+        private ArrayBufferWriter<byte> _writer = new();
         private byte[]? _payload;
 
-        public byte[] Result() => _payload ?? _writer.WrittenSpan.ToArray();
+        public byte[] Result()
+        {
+            MemoryMarshal.TryGetArray(_writer.WrittenMemory, out ArraySegment<byte> written);
+            return _payload ?? (_writer.FreeCapacity == 0 ? written.Array! : written.ToArray());
+        }
 
         public override void Complete(byte[] payload) => _payload = payload;
 
@@ -66,7 +77,7 @@ internal sealed class Packet
 
         public override void Complete() { }
 
-        public override void SetPayloadLength(int payloadLength) { }
+        public override void SetPayloadLength(int payloadLength) => _writer = new ArrayBufferWriter<byte>(Math.Max(1, payloadLength));
     }
 
     private sealed class Deserialization(byte[] bytes) : DeserializationContext

@@ -3,57 +3,25 @@ using Grpc.Core;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.InMemory;
+namespace Swarm.Rpc;
 
-/// <summary>The client side of a call: its streams, its status and its deadline. Thread-safe.</summary>
-internal sealed class ClientCall : IDisposable
+/// <summary>The client side of a call in memory or on a link: its streams, its status and its deadline. Thread-safe.</summary>
+internal abstract class ClientCall : IDisposable
 {
     private readonly Lock _gate = new();
-    private readonly InMemoryLink _link;
     private readonly TaskCompletionSource<Metadata> _headers = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly CancellationTokenRegistration _cancellation;
-    private readonly ITimer? _deadline;
-    private ServerCall? _server;
+    private CancellationTokenRegistration _cancellation;
+    private ITimer? _deadline;
     private Status? _status;
     private Metadata _trailers = [];
     private bool _halfClosed;
 
-    public ClientCall(InMemoryLink link, Mailbox mailbox, InMemoryNetworkOptions options, string method, CallOptions call)
-    {
-        _link = link;
-        Inbox = new Inbox(mailbox, () => link.SendToServer(0, () => _server?.SendWindow.Release()));
-        SendWindow = new SendWindow(options.WindowMessages);
-        Metadata headers = call.Headers ?? [];
-        DateTime deadline = call.Deadline ?? DateTime.MaxValue;
-
-        // The request contains the remaining time, as grpc-timeout does, because the server's clock can differ.
-        TimeSpan? left = deadline == DateTime.MaxValue ? null : deadline.ToUniversalTime() - mailbox.Time.GetUtcNow().UtcDateTime;
-        link.Add(this);
-        if (_status is null)
-        {
-            link.SendToServer(0, () => _server = ServerCall.Begin(link, options, this, method, headers, left));
-        }
-
-        if (left is { } wait)
-        {
-            _deadline = mailbox.Time.CreateTimer(
-                _ => mailbox.Post(() => Stop(StatusCode.DeadlineExceeded, "the deadline of the call passed")),
-                null,
-                wait > TimeSpan.Zero ? wait : TimeSpan.Zero,
-                Timeout.InfiniteTimeSpan
-            );
-        }
-
-        _cancellation = call.CancellationToken.Register(() => Stop(StatusCode.Cancelled, "the call was cancelled"));
-        if (_status is not null)
-        {
-            Release();
-        }
-    }
+    /// <param name="readsInPlace">See <see cref="Rpc.Inbox"/>.</param>
+    protected ClientCall(bool readsInPlace) => Inbox = new Inbox(readsInPlace, OnTaken);
 
     public Inbox Inbox { get; }
 
-    public SendWindow SendWindow { get; }
+    public bool HasEnded => _status is not null;
 
     public Task<Metadata> Headers => _headers.Task;
 
@@ -62,21 +30,15 @@ internal sealed class ClientCall : IDisposable
     public Metadata Trailers => _status is null ? throw new InvalidOperationException("the call has not ended yet") : _trailers;
 
     /// <summary>Sends a message. Waits until the window has space.</summary>
-    public async Task WriteAsync(Packet message)
-    {
-        if (_halfClosed)
-        {
-            throw new InvalidOperationException("the stream is completed, so you cannot write to it");
-        }
-
-        await SendWindow.AcquireAsync();
-        _link.SendToServer(message.Size, () => _server?.Inbox.Put(message));
-    }
+    public Task WriteAsync(Packet message) =>
+        _halfClosed
+            ? Task.FromException(new InvalidOperationException("the stream is completed, so you cannot write to it"))
+            : SendAsync(message);
 
     public void Complete()
     {
         _halfClosed = true;
-        _link.SendToServer(0, () => _server?.Inbox.End(static () => null, discard: false));
+        SendCompletion();
     }
 
     /// <summary>Processes the headers that the server sent.</summary>
@@ -94,11 +56,50 @@ internal sealed class ClientCall : IDisposable
 
     public void Dispose() => Stop(StatusCode.Cancelled, "the caller disposed the call");
 
+    /// <summary>Gets the time until the deadline. A request contains this time, as grpc-timeout does, because the server's clock can differ.</summary>
+    protected static TimeSpan? GetTimeout(CallOptions call, TimeProvider time) =>
+        call.Deadline is { } deadline && deadline != DateTime.MaxValue ? deadline.ToUniversalTime() - time.GetUtcNow().UtcDateTime : null;
+
+    /// <summary>Ends the call at its deadline, and at the cancellation of its token.</summary>
+    protected void Watch(Mailbox mailbox, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        if (timeout is { } wait)
+        {
+            _deadline = mailbox.Time.CreateTimer(
+                _ => mailbox.Post(() => Stop(StatusCode.DeadlineExceeded, "the deadline of the call passed")),
+                null,
+                wait > TimeSpan.Zero ? wait : TimeSpan.Zero,
+                Timeout.InfiniteTimeSpan
+            );
+        }
+
+        _cancellation = cancellationToken.Register(() => Stop(StatusCode.Cancelled, "the call was cancelled"));
+        lock (_gate)
+        {
+            if (_status is not null)
+            {
+                Release();
+            }
+        }
+    }
+
+    protected abstract Task SendAsync(Packet message);
+
+    protected abstract void SendCompletion();
+
+    protected abstract void SendCancellation();
+
+    /// <summary>Called after the caller has read a message.</summary>
+    protected abstract void OnTaken();
+
+    /// <summary>Called once, when the call has its status. A write that waits must fail with <see cref="Error"/>.</summary>
+    protected abstract void OnEnded();
+
     private void Stop(StatusCode code, string text)
     {
         if (End(new Status(code, text), [], discard: true))
         {
-            _link.SendToServer(0, () => _server?.Abort());
+            SendCancellation();
         }
     }
 
@@ -116,7 +117,7 @@ internal sealed class ClientCall : IDisposable
         }
 
         Release();
-        _link.Remove(this);
+        OnEnded();
         if (status.StatusCode == StatusCode.OK)
         {
             _headers.TrySetResult([]);
@@ -129,7 +130,6 @@ internal sealed class ClientCall : IDisposable
         }
 
         Inbox.End(() => status.StatusCode == StatusCode.OK ? null : Error(), discard);
-        SendWindow.End(Error);
         return true;
     }
 

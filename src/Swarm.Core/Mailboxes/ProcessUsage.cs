@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma warning disable RS0030 // This is the I/O adapter that measures the process.
+using System.Buffers.Text;
+using System.ComponentModel;
+using Microsoft.Win32.SafeHandles;
+
+namespace Swarm.Core.Internal;
+
+/// <summary>What a process has used since its start.</summary>
+/// <param name="CpuTime">The CPU time of all threads, divided by the number of CPUs.</param>
+/// <param name="GcPauseTime">The time for which the garbage collector has paused all threads.</param>
+/// <param name="ThrottledPeriods">How often Linux has paused the process because of its CPU limit. A period usually lasts 100 ms.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public readonly record struct ProcessUsage(TimeSpan CpuTime, TimeSpan GcPauseTime, long ThrottledPeriods)
+{
+    private static readonly Lazy<SafeFileHandle?> CpuStatistics = new(OpenCpuStatistics);
+
+    /// <summary>Measures this process.</summary>
+    internal static ProcessUsage Read() =>
+        new(Environment.CpuUsage.TotalTime / Environment.ProcessorCount, GC.GetTotalPauseDuration(), ReadThrottledPeriods());
+
+    private static long ReadThrottledPeriods()
+    {
+        ReadOnlySpan<byte> name = "nr_throttled "u8;
+        Span<byte> text = stackalloc byte[512];
+        try
+        {
+            text = text[..(CpuStatistics.Value is { } file ? RandomAccess.Read(file, text, 0) : 0)];
+        }
+        catch (IOException)
+        {
+            // The cgroup was deleted.
+            return 0;
+        }
+
+        int start = text.IndexOf(name);
+        return start >= 0 && Utf8Parser.TryParse(text[(start + name.Length)..], out long periods, out _) ? periods : 0;
+    }
+
+    // A line is "4:cpu,cpuacct:/path" with cgroups version 1, and "0::/path" with version 2. A container can see its own cgroup as the root.
+    private static SafeFileHandle? OpenCpuStatistics()
+    {
+        try
+        {
+            IEnumerable<string> files =
+                from line in OperatingSystem.IsLinux() ? File.ReadAllLines("/proc/self/cgroup") : []
+                let parts = line.Split(':', 3)
+                where parts is [_, var controllers, _] && (controllers.Length == 0 || controllers.Split(',').Contains("cpu"))
+                let root = parts[1].Length == 0 ? "/sys/fs/cgroup" : "/sys/fs/cgroup/cpu"
+                from folder in new[] { root + parts[2], root }
+                select Path.Combine(folder, "cpu.stat");
+            return files.FirstOrDefault(File.Exists) is { } path ? File.OpenHandle(path) : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma warning disable RS0030 // This I/O adapter runs timers on a thread.
+using System.Diagnostics;
+
+namespace Swarm.Core.Internal;
+
+/// <summary>A clock whose timers fire on a vital thread. The timers of .NET need the thread pool. Thread-safe.</summary>
+/// <param name="clock">Provides the time.</param>
+/// <param name="scheduler">Gets help from this thread: about ten times in a second on a manager, otherwise twice.</param>
+/// <param name="context">The context of the callbacks.</param>
+#pragma warning disable CA1001 // The event lives as long as the factory of the mailboxes, which has no end.
+internal sealed class VitalTimers(TimeProvider clock, VitalScheduler scheduler, VitalMailbox context) : TimeProvider
+#pragma warning restore CA1001
+{
+    private static readonly TimeSpan MinCheckInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxCheckInterval = TimeSpan.FromMilliseconds(500);
+
+    private readonly Lock _gate = new();
+    private readonly SortedSet<VitalTimer> _timers = new(
+        Comparer<VitalTimer>.Create(static (a, b) => (a.Due, a.Number).CompareTo((b.Due, b.Number)))
+    );
+    private readonly AutoResetEvent _wake = new(false);
+    private readonly long _start = Stopwatch.GetTimestamp();
+    private long _lastNumber;
+    private TimeSpan _sleepsUntil;
+    private bool _isRunning;
+
+    public override long TimestampFrequency => clock.TimestampFrequency;
+
+    public override TimeZoneInfo LocalTimeZone => clock.LocalTimeZone;
+
+    private TimeSpan Now => Stopwatch.GetElapsedTime(_start);
+
+    public override DateTimeOffset GetUtcNow() => clock.GetUtcNow();
+
+    public override long GetTimestamp() => clock.GetTimestamp();
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        var timer = new VitalTimer(this, Interlocked.Increment(ref _lastNumber), new SendOrPostCallback(callback), state);
+        timer.Change(dueTime, period);
+        return timer;
+    }
+
+    /// <summary>Starts the thread, unless it runs.</summary>
+    public void Start()
+    {
+        lock (_gate)
+        {
+            if (!_isRunning)
+            {
+                VitalThread.Start("swarm-timers", Run);
+                _isRunning = true;
+            }
+        }
+    }
+
+    private bool Change(VitalTimer timer, TimeSpan dueTime, TimeSpan period, bool isLast)
+    {
+        lock (_gate)
+        {
+            if (timer.IsDisposed)
+            {
+                return false;
+            }
+
+            timer.IsDisposed = isLast;
+            _timers.Remove(timer);
+            if (dueTime == Timeout.InfiniteTimeSpan)
+            {
+                return true;
+            }
+
+            timer.Due = Now + dueTime;
+            timer.Period = period;
+            _timers.Add(timer);
+            Start();
+            if (timer.Due >= _sleepsUntil)
+            {
+                return true;
+            }
+
+            _sleepsUntil = timer.Due;
+        }
+
+        _wake.Set();
+        return true;
+    }
+
+    private void Run()
+    {
+        TimeSpan lastCheck = Now;
+        while (true)
+        {
+            if (Now - lastCheck >= MinCheckInterval)
+            {
+                lastCheck = Now;
+                scheduler.Help();
+            }
+
+            while (TakeDue() is { } timer)
+            {
+                context.Run(timer.Callback, timer.State);
+            }
+
+            TimeSpan wait;
+            lock (_gate)
+            {
+                if (_timers.Count == 0 && !scheduler.HasThreads)
+                {
+                    _isRunning = false;
+                    return;
+                }
+
+                TimeSpan now = Now;
+                TimeSpan latest = now + MaxCheckInterval;
+                _sleepsUntil = _timers.Min?.Due < latest ? _timers.Min!.Due : latest;
+                wait = _sleepsUntil - now;
+            }
+
+            _wake.WaitOne((int)Math.Max(0, Math.Ceiling(wait.TotalMilliseconds)));
+        }
+    }
+
+    private VitalTimer? TakeDue()
+    {
+        lock (_gate)
+        {
+            // This thread is awake, so a changed timer need not wake it.
+            _sleepsUntil = TimeSpan.Zero;
+            TimeSpan now = Now;
+            if (_timers.Min is not { } timer || timer.Due > now)
+            {
+                return null;
+            }
+
+            _timers.Remove(timer);
+            if (timer.Period > TimeSpan.Zero)
+            {
+                // After a pause of the process, the timer fires once.
+                timer.Due = timer.Due + timer.Period > now ? timer.Due + timer.Period : now + timer.Period;
+                _timers.Add(timer);
+            }
+
+            return timer;
+        }
+    }
+
+    private sealed class VitalTimer(VitalTimers owner, long number, SendOrPostCallback callback, object? state) : ITimer
+    {
+        public long Number => number;
+
+        public SendOrPostCallback Callback => callback;
+
+        public object? State => state;
+
+        public TimeSpan Due { get; set; }
+
+        public TimeSpan Period { get; set; }
+
+        public bool IsDisposed { get; set; }
+
+        public bool Change(TimeSpan dueTime, TimeSpan period) => owner.Change(this, dueTime, period, isLast: false);
+
+        public void Dispose() => owner.Change(this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan, isLast: true);
+
+        public ValueTask DisposeAsync()
+        {
+            Dispose();
+            return ValueTask.CompletedTask;
+        }
+    }
+}

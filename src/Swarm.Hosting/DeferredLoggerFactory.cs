@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Swarm.Core.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>Writes the log lines of vital threads on another thread, because the sinks of the application can block. Thread-safe.</summary>
+/// <param name="inner">Creates the loggers of the application.</param>
+internal sealed partial class DeferredLoggerFactory(ILoggerFactory inner) : ILoggerFactory
+{
+    public const int MaxWaitingLines = 10_000;
+
+    private static readonly TimeSpan MaxFlushTime = TimeSpan.FromSeconds(2);
+
+    private readonly BlockingWorkQueue _lines = new("swarm-log", maxThreads: 1, MaxWaitingLines);
+    private int _waiting;
+    private int _dropped;
+
+    /// <summary>Adds this decorator to a factory that does not have it.</summary>
+    public static ILoggerFactory Wrap(ILoggerFactory? loggers) =>
+        loggers switch
+        {
+            null => NullLoggerFactory.Instance,
+            NullLoggerFactory or DeferredLoggerFactory or LimitedLoggerFactory { IsDeferred: true } => loggers,
+            _ => new DeferredLoggerFactory(loggers),
+        };
+
+    public ILogger CreateLogger(string categoryName) => new DeferredLogger(inner.CreateLogger(categoryName), this);
+
+    public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);
+
+    /// <summary>Waits a moment for the last lines. The inner factory belongs to the application.</summary>
+    public void Dispose() => SpinWait.SpinUntil(() => Volatile.Read(ref _waiting) == 0, MaxFlushTime);
+
+    [LoggerMessage(EventId = 75, Level = LogLevel.Warning, Message = "{Count} log lines were dropped, because a log sink blocks or fails")]
+    private static partial void LinesDropped(ILogger logger, int count);
+
+    private void Post(ILogger logger, Action write)
+    {
+        Interlocked.Increment(ref _waiting);
+        if (!_lines.TryPost(Write))
+        {
+            Interlocked.Decrement(ref _waiting);
+            Interlocked.Increment(ref _dropped);
+        }
+
+        void Write()
+        {
+            try
+            {
+                write();
+                if (Volatile.Read(ref _waiting) == 1 && Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
+                {
+                    LinesDropped(logger, dropped);
+                }
+            }
+            catch (Exception)
+            {
+                Interlocked.Increment(ref _dropped);
+            }
+            finally
+            {
+                Interlocked.Decrement(ref _waiting);
+            }
+        }
+    }
+
+    private sealed class DeferredLogger(ILogger inner, DeferredLoggerFactory factory) : ILogger
+    {
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => inner.BeginScope(state);
+
+        public bool IsEnabled(LogLevel logLevel) => inner.IsEnabled(logLevel);
+
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
+        {
+            if (VitalThread.IsCurrent)
+            {
+                factory.Post(inner, () => inner.Log(logLevel, eventId, state, exception, formatter));
+            }
+            else
+            {
+                inner.Log(logLevel, eventId, state, exception, formatter);
+            }
+        }
+    }
+}

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Swarm.Core.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>Decides whether a host is well, and names the cause if it is not. Deterministic state machine without clock or I/O. Not thread-safe.</summary>
+internal sealed class LoadMachine
+{
+    /// <summary>The delay of the thread pool or of a write from which a host is not well.</summary>
+    public static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>The time after which a host whose thread pool stands still gives its work away.</summary>
+    public static readonly TimeSpan MaxStandstill = TimeSpan.FromMinutes(3);
+
+    // Each change is a write to the log. So a host is well again only after some good samples.
+    private const int GoodSamples = 5;
+    private const double MaxGcShare = 0.5;
+
+    // Threads that are blocked use almost no CPU time. Several busy processes can share the CPUs of a machine.
+    private const double BusyCpuShare = 0.25;
+    private const int ThrottledPeriods = 3;
+
+    private int _goodSamples;
+
+    public HostLoad Current { get; private set; } = HostLoad.Well;
+
+    /// <summary>Describes why a process has not run for some time.</summary>
+    public static string DescribePause(TimeSpan pause, ProcessUsage used)
+    {
+        if (used.GcPauseTime >= pause * MaxGcShare)
+        {
+            return $"the garbage collector paused this process for {Format(used.GcPauseTime)}. Give the host more memory, or allocate less";
+        }
+
+        return used.ThrottledPeriods >= ThrottledPeriods
+            ? $"this process did not run for {Format(pause)}, because it reached its CPU limit. Raise the limit"
+            : $"this process did not run for {Format(pause)}. A debugger or a signal stopped it, or its machine was suspended or had no CPU for it";
+    }
+
+    public void Add(LoadSample sample)
+    {
+        (LoadCause cause, string problem) = FindProblem(sample);
+        _goodSamples = cause == LoadCause.None ? Math.Min(_goodSamples + 1, GoodSamples) : 0;
+        bool keepsProblem = cause == LoadCause.None && _goodSamples < GoodSamples;
+        Current = new HostLoad(keepsProblem ? Current.Cause : cause, keepsProblem ? Current.Problem : problem, sample);
+    }
+
+    private static (LoadCause, string) FindProblem(LoadSample sample)
+    {
+        ProcessUsage used = sample.Used;
+        if (used.GcPauseTime >= sample.Interval * MaxGcShare)
+        {
+            return (LoadCause.GarbageCollector, DescribePause(used.GcPauseTime, used));
+        }
+
+        if (sample.WriteAge >= MaxDelay)
+        {
+            return (
+                LoadCause.Disk,
+                $"a write to the state directory has waited {Format(sample.WriteAge)} for the disk. Check the disk, and what else writes to it"
+            );
+        }
+
+        if (sample.PoolDelay < MaxDelay)
+        {
+            return (LoadCause.None, "");
+        }
+
+        string wait = $"work has waited {Format(sample.PoolDelay)} for the thread pool";
+        if (used.ThrottledPeriods >= ThrottledPeriods)
+        {
+            return (LoadCause.Cpu, $"{wait}, because the process has reached its CPU limit. Raise the limit, or add hosts");
+        }
+
+        return used.CpuTime >= sample.Interval * BusyCpuShare
+            ? (LoadCause.Cpu, $"{wait}, because its threads use the CPU. Run less work at the same time, or add CPUs or hosts")
+            : (
+                LoadCause.ThreadPool,
+                $"{wait}, because code of the application blocks its threads. "
+                    + "Use await instead of Result, Wait and Sleep, or raise the minimum with ThreadPool.SetMinThreads"
+            );
+    }
+
+    private static string Format(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.0} s");
+}
+
+internal enum LoadCause
+{
+    None,
+    ThreadPool,
+    Cpu,
+    GarbageCollector,
+    Disk,
+}
+
+/// <summary>One measurement of a host.</summary>
+/// <param name="Interval">The time since the last one.</param>
+/// <param name="Used">What the process has used in this time.</param>
+/// <param name="PoolDelay">How long the last probe has waited for the thread pool, or still waits.</param>
+/// <param name="WriteAge">How long the oldest unfinished write to the log has waited.</param>
+internal readonly record struct LoadSample(TimeSpan Interval, ProcessUsage Used, TimeSpan PoolDelay, TimeSpan WriteAge);
+
+/// <summary>What a host knows about its own load. Immutable.</summary>
+/// <param name="Cause">Why it is not well.</param>
+/// <param name="Problem">The cause, and what to do. Empty if the host is well.</param>
+/// <param name="Last">The last measurement.</param>
+internal sealed record HostLoad(LoadCause Cause, string Problem, LoadSample Last)
+{
+    public static HostLoad Well { get; } = new(LoadCause.None, "", default);
+
+    public bool IsWell => Cause == LoadCause.None;
+
+    public bool StandsStill => Last.PoolDelay >= LoadMachine.MaxStandstill;
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>The I/O adapter of <see cref="LoadMachine"/>. It measures the host once in a second, on a vital thread. Thread-safe.</summary>
+/// <param name="mailboxes">Creates the mailboxes, and measures the process. With a fake clock, the host is always well.</param>
+/// <param name="getWriteAge">Gets how long the oldest unfinished write to the log has waited.</param>
+/// <param name="logger">Receives the changes.</param>
+internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getWriteAge, ILogger logger)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    // A pause explains a lost lease only for a short time.
+    private static readonly TimeSpan PauseMemory = TimeSpan.FromSeconds(10);
+
+    private readonly Lock _gate = new();
+    private readonly LoadMachine _machine = new();
+    private volatile HostLoad _current = HostLoad.Well;
+    private Mailbox? _pool;
+    private ITimer? _timer;
+    private long _sampled;
+    private ProcessUsage _usage;
+    private Probe? _probe;
+    private (string Text, long End)? _pause;
+
+    public HostLoad Current => _current;
+
+    /// <summary>Gets whether the monitor measures.</summary>
+    public bool IsRunning => Volatile.Read(ref _timer) is not null;
+
+    private TimeProvider Time => mailboxes.Time;
+
+    public void Start()
+    {
+        lock (_gate)
+        {
+            if (mailboxes.ReadUsage() is { } usage)
+            {
+                Mailbox vital = mailboxes.CreateVital("load");
+                _usage = usage;
+                _sampled = Time.GetTimestamp();
+                _pool = mailboxes.Create("load-probe");
+                _timer = vital.Time.CreateTimer(_ => Sample(), null, Interval, Interval);
+            }
+        }
+    }
+
+    public void Stop() => Interlocked.Exchange(ref _timer, null)?.Dispose();
+
+    /// <summary>Describes a pause of the process that has just ended. Empty if there was none.</summary>
+    public string DescribePause()
+    {
+        lock (_gate)
+        {
+            // After a pause, the caller can run before the timer.
+            if (IsRunning && Time.GetElapsedTime(_sampled) >= Interval + LoadMachine.MaxDelay)
+            {
+                Sample();
+            }
+
+            return _pause is { } pause && Time.GetElapsedTime(pause.End) < PauseMemory ? pause.Text : "";
+        }
+    }
+
+    private void Sample()
+    {
+        lock (_gate)
+        {
+            long now = Time.GetTimestamp();
+            TimeSpan interval = Time.GetElapsedTime(_sampled, now);
+            if (interval < Interval / 2)
+            {
+                return;
+            }
+
+            ProcessUsage total = mailboxes.ReadUsage().GetValueOrDefault();
+            var used = new ProcessUsage(
+                total.CpuTime - _usage.CpuTime,
+                total.GcPauseTime - _usage.GcPauseTime,
+                total.ThrottledPeriods - _usage.ThrottledPeriods
+            );
+            _sampled = now;
+            _usage = total;
+
+            // A pause of the whole process says nothing about its pool or its disk.
+            TimeSpan pause = interval >= Interval + LoadMachine.MaxDelay ? interval : TimeSpan.Zero;
+            if (pause > TimeSpan.Zero)
+            {
+                _pause = (LoadMachine.DescribePause(pause - (Interval / 2), used), now);
+            }
+
+            _machine.Add(new LoadSample(interval, used, MeasurePool(now, pause), pause > TimeSpan.Zero ? TimeSpan.Zero : getWriteAge()));
+            Publish(_machine.Current);
+        }
+    }
+
+    private TimeSpan MeasurePool(long now, TimeSpan pause)
+    {
+        TimeSpan delay = TimeSpan.Zero;
+        if (_probe is { } last)
+        {
+            last.Paused += pause;
+            long ran = Volatile.Read(ref last.Ran);
+            delay = Time.GetElapsedTime(last.Posted, ran == 0 ? now : ran) - last.Paused;
+            _probe = ran == 0 ? last : null;
+        }
+
+        if (_probe is null)
+        {
+            var next = new Probe(now);
+            _probe = next;
+            _pool!.Post(() => Volatile.Write(ref next.Ran, Time.GetTimestamp()));
+        }
+
+        return delay > TimeSpan.Zero ? delay : TimeSpan.Zero;
+    }
+
+    private void Publish(HostLoad load)
+    {
+        LoadCause before = _current.Cause;
+        _current = load;
+        if (load.Cause == before)
+        {
+            return;
+        }
+
+        if (load.IsWell)
+        {
+            LoadLog.HostIsWell(logger);
+        }
+        else
+        {
+            LoadLog.HostIsOverloaded(logger, load.Problem);
+        }
+    }
+
+    private sealed class Probe(long posted)
+    {
+        public long Ran;
+
+        public long Posted => posted;
+
+        public TimeSpan Paused { get; set; }
+    }
+}
+
+/// <summary>Log messages about the load of a host. Event ids and names are part of the public contract.</summary>
+internal static partial class LoadLog
+{
+    [LoggerMessage(EventId = 73, Level = LogLevel.Warning, Message = "this host is overloaded: {Problem}")]
+    public static partial void HostIsOverloaded(ILogger logger, string problem);
+
+    [LoggerMessage(EventId = 74, Level = LogLevel.Information, Message = "this host is no longer overloaded")]
+    public static partial void HostIsWell(ILogger logger);
+}

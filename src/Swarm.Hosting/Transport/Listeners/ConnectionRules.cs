@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using Google.Protobuf;
+using Microsoft.Extensions.Logging;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>Checks the certificates of the connections of a server, with HTTP/2 and with links. Thread-safe.</summary>
+internal sealed class ConnectionRules : IDisposable
+{
+    // Timers support only a limited delay.
+    private static readonly TimeSpan MaxConnectionAge = TimeSpan.FromDays(30);
+    private static readonly TimeSpan RenewalTime = TimeSpan.FromMinutes(1);
+
+    private readonly RpcServerOptions _options;
+    private readonly NodeCredentialsSource _credentials;
+    private readonly ILogger _logger;
+    private volatile CancellationTokenSource _rootReplaced = new();
+    private ByteString? _root;
+
+    public ConnectionRules(RpcServerOptions options, NodeCredentialsSource credentials, ILogger logger)
+    {
+        _options = options;
+        _credentials = credentials;
+        _logger = logger;
+        credentials.Replaced += OnReplaced;
+        OnReplaced(this, EventArgs.Empty);
+    }
+
+    public SslServerAuthenticationOptions CreateTlsOptions(bool askClient)
+    {
+        TlsMaterial own = TlsMaterial.Of(_credentials.Current!);
+        return new SslServerAuthenticationOptions
+        {
+            ServerCertificateContext = own.Context,
+            EnabledSslProtocols = TlsMaterial.Protocols,
+            ApplicationProtocols = [SslApplicationProtocol.Http2],
+
+            // A certificate is optional, because a joining node has none yet. TLS session resumption is disabled because it would skip
+            // the validation.
+            ClientCertificateRequired = askClient,
+            AllowTlsResume = false,
+            CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
+            RemoteCertificateValidationCallback = askClient ? (_, certificate, chain, _) => IsTrusted(own, certificate, chain) : null,
+        };
+    }
+
+    /// <summary>Reads the certificate of a client. This takes longer than everything else that is done for a call.</summary>
+    public PeerIdentity Identify(X509Certificate2? certificate, EndPoint? peer)
+    {
+        string address = peer is IPEndPoint ip
+            ? new IPEndPoint(ip.Address.IsIPv4MappedToIPv6 ? ip.Address.MapToIPv4() : ip.Address, ip.Port).ToString()
+            : "";
+        return certificate is null
+            ? new PeerIdentity(null, DateTimeOffset.MaxValue, address)
+            : new PeerIdentity(CertificateSubject.Read(certificate), certificate.NotAfter.ToUniversalTime(), address)
+            {
+                CertificateDigest = PemCertificates.GetDigest(ToPem(certificate)),
+                NotBefore = certificate.NotBefore.ToUniversalTime(),
+                IsLastCertificate = certificate.NotAfter.ToUniversalTime() < _options.Time.GetUtcNow() && IsLastCertificate(certificate),
+            };
+    }
+
+    /// <summary>Calls an action when a connection must accept no further calls, until the result is disposed.</summary>
+    /// <remarks>
+    /// Calls are authorized with the certificate from the start of their connection. SwarmKit's managers keep connections forever, so their calls
+    /// would fail after that certificate expires. So the server closes a connection gracefully after half of the remaining time. Open calls
+    /// continue, and new calls use a new connection. If the client has not renewed its certificate yet, the same happens again. Connections are
+    /// also closed if the root certificate changes.
+    /// </remarks>
+    public IDisposable WatchCertificate(PeerIdentity peer, Action close)
+    {
+        // With an expired certificate, the node needs some time to renew it.
+        TimeSpan half = peer.IsLastCertificate ? RenewalTime : (peer.NotAfter - _options.Time.GetUtcNow()) / 2;
+        TimeSpan delay = TimeSpan.FromTicks(Math.Clamp(half.Ticks, 0, MaxConnectionAge.Ticks));
+        return new Watch(
+            _options.Time.CreateTimer(_ => close(), null, delay, Timeout.InfiniteTimeSpan),
+            _rootReplaced.Token.Register(close)
+        );
+    }
+
+    public void Dispose() => _credentials.Replaced -= OnReplaced;
+
+    private static ByteString ToPem(X509Certificate2 certificate) => ByteString.CopyFromUtf8(certificate.ExportCertificatePem());
+
+    private bool IsTrusted(TlsMaterial own, X509Certificate? certificate, X509Chain? chain)
+    {
+        if (certificate is null)
+        {
+            return true;
+        }
+
+        string? problem = TlsMaterial.Validate(
+            certificate,
+            TlsMaterial.GetSent(chain),
+            own.Roots,
+            CertificatePurpose.Client,
+            _options.Time.GetUtcNow()
+        );
+        if (problem is not null && IsLastCertificate(certificate))
+        {
+            return true;
+        }
+
+        if (problem is not null)
+        {
+            RpcServerMeter.CertificateRejected();
+            _options.CertificateRejected(CertificateSubject.Read((X509Certificate2)certificate));
+            RpcLog.CertificateRejected(_logger, certificate.Subject, problem);
+        }
+
+        return problem is null;
+    }
+
+    // A node that was off for a long time may have missed a change of the root certificate, or its certificate has expired. Clients do not
+    // renew their certificates after such a change. Both must have exactly the certificate that the cluster issued to them. So the key of a
+    // former root is not sufficient.
+    private bool IsLastCertificate(X509Certificate certificate) =>
+        certificate is X509Certificate2 sent && _options.IsLastCertificate(CertificateSubject.Read(sent).CommonName, ToPem(sent));
+
+    private void OnReplaced(object? sender, EventArgs e)
+    {
+        if (_credentials.Current is { } now && now.RootPem != _root)
+        {
+            _root = now.RootPem;
+            CancellationTokenSource before = _rootReplaced;
+            _rootReplaced = new CancellationTokenSource();
+            before.Cancel();
+        }
+    }
+
+    private sealed record Watch(ITimer Timer, CancellationTokenRegistration RootReplaced) : IDisposable
+    {
+        public void Dispose()
+        {
+            Timer.Dispose();
+            RootReplaced.Unregister();
+        }
+    }
+}

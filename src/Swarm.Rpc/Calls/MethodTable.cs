@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Rpc;
+
+/// <summary>The methods of a listener, as functions that process packets.</summary>
+internal sealed class MethodTable(int maxResponseSize, bool passesObjects) : ServiceBinderBase
+{
+    private readonly Dictionary<string, Func<ServerCall, ServerContext, Task>> _methods = new(StringComparer.Ordinal);
+
+    public Func<ServerCall, ServerContext, Task>? Find(string method) => _methods.GetValueOrDefault(method);
+
+    /// <summary>Adds services, with the checks of their callers and the conversion of their errors.</summary>
+    public void AddAll(IEnumerable<ServerServiceDefinition> services, CallerAuthorizer authorizer, ILogger logger)
+    {
+        var authorization = new AuthorizationInterceptor(authorizer, static context => ((ServerContext)context).PeerIdentity);
+        var errors = new ErrorMappingInterceptor(logger);
+        foreach (ServerServiceDefinition service in services)
+        {
+            service.With(errors, authorization).BindService(this);
+        }
+    }
+
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        UnaryServerMethod<TRequest, TResponse>? handler
+    ) => _methods.Add(method.FullName, async (call, context) =>
+        {
+            TRequest request = await ReadOneAsync(call, method.RequestMarshaller);
+            TResponse response = await handler!(request, context);
+            await WriteAsync(call, method.ResponseMarshaller, response);
+        });
+
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        ClientStreamingServerMethod<TRequest, TResponse>? handler
+    ) => _methods.Add(method.FullName, async (call, context) =>
+        {
+            TResponse response = await handler!(new InboxReader<TRequest>(call.Inbox, method.RequestMarshaller), context);
+            await WriteAsync(call, method.ResponseMarshaller, response);
+        });
+
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        ServerStreamingServerMethod<TRequest, TResponse>? handler
+    ) => _methods.Add(method.FullName, async (call, context) =>
+        {
+            TRequest request = await ReadOneAsync(call, method.RequestMarshaller);
+            await handler!(request, new Writer<TResponse>(this, call, method.ResponseMarshaller), context);
+        });
+
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        DuplexStreamingServerMethod<TRequest, TResponse>? handler
+    ) =>
+        _methods.Add(method.FullName, (call, context) =>
+            handler!(
+                new InboxReader<TRequest>(call.Inbox, method.RequestMarshaller),
+                new Writer<TResponse>(this, call, method.ResponseMarshaller),
+                context
+            )
+        );
+
+    private static async Task<T> ReadOneAsync<T>(ServerCall call, Marshaller<T> marshaller) =>
+        await call.Inbox.ReadAsync() is { } request
+            ? request.Open(marshaller)
+            : throw new RpcException(new Status(StatusCode.Internal, "the call ended before its request arrived"));
+
+    private Task WriteAsync<T>(ServerCall call, Marshaller<T> marshaller, T message) =>
+        call.WriteAsync(Packet.Of(message, marshaller, maxResponseSize, passesObjects));
+
+    private sealed class Writer<T>(MethodTable table, ServerCall call, Marshaller<T> marshaller) : IServerStreamWriter<T>
+    {
+        public WriteOptions? WriteOptions { get; set; }
+
+        public Task WriteAsync(T message) => table.WriteAsync(call, marshaller, message);
+
+        public Task WriteAsync(T message, CancellationToken cancellationToken)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return WriteAsync(message);
+        }
+    }
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Grpc.Core;
+
+namespace Swarm.Rpc.Internal;
+
+/// <summary>Passes each call to the invoker that a function selects. Thread-safe if the function is.</summary>
+/// <param name="select">Selects the invoker. If it throws, the caller gets the exception.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class RoutingCallInvoker(Func<IMethod, CallInvoker> select) : CallInvoker
+{
+    /// <inheritdoc/>
+    public override TResponse BlockingUnaryCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    ) => select(method).BlockingUnaryCall(method, host, options, request);
+
+    /// <inheritdoc/>
+    public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    ) => select(method).AsyncUnaryCall(method, host, options, request);
+
+    /// <inheritdoc/>
+    public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    ) => select(method).AsyncServerStreamingCall(method, host, options, request);
+
+    /// <inheritdoc/>
+    public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options
+    ) => select(method).AsyncClientStreamingCall(method, host, options);
+
+    /// <inheritdoc/>
+    public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options
+    ) => select(method).AsyncDuplexStreamingCall(method, host, options);
+}

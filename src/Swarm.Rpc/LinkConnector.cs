@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using System.Net;
+using Grpc.Core;
+using Swarm.Core;
+using Swarm.Rpc.Links;
+using Swarm.Rpc.Tls;
+
+namespace Swarm.Rpc.Internal;
+
+/// <summary>
+/// Creates connections whose vital calls use a link, so that they need no thread pool. All other calls use gRPC, and so do all calls to a server
+/// without links. Thread-safe.
+/// </summary>
+/// <param name="trust">The servers to trust, and the credentials of this node.</param>
+/// <param name="options">The options for connections.</param>
+/// <param name="mailboxes">Creates the mailboxes of the links.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMailboxFactory mailboxes) : IRpcConnector
+{
+    private readonly GrpcConnector _http2 = new(trust, options);
+
+    /// <inheritdoc/>
+    public IRpcConnection Connect(string address, string serverName)
+    {
+        EndPoint endPoint = RpcAddress.Parse(address);
+        return endPoint is IPEndPoint or DnsEndPoint
+            ? new Connection(trust, options, mailboxes, endPoint, address, serverName, _http2)
+            : _http2.Connect(address, serverName);
+    }
+
+    private sealed record Dialed(ClientLink Link, LinkDialer Dialer, TlsDialer Tls, IPeerCredentials? Credentials, long Time);
+
+    private sealed class Connection : IRpcConnection
+    {
+        private static readonly TimeSpan RejectionTime = TimeSpan.FromMinutes(1);
+
+        private readonly Lock _gate = new();
+        private readonly List<Dialed> _retired = [];
+        private readonly RpcTrust _trust;
+        private readonly RpcClientOptions _options;
+        private readonly Func<Dialed> _dial;
+        private readonly Func<IRpcConnection> _connectHttp2;
+        private IRpcConnection? _http2;
+        private Dialed? _current;
+        private int _generation;
+        private bool _isDisposed;
+
+        public Connection(
+            RpcTrust trust,
+            RpcClientOptions options,
+            IMailboxFactory mailboxes,
+            EndPoint endPoint,
+            string address,
+            string serverName,
+            GrpcConnector http2
+        )
+        {
+            _trust = trust;
+            _options = options;
+            Invoker = new RoutingCallInvoker(Select);
+            _connectHttp2 = () => http2.Connect(address, serverName);
+            _dial = () =>
+            {
+                var link = new ClientLink(mailboxes.CreateVital("link"), GetHttp2);
+                var tls = new TlsDialer(endPoint, address, serverName, trust, options);
+                var dialer = new LinkDialer(link, endPoint, tls, options.ConnectTimeout);
+                var dialed = new Dialed(link, dialer, tls, trust.Current, options.Time.GetTimestamp());
+                dialer.Start();
+                return dialed;
+            };
+        }
+
+        public CallInvoker Invoker { get; }
+
+        public int Generation
+        {
+            get
+            {
+                lock (_gate)
+                {
+                    RetireOutdatedLink();
+                    return _generation + (_http2?.Generation ?? 0);
+                }
+            }
+        }
+
+        public ValueTask DisposeAsync()
+        {
+            lock (_gate)
+            {
+                _isDisposed = true;
+                Retire();
+                foreach ((ClientLink link, LinkDialer dialer, _, _, _) in _retired)
+                {
+                    link.Mailbox.Post(() => link.Abort(new SwarmException(SwarmErrorCode.Aborted, "the connection was closed")));
+                    dialer.Stop();
+                }
+
+                _retired.Clear();
+            }
+
+            return _http2?.DisposeAsync() ?? ValueTask.CompletedTask;
+        }
+
+        private CallInvoker Select(IMethod method) =>
+            VitalMethods.Contains(method.FullName) && FindLink(method.Type) is { } link
+                ? new PacketCallInvoker(link.Begin, _options.MaxSendSize, passesObjects: false)
+                : GetHttp2();
+
+        private ClientLink? FindLink(MethodType type)
+        {
+            lock (_gate)
+            {
+                ObjectDisposedException.ThrowIf(_isDisposed, typeof(IRpcConnection));
+                RetireOutdatedLink();
+
+                // A stream can stay open for days, and the server can have been upgraded. So each stream tries a link.
+                if (
+                    type == MethodType.Unary
+                    && _current is { Link.IsRejected: true }
+                    && _options.Time.GetElapsedTime(_current.Time) < RejectionTime
+                )
+                {
+                    return null;
+                }
+
+                if (_current is null or { Link.IsRetired: true })
+                {
+                    Retire();
+                    _current = _dial();
+                }
+
+                return _current.Link.IsFull ? null : _current.Link;
+            }
+        }
+
+        private CallInvoker GetHttp2()
+        {
+            lock (_gate)
+            {
+                ObjectDisposedException.ThrowIf(_isDisposed, typeof(IRpcConnection));
+                _http2 ??= _connectHttp2();
+                return _http2.Invoker;
+            }
+        }
+
+        // Call this with the lock. New calls use the newest certificates, and open calls stay on the old link.
+        private void RetireOutdatedLink()
+        {
+            if (
+                _current is { } link
+                && (!ReferenceEquals(link.Credentials, _trust.Current) || _options.Time.GetUtcNow() >= link.Tls.TrustedUntil)
+            )
+            {
+                _generation++;
+                Retire();
+            }
+        }
+
+        // Call this with the lock.
+        private void Retire()
+        {
+            _retired.RemoveAll(static old => old.Link is { IsClosed: true, HasCalls: false });
+            if (_current is { Link: var link })
+            {
+                _retired.Add(_current);
+                _current = null;
+                link.Mailbox.Post(link.Retire);
+            }
+        }
+    }
+}

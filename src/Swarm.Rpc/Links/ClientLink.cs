@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Core;
+
+namespace Swarm.Rpc.Links;
+
+/// <summary>The end of a link that makes calls. Calls wait until the server has greeted. Belongs to its mailbox.</summary>
+/// <param name="mailbox">Runs the link.</param>
+/// <param name="getHttp2">Gets the way for the waiting calls if the server has no link for this node.</param>
+internal sealed class ClientLink(Mailbox mailbox, Func<CallInvoker> getHttp2) : Link(mailbox)
+{
+    /// <summary>The number of calls that each server permits.</summary>
+    public const int MinMaxCalls = 32;
+
+    private readonly Dictionary<uint, LinkClientCall> _calls = [];
+    private SwarmException? _closedBy;
+    private uint _lastNumber;
+    private int _reservedCalls;
+    private volatile int _maxCalls = MinMaxCalls;
+    private volatile bool _isOpen;
+    private volatile bool _isRetired;
+    private volatile bool _isRejected;
+
+    /// <summary>Gets whether further calls need another link. Thread-safe.</summary>
+    public bool IsRetired => _isRetired || IsClosed;
+
+    /// <summary>Gets whether the server wants HTTP/2. Thread-safe.</summary>
+    public bool IsRejected => _isRejected;
+
+    /// <summary>Gets whether the link has its maximum number of calls. Thread-safe.</summary>
+    public bool IsFull => Volatile.Read(ref _reservedCalls) >= _maxCalls;
+
+    /// <summary>Gets whether a call has not ended. Thread-safe.</summary>
+    public bool HasCalls => Volatile.Read(ref _reservedCalls) > 0;
+
+    /// <summary>Gets whether the server has accepted the link. Thread-safe.</summary>
+    public bool IsGreeted => _isOpen;
+
+    protected override bool IsOpen => _isOpen;
+
+    /// <summary>Starts a call. Thread-safe.</summary>
+    public ClientCall Begin(IMethod method, CallOptions options)
+    {
+        Interlocked.Increment(ref _reservedCalls);
+        return new LinkClientCall(this, Interlocked.Increment(ref _lastNumber), method, options);
+    }
+
+    public void Add(LinkClientCall call)
+    {
+        _calls.Add(call.Stream.Number, call);
+        Streams.Add(call.Stream.Number, call.Stream);
+        if (_isRejected)
+        {
+            call.Redirect(getHttp2);
+        }
+        else if (_closedBy is { } reason)
+        {
+            call.Fail(NotConnectedException.Mark(reason));
+        }
+    }
+
+    public override void Remove(LinkStream stream)
+    {
+        if (_calls.Remove(stream.Number))
+        {
+            Interlocked.Decrement(ref _reservedCalls);
+        }
+
+        base.Remove(stream);
+    }
+
+    /// <summary>Closes the link after its last call.</summary>
+    public void Retire()
+    {
+        _isRetired = true;
+        CloseWhenIdle();
+    }
+
+    /// <summary>Sends all calls with HTTP/2.</summary>
+    public void Reject()
+    {
+        if (!IsClosed)
+        {
+            _isRejected = true;
+            Close(new SwarmException(SwarmErrorCode.Unavailable, "the server has no link for this node"));
+        }
+    }
+
+    /// <summary>Ends the link and all its calls, also those that use HTTP/2.</summary>
+    public void Abort(SwarmException reason)
+    {
+        Close(reason);
+        _calls.Values.ToList().ForEach(call => call.Fail(reason));
+    }
+
+    protected override bool IsIdle() => !HasCalls;
+
+    protected override void OnFrame(FrameType type, uint call, ReadOnlySpan<byte> payload)
+    {
+        switch (type)
+        {
+            case FrameType.Greeting when !_isOpen:
+                OnGreeting(LinkGreeting.Parser.ParseFrom(payload));
+                break;
+            case FrameType.GoAway:
+                Retire();
+                break;
+            case FrameType.Headers:
+                _calls.GetValueOrDefault(call)?.OnHeaders(LinkFrames.ToMetadata(LinkCallStatus.Parser.ParseFrom(payload).Headers));
+                break;
+            case FrameType.End:
+                _calls.GetValueOrDefault(call)?.OnEnd(LinkCallStatus.Parser.ParseFrom(payload));
+                break;
+            default:
+                throw new InvalidDataException($"a server cannot send a frame of type {type} now");
+        }
+    }
+
+    protected override void OnClosed(SwarmException reason)
+    {
+        _closedBy = reason;
+        foreach (LinkClientCall call in _calls.Values.ToList())
+        {
+            if (_isRejected)
+            {
+                call.Redirect(getHttp2);
+            }
+            else
+            {
+                call.Fail(call.Stream.HasSent ? reason : NotConnectedException.Mark(reason));
+            }
+        }
+    }
+
+    private void OnGreeting(LinkGreeting greeting)
+    {
+        if (greeting.MaxCalls == 0)
+        {
+            Reject();
+            return;
+        }
+
+        _maxCalls = int.CreateSaturating(greeting.MaxCalls);
+        _isOpen = true;
+        PostFlush();
+    }
+}

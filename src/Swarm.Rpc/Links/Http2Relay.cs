@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Threading.Channels;
+using Grpc.Core;
+using Swarm.Core;
+
+namespace Swarm.Rpc.Links;
+
+/// <summary>
+/// Continues a call with gRPC, because the server has rejected the link for which the call waited. On the wire, each kind of call is a stream
+/// in both directions. Belongs to the mailbox of the link.
+/// </summary>
+internal sealed class Http2Relay(ClientCall call) : IDisposable
+{
+    private static readonly Marshaller<byte[]> Bytes = Marshallers.Create<byte[]>(static bytes => bytes, static bytes => bytes);
+
+    // The caller awaits each write, so this queue stays short.
+    private readonly Channel<LinkStream.Outgoing> _requests = Channel.CreateUnbounded<LinkStream.Outgoing>();
+    private AsyncDuplexStreamingCall<byte[], byte[]>? _grpc;
+    private volatile TaskCompletionSource? _taken;
+
+    public void Add(LinkStream.Outgoing frame) => _requests.Writer.TryWrite(frame);
+
+    /// <summary>Notes that the caller has read the last response. Thread-safe.</summary>
+    public void OnTaken() => _taken?.TrySetResult();
+
+    /// <summary>Runs until the call has ended. Does not throw.</summary>
+    public async Task RunAsync(Func<CallInvoker> getHttp2, IMethod method, CallOptions options)
+    {
+        Task sending = Task.CompletedTask;
+        try
+        {
+            var stream = new Method<byte[], byte[]>(MethodType.DuplexStreaming, method.ServiceName, method.Name, Bytes, Bytes);
+            _grpc = getHttp2().AsyncDuplexStreamingCall(stream, null, new CallOptions(options.Headers, options.Deadline));
+            sending = SendAsync(_grpc.RequestStream);
+            while (await _grpc.ResponseStream.MoveNext(CancellationToken.None))
+            {
+                call.OnHeaders(await _grpc.ResponseHeadersAsync);
+                _taken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                call.Inbox.Put(Packet.Of(_grpc.ResponseStream.Current));
+                await (call.HasEnded ? Task.CompletedTask : _taken.Task);
+            }
+
+            call.OnEnd(_grpc.GetStatus(), _grpc.GetTrailers());
+        }
+        catch (RpcException e)
+        {
+            call.OnEnd(e.Status, e.Trailers);
+        }
+        catch (Exception e)
+        {
+            call.Fail(new SwarmException(SwarmErrorCode.Unavailable, $"the connection broke: {e.Message}", e));
+        }
+
+        await sending;
+        while (await _requests.Reader.WaitToReadAsync() && _requests.Reader.TryRead(out LinkStream.Outgoing unsent))
+        {
+            unsent.Fail(call.Error());
+        }
+    }
+
+    /// <summary>Stops the relay. Call it when the call has ended.</summary>
+    public void Dispose()
+    {
+        _requests.Writer.TryComplete();
+        _grpc?.Dispose();
+        OnTaken();
+    }
+
+    private async Task SendAsync(IClientStreamWriter<byte[]> requests)
+    {
+        while (await _requests.Reader.WaitToReadAsync() && _requests.Reader.TryRead(out LinkStream.Outgoing frame))
+        {
+            try
+            {
+                await (
+                    frame.Type switch
+                    {
+                        FrameType.Message => requests.WriteAsync(frame.Payload),
+                        FrameType.Complete => requests.CompleteAsync(),
+                        _ => Task.CompletedTask,
+                    }
+                );
+                frame.Sent?.TrySetResult();
+            }
+            catch (Exception e)
+            {
+                // The responses report the same failure.
+                frame.Fail(e);
+            }
+        }
+    }
+}

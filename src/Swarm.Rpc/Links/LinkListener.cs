@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers.Binary;
+using System.ComponentModel;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Core;
+using Swarm.Rpc.Links;
+
+namespace Swarm.Rpc.Internal;
+
+/// <summary>
+/// Accepts the connections of a port without the thread pool. It serves those that request a link, and passes the others to its host. Thread-safe.
+/// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class LinkListener
+{
+    /// <summary>The maximum number of links of all workers. Further workers use HTTP/2. Managers always get a link.</summary>
+    public const int MaxLinksOfWorkers = 256;
+
+    /// <summary>The maximum number of links of one node.</summary>
+    public const int MaxLinksOfNode = 16;
+
+    // A manager forwards the calls of its workers.
+    private const int MaxCallsOfManager = 1_000;
+
+    // Each handshake needs about 100 KiB.
+    private const int MaxHandshakes = 64;
+    private const int MaxHelloSize = 4 * 1024;
+    private const int TlsHeaderSize = 5;
+    private const byte TlsHandshake = 22;
+
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
+
+    private readonly Socket _port;
+    private readonly ILinkHost _host;
+    private readonly CallerAuthorizer _authorizer;
+    private readonly IMailboxFactory _mailboxes;
+    private readonly Mailbox _mailbox;
+    private readonly MethodTable _methods = new(RpcClientOptions.MaxReceiveSize, passesObjects: false);
+    private readonly ConnectionQuota _handshakes = new(MaxHandshakes);
+    private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // These belong to the thread of the poller.
+    private readonly HashSet<Socket> _silent = [];
+    private readonly Dictionary<ServerLink, (string NodeId, CallerRole Role)> _links = [];
+    private readonly byte[] _hello = new byte[MaxHelloSize];
+    private bool _isStopping;
+
+    /// <summary>Starts to accept connections.</summary>
+    /// <param name="port">A socket that listens. This object closes it.</param>
+    /// <param name="host">The server.</param>
+    /// <param name="services">The services of the server.</param>
+    /// <param name="authorizer">Checks the callers.</param>
+    /// <param name="mailboxes">Creates the mailboxes of the links.</param>
+    /// <param name="logger">Receives unexpected exceptions of services.</param>
+    public LinkListener(
+        Socket port,
+        ILinkHost host,
+        IEnumerable<ServerServiceDefinition> services,
+        CallerAuthorizer authorizer,
+        IMailboxFactory mailboxes,
+        ILogger logger
+    )
+    {
+        _port = port;
+        _host = host;
+        _authorizer = authorizer;
+        _mailboxes = mailboxes;
+        _mailbox = mailboxes.CreateVital("link-listener");
+        _methods.AddAll(services, authorizer, logger);
+        port.Blocking = false;
+        Poller.Post(() => _mailbox.Observe(AcceptAsync()));
+    }
+
+    private static SocketPoller Poller => SocketPoller.Handshakes;
+
+    /// <summary>Closes the port, and then the links. You can call this more than once.</summary>
+    /// <param name="gracePeriod">The longest wait for open calls.</param>
+    public async Task StopAsync(TimeSpan gracePeriod)
+    {
+        Poller.Post(Stop);
+        using ITimer timer = TimeProvider.System.CreateTimer(_ => Poller.Post(CloseLinks), null, gracePeriod, Timeout.InfiniteTimeSpan);
+        await _stopped.Task;
+    }
+
+    // Only the selection of the server depends on this. TLS then reads the list of protocols, and confirms it.
+    private static bool? RequestsLink(ReadOnlySpan<byte> hello)
+    {
+        if (hello.IndexOf(LinkFrames.Protocol.Protocol.Span) >= 0)
+        {
+            return true;
+        }
+
+        bool isComplete =
+            hello.Length >= TlsHeaderSize
+            && hello.Length >= Math.Min(TlsHeaderSize + BinaryPrimitives.ReadUInt16BigEndian(hello[3..]), MaxHelloSize);
+        return hello[0] != TlsHandshake || isComplete ? false : null;
+    }
+
+    private void Stop()
+    {
+        _isStopping = true;
+        Poller.Close(_port);
+        _silent.ToList().ForEach(Poller.Close);
+        foreach (ServerLink link in _links.Keys)
+        {
+            link.Mailbox.Post(link.Stop);
+        }
+
+        Remove(null);
+    }
+
+    private void CloseLinks()
+    {
+        foreach (ServerLink link in _links.Keys)
+        {
+            link.Mailbox.Post(() => link.Close(new SwarmException(SwarmErrorCode.Unavailable, "the server stopped")));
+        }
+    }
+
+    private void Remove(ServerLink? closed)
+    {
+        if (closed is not null)
+        {
+            _links.Remove(closed);
+        }
+
+        if (_isStopping && _links.Count == 0)
+        {
+            _stopped.TrySetResult();
+        }
+    }
+
+    private async Task AcceptAsync()
+    {
+        while (await Poller.WaitAsync(_port, SelectMode.SelectRead))
+        {
+            try
+            {
+#pragma warning disable CA1849 // The socket does not block.
+                _mailbox.Observe(ServeAsync(_port.Accept()));
+#pragma warning restore CA1849
+            }
+            catch (SocketException e) when (e.SocketErrorCode is SocketError.TooManyOpenSockets or SocketError.NoBufferSpaceAvailable)
+            {
+                await Poller.DelayAsync(RetryDelay, _mailbox.Time);
+            }
+            catch (SocketException)
+            {
+                // The client has reset the connection while it waited.
+            }
+        }
+    }
+
+    private async Task ServeAsync(Socket socket)
+    {
+        try
+        {
+            socket.Blocking = false;
+            EndPoint? peer = socket.RemoteEndPoint;
+            if (await WaitForHelloAsync(socket, peer))
+            {
+                await HandshakeAsync(new PolledStream(socket, _mailbox.Time), peer);
+            }
+            else
+            {
+                _host.AcceptHttp2(socket);
+            }
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            Poller.Close(socket);
+        }
+    }
+
+    // Returns whether the client requests a link.
+    private async Task<bool> WaitForHelloAsync(Socket socket, EndPoint? peer)
+    {
+        _silent.Add(socket);
+        using IDisposable place = _host.EnterHandshake(peer, Close);
+        using ITimer timer = _mailbox.Time.CreateTimer(_ => Close(), null, _host.HandshakeTimeout, Timeout.InfiniteTimeSpan);
+        try
+        {
+            for (TimeSpan delay = RetryDelay; await Poller.WaitAsync(socket, SelectMode.SelectRead); delay *= 2)
+            {
+                int count = socket.Receive(_hello, SocketFlags.Peek, out SocketError error);
+                if (count == 0 && error != SocketError.WouldBlock)
+                {
+                    break;
+                }
+
+                if (count > 0 && RequestsLink(_hello.AsSpan(0, count)) is { } requestsLink)
+                {
+                    return requestsLink;
+                }
+
+                // The socket stays readable, so the poller cannot wait for the rest.
+                await Poller.DelayAsync(delay, _mailbox.Time);
+            }
+
+            throw new SocketException((int)SocketError.ConnectionAborted);
+        }
+        finally
+        {
+            _silent.Remove(socket);
+        }
+
+        void Close() =>
+            Poller.Post(() =>
+            {
+                if (_silent.Contains(socket))
+                {
+                    Poller.Close(socket);
+                }
+            });
+    }
+
+    private async Task HandshakeAsync(PolledStream stream, EndPoint? address)
+    {
+        var tls = new SslStream(stream);
+        try
+        {
+            using (_handshakes.Enter(address, stream.Dispose))
+            using (_mailbox.Time.CreateTimer(_ => stream.Dispose(), null, _host.HandshakeTimeout, Timeout.InfiniteTimeSpan))
+            {
+                SslServerAuthenticationOptions options = _host.CreateTlsOptions();
+                options.ApplicationProtocols = [LinkFrames.Protocol];
+                await tls.AuthenticateAsServerAsync(options);
+            }
+
+            if (!_isStopping && tls.NegotiatedApplicationProtocol == LinkFrames.Protocol)
+            {
+                Open(tls, stream, _host.Identify(tls.RemoteCertificate as X509Certificate2, address));
+                return;
+            }
+        }
+        catch (Exception)
+        {
+            // Anybody can send anything here. The host has logged a rejected certificate.
+        }
+
+        await tls.DisposeAsync();
+    }
+
+    private void Open(SslStream tls, PolledStream stream, PeerIdentity peer)
+    {
+        string nodeId = peer.Subject?.CommonName ?? "";
+        CallerRole role = _authorizer.GetCurrentRole(peer);
+        int maxCalls = GetMaxCalls(nodeId, role);
+        IDisposable? watch = null;
+        ServerLink link = null!;
+        link = new ServerLink(_mailboxes.CreateVital("link"), _methods, peer, maxCalls, OnClosed);
+        new TlsWire(tls, stream, link).Start();
+        link.Mailbox.Post(link.Greet);
+        if (maxCalls > 0)
+        {
+            _links.Add(link, (nodeId, role));
+            watch = _host.WatchCertificate(peer, () => link.Mailbox.Post(link.GoAway));
+        }
+
+        void OnClosed() =>
+            Poller.Post(() =>
+            {
+                watch?.Dispose();
+                Remove(link);
+            });
+    }
+
+    // With HTTP/2, a rejected caller gets the reason and the limits for strangers.
+    private int GetMaxCalls(string nodeId, CallerRole role)
+    {
+        if (_links.Values.Count(other => other.NodeId == nodeId) >= MaxLinksOfNode)
+        {
+            return 0;
+        }
+
+        return role switch
+        {
+            CallerRole.Manager => MaxCallsOfManager,
+            CallerRole.Worker when _links.Values.Count(static other => other.Role == CallerRole.Worker) < MaxLinksOfWorkers =>
+                ClientLink.MinMaxCalls,
+            _ => 0,
+        };
+    }
+}

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers;
+using System.Buffers.Binary;
+
+namespace Swarm.Rpc.Links;
+
+/// <summary>The frames of one call in both directions, with their flow control. Belongs to the mailbox of its link.</summary>
+/// <remarks>The receiver gives credit only while its reader has taken all messages. So it keeps at most one window and one message.</remarks>
+/// <param name="link">The link.</param>
+/// <param name="number">The number of the call.</param>
+/// <param name="inbox">Receives the messages.</param>
+/// <param name="maxMessageSize">The maximum size of a received message, in bytes.</param>
+internal sealed class LinkStream(Link link, uint number, Inbox inbox, int maxMessageSize)
+{
+    public const int Window = 256 * 1024;
+
+    private const int MaxPartSize = 16 * 1024;
+    private const int MinCredit = Window / 4;
+
+    // An empty message needs memory, too.
+    private const int FrameCost = 64;
+
+    private readonly Queue<Outgoing> _outgoing = new();
+    private ArrayBufferWriter<byte>? _parts;
+    private Func<Exception>? _writeError;
+    private int _sendWindow = Window;
+    private int _sentOfFirst;
+    private int _owedCredit;
+    private int _unread;
+
+    public uint Number => number;
+
+    public bool IsScheduled { get; set; }
+
+    public bool CanSend => _outgoing.TryPeek(out Outgoing next) && (next.Type != FrameType.Message || _sendWindow > 0);
+
+    /// <summary>Gets whether a frame of this call has been sent.</summary>
+    public bool HasSent { get; private set; }
+
+    /// <summary>Sends a frame after the earlier ones of this call.</summary>
+    /// <param name="type">The type.</param>
+    /// <param name="payload">The payload. A message can have any size.</param>
+    /// <param name="sent">Completes when the link has taken all of it.</param>
+    public void Add(FrameType type, byte[] payload, TaskCompletionSource? sent = null)
+    {
+        if (_writeError is not null && type == FrameType.Message)
+        {
+            sent?.TrySetException(_writeError());
+            return;
+        }
+
+        _outgoing.Enqueue(new Outgoing(type, payload, sent));
+        link.Schedule(this);
+    }
+
+    /// <summary>Removes the frames that wait.</summary>
+    public Outgoing[] TakeAll()
+    {
+        Outgoing[] all = [.. _outgoing];
+        _outgoing.Clear();
+        _sentOfFirst = 0;
+        return all;
+    }
+
+    /// <summary>Drops the frames that wait, and all later messages.</summary>
+    public void FailWrites(Func<Exception> error)
+    {
+        _writeError ??= error;
+        foreach (Outgoing unsent in TakeAll())
+        {
+            unsent.Fail(error());
+        }
+    }
+
+    public void WriteNext(IBufferWriter<byte> output)
+    {
+        if (!CanSend)
+        {
+            return;
+        }
+
+        HasSent = true;
+        Outgoing next = _outgoing.Peek();
+        ReadOnlySpan<byte> rest = next.Payload.AsSpan(_sentOfFirst);
+        if (next.Type == FrameType.Message)
+        {
+            _sendWindow -= Math.Min(rest.Length, MaxPartSize) + FrameCost;
+            if (rest.Length > MaxPartSize)
+            {
+                LinkFrames.Write(output, FrameType.Part, number, rest[..MaxPartSize]);
+                _sentOfFirst += MaxPartSize;
+                return;
+            }
+        }
+
+        LinkFrames.Write(output, next.Type, number, rest);
+        _outgoing.Dequeue();
+        _sentOfFirst = 0;
+        next.Sent?.TrySetResult();
+        if (next.Type == FrameType.End)
+        {
+            link.Remove(this);
+        }
+    }
+
+    /// <summary>Processes a message, a part of one, or credit.</summary>
+    /// <exception cref="InvalidDataException">The other side has exceeded a limit.</exception>
+    public void Receive(FrameType type, ReadOnlySpan<byte> payload)
+    {
+        if (type == FrameType.Credit)
+        {
+            ReceiveCredit(payload);
+            return;
+        }
+
+        if (_owedCredit >= Window || payload.Length + (_parts?.WrittenCount ?? 0) > maxMessageSize)
+        {
+            throw new InvalidDataException($"a message exceeds the window of its call, or the limit of {maxMessageSize} bytes");
+        }
+
+        // This is a barrier: either OnTaken sees the debt, or GiveCredit sees that the message was taken.
+        Interlocked.Add(ref _owedCredit, payload.Length + FrameCost);
+        if (type == FrameType.Part || _parts is not null)
+        {
+            _parts ??= new ArrayBufferWriter<byte>();
+            _parts.Write(payload);
+            payload = _parts.WrittenSpan;
+        }
+
+        if (type == FrameType.Message)
+        {
+            _parts = null;
+            Interlocked.Increment(ref _unread);
+            inbox.Put(Packet.Of(payload.ToArray()));
+        }
+
+        GiveCredit();
+    }
+
+    /// <summary>Notes that the reader has taken a message. Thread-safe.</summary>
+    public void OnTaken()
+    {
+        if (Interlocked.Decrement(ref _unread) == 0 && Volatile.Read(ref _owedCredit) >= MinCredit)
+        {
+            link.Mailbox.Post(GiveCredit);
+        }
+    }
+
+    private void GiveCredit()
+    {
+        if (_owedCredit >= MinCredit && Volatile.Read(ref _unread) == 0)
+        {
+            Span<byte> credit = stackalloc byte[sizeof(int)];
+            BinaryPrimitives.WriteInt32BigEndian(credit, Interlocked.Exchange(ref _owedCredit, 0));
+            link.Send(FrameType.Credit, number, credit);
+        }
+    }
+
+    private void ReceiveCredit(ReadOnlySpan<byte> payload)
+    {
+        if (!BinaryPrimitives.TryReadUInt32BigEndian(payload, out uint credit) || credit > Window - _sendWindow)
+        {
+            throw new InvalidDataException("the credit of a call exceeds the sent bytes");
+        }
+
+        _sendWindow += (int)credit;
+        link.Schedule(this);
+    }
+
+    internal readonly record struct Outgoing(FrameType Type, byte[] Payload, TaskCompletionSource? Sent)
+    {
+        public void Fail(Exception error)
+        {
+            // Nobody awaits the only request of a call. Reading the exception marks it as observed.
+            Sent?.TrySetException(error);
+            _ = Sent?.Task.Exception;
+        }
+    }
+}

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Rpc.Links;
+
+/// <summary>The end of a link that serves calls. The interceptors of its methods check each call and each message. Belongs to its mailbox.</summary>
+/// <param name="mailbox">Runs the link and its services.</param>
+/// <param name="methods">The methods of the server. Only the vital ones are served.</param>
+/// <param name="peer">The other node.</param>
+/// <param name="maxCalls">The number of calls that the client may have open. 0 rejects the link.</param>
+/// <param name="onClosed">Called once.</param>
+internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdentity peer, int maxCalls, Action onClosed) : Link(mailbox)
+{
+    private const int MaxDetailLength = 8 * 1024;
+
+    private readonly Dictionary<uint, Call> _calls = [];
+    private bool _isGoingAway;
+    private bool _isStopping;
+
+    public void Greet()
+    {
+        Send(FrameType.Greeting, 0, new LinkGreeting { MaxCalls = (uint)maxCalls }.ToByteArray());
+        if (maxCalls == 0)
+        {
+            CloseWhenIdle();
+        }
+    }
+
+    /// <summary>Rejects further calls. The link closes after its last call.</summary>
+    public void GoAway()
+    {
+        if (!_isGoingAway)
+        {
+            _isGoingAway = true;
+            Send(FrameType.GoAway, 0, []);
+        }
+
+        CloseWhenIdle();
+    }
+
+    /// <summary>Closes the link after its calls with a deadline. The other calls are streams that never end.</summary>
+    public void Stop()
+    {
+        _isStopping = true;
+        GoAway();
+    }
+
+    public override void Remove(LinkStream stream)
+    {
+        _calls.Remove(stream.Number);
+        base.Remove(stream);
+    }
+
+    protected override bool IsIdle() => _calls.Values.All(call => _isStopping && !call.HasDeadline);
+
+    protected override void OnFrame(FrameType type, uint call, ReadOnlySpan<byte> payload)
+    {
+        switch (type)
+        {
+            case FrameType.Start when !_calls.ContainsKey(call):
+                Start(call, LinkCallStart.Parser.ParseFrom(payload));
+                break;
+            case FrameType.Complete:
+                _calls.GetValueOrDefault(call)?.Inbox.End(static () => null, discard: false);
+                break;
+            case FrameType.Cancel:
+                _calls.GetValueOrDefault(call)?.Cancel();
+                break;
+            default:
+                throw new InvalidDataException($"a client cannot send a frame of type {type} now");
+        }
+    }
+
+    protected override void OnClosed(SwarmException reason)
+    {
+        foreach (Call call in _calls.Values.ToList())
+        {
+            call.Cancel();
+        }
+
+        onClosed();
+    }
+
+    private void Start(uint number, LinkCallStart start)
+    {
+        // A cancelled call counts until its service has ended. So the server permits more calls than the client counts.
+        if (_isGoingAway || _calls.Count >= 2 * maxCalls)
+        {
+            var rejection = new LinkCallStatus
+            {
+                Code = (int)StatusCode.Unavailable,
+                Detail = "the connection accepts no further calls. Try again",
+                IsRejected = true,
+            };
+            Send(FrameType.End, number, rejection.ToByteArray());
+            return;
+        }
+
+        Metadata headers = LinkFrames.ToMetadata(start.Headers);
+        TimeSpan? timeout = start.TimeoutMs == 0 ? null : TimeSpan.FromMilliseconds(Math.Min(start.TimeoutMs, int.MaxValue));
+        var call = new Call(this, number) { HasDeadline = timeout is not null };
+        _calls.Add(number, call);
+        Streams.Add(number, call.Stream);
+        call.Begin(Mailbox, VitalMethods.Contains(start.Method) ? methods : null, start.Method, headers, timeout, peer);
+    }
+
+    // Services write in their own mailboxes.
+    private sealed class Call : ServerCall
+    {
+        private readonly ServerLink _link;
+        private bool _isCancelled;
+        private bool _hasEnded;
+
+        public Call(ServerLink link, uint number)
+            : base(readsInPlace: true)
+        {
+            _link = link;
+            Stream = new LinkStream(link, number, Inbox, SwarmDefaults.MaxMessageSize);
+        }
+
+        public LinkStream Stream { get; }
+
+        public bool HasDeadline { get; init; }
+
+        public void Cancel()
+        {
+            _isCancelled = true;
+            Abort();
+            if (_hasEnded)
+            {
+                Drop();
+            }
+        }
+
+        protected override void SendHeaders(Metadata headers)
+        {
+            // The first message also shows that there are no headers.
+            if (headers.Count > 0)
+            {
+                byte[] payload = new LinkCallStatus { Headers = { LinkFrames.ToHeaders(headers) } }.ToByteArray();
+                _link.Mailbox.Post(() => Stream.Add(FrameType.Headers, payload));
+            }
+        }
+
+        protected override Task SendAsync(Packet message)
+        {
+            var sent = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _link.Mailbox.Post(() => Stream.Add(FrameType.Message, message.Bytes, sent));
+            return sent.Task;
+        }
+
+        protected override void SendEnd(Status status, Metadata trailers)
+        {
+            var end = new LinkCallStatus
+            {
+                Code = (int)status.StatusCode,
+                Detail = status.Detail[..Math.Min(status.Detail.Length, MaxDetailLength)],
+                Headers = { LinkFrames.ToHeaders(trailers) },
+            };
+            _link.Mailbox.Post(() =>
+            {
+                _hasEnded = true;
+                if (_isCancelled)
+                {
+                    Drop();
+                }
+                else
+                {
+                    Stream.Add(FrameType.End, end.ToByteArray());
+                }
+            });
+        }
+
+        protected override void FailWrites(Func<Exception> error) => Stream.FailWrites(error);
+
+        protected override void OnTaken() => Stream.OnTaken();
+
+        private void Drop()
+        {
+            Stream.FailWrites(static () => new OperationCanceledException("the caller cancelled the call"));
+            _link.Remove(Stream);
+        }
+    }
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers;
+using System.Net.Security;
+using Swarm.Core;
+
+namespace Swarm.Rpc.Links;
+
+/// <summary>Connects a link with its TLS stream. It reads on the thread of the poller, and writes in the mailbox of the link.</summary>
+internal sealed class TlsWire(SslStream tls, PolledStream socket, Link link) : ILinkWire
+{
+    private const int ReadSize = 32 * 1024;
+    private const int MaxWaitingReads = 16;
+
+    private int _waitingReads;
+
+    public int Unsent => socket.Unsent;
+
+    /// <summary>Starts to read. Call it on the thread of the handshake.</summary>
+    /// <exception cref="IOException">The connection is closed.</exception>
+    public void Start()
+    {
+        socket.Drained = () => link.Mailbox.Post(link.Flush);
+        link.Mailbox.Post(() => link.Attach(this));
+        socket.MoveToLinks(() => _ = ReadAsync());
+    }
+
+    public void Write(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            tls.Write(bytes);
+        }
+        catch (Exception e) when (e is IOException or InvalidOperationException)
+        {
+            // The reader then closes the link.
+            Close();
+        }
+    }
+
+    public void Close() => socket.Dispose();
+
+    private async Task ReadAsync()
+    {
+        SwarmException reason = new(SwarmErrorCode.Unavailable, "the other node closed the connection");
+        byte[] buffer = new byte[ReadSize];
+        try
+        {
+            while (await tls.ReadAsync(buffer) is > 0 and var count)
+            {
+                Deliver(buffer.AsSpan(0, count));
+                if (Volatile.Read(ref _waitingReads) > MaxWaitingReads)
+                {
+                    var processed = new TaskCompletionSource();
+                    link.Mailbox.Post(() => SocketPoller.Links.Post(processed.SetResult));
+                    await processed.Task;
+                }
+            }
+        }
+        catch (Exception e)
+        {
+            reason = e as SwarmException ?? new SwarmException(SwarmErrorCode.Unavailable, $"the connection broke: {e.Message}", e);
+        }
+
+        link.Mailbox.Post(() =>
+        {
+            link.Close(reason);
+            tls.Dispose();
+        });
+    }
+
+    private void Deliver(ReadOnlySpan<byte> bytes)
+    {
+        int count = bytes.Length;
+        byte[] copy = ArrayPool<byte>.Shared.Rent(count);
+        bytes.CopyTo(copy);
+        Interlocked.Increment(ref _waitingReads);
+        link.Mailbox.Post(() =>
+        {
+            link.Receive(copy.AsSpan(0, count));
+            ArrayPool<byte>.Shared.Return(copy);
+            Interlocked.Decrement(ref _waitingReads);
+        });
+    }
+}

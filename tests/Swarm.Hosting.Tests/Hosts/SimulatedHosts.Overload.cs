@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting.Tests.Claims;
+
+namespace Swarm.Hosting.Tests.Hosts;
+
+// Hosts that run, but whose thread pool, CPU or disk is overloaded.
+internal sealed partial class SimulatedHosts
+{
+    private const int DevicesOfHost = 150;
+    private const double FewCpus = 0.25;
+
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan SlowWrite = TimeSpan.FromSeconds(2);
+
+    // Longer than the longest lease.
+    private static readonly TimeSpan Outage = TimeSpan.FromSeconds(20);
+
+    private ulong Term => Leader?.Node.Manager!.Writer.LeadingTerm ?? 0;
+
+    private void Overload(SimulatedMachine machine, HostFault fault)
+    {
+        switch (fault.Kind)
+        {
+            case HostFaultKind.BlockPool:
+                machine.Host.Load.BlockPool(fault.Length);
+                return;
+            case HostFaultKind.SlowPool:
+                machine.Host.Load.PoolDelay = fault.Length / 30;
+                return;
+            case HostFaultKind.SlowDisk:
+                machine.Host.Load.DiskDelay = fault.Length;
+                return;
+        }
+
+        // An earlier fault can still end a lease, or let the leader replace a manager.
+        Settle(withSchedule: false);
+        RunFor(Outage);
+        Settle(withSchedule: false);
+        Shop.Open();
+        switch (fault.Kind)
+        {
+            case HostFaultKind.BlockAllPools:
+                RequireCalm(static m => m.Host.Load.BlockPool(Minute), "the application blocks its threads");
+                break;
+            case HostFaultKind.SlowAllDisks:
+                RequireCalm(static m => m.Host.Load.DiskDelay = SlowWrite, problem: null);
+                break;
+            case HostFaultKind.KillLeaderOfBlockedPools:
+                KillLeaderOfBlockedPools();
+                break;
+            case HostFaultKind.SlowLeaderDisk:
+                SlowLeaderDisk(fault.Length);
+                break;
+            default:
+                OutageWithLittleCpu();
+                break;
+        }
+
+        Heal();
+    }
+
+    private void RequireCalm(Action<SimulatedMachine> overload, string? problem)
+    {
+        ulong term = Term;
+        int[] lost = CountLostLeases();
+        Machines.ToList().ForEach(overload);
+        RunFor(Minute / 2);
+        Require(
+            problem is null || Machines.All(static m => m.Node.Load.Current.Cause == LoadCause.ThreadPool),
+            $"a host does not notice that {problem}"
+        );
+        RunFor(Minute / 2);
+        Heal();
+        RunFor(Outage);
+        Require(Term == term, "the overload has caused an election");
+        RequireLeases(lost, Machines, permitted: 0);
+    }
+
+    private void KillLeaderOfBlockedPools()
+    {
+        SimulatedMachine leader = Leader!;
+        int[] lost = CountLostLeases();
+        Machines.ToList().ForEach(static m => m.Host.Load.BlockPool(Minute));
+        RunFor(Minute / 4);
+        TurnOff(leader, silently: false);
+        RunFor(Minute / 2);
+        Require(Leader is not null, "no leader was elected while the pools were blocked");
+        if (CanElectWithinALease)
+        {
+            RequireLeases(lost, Machines.Where(m => m != leader), permitted: 0);
+        }
+    }
+
+    private void SlowLeaderDisk(TimeSpan delay)
+    {
+        SimulatedMachine leader = Leader!;
+        int[] lost = CountLostLeases();
+
+        // A leader keeps its leadership while its writes take less than an election timeout.
+        leader.Host.Load.DiskDelay = delay + (20 * _tick);
+        RunFor(Minute / 2);
+        Require(Leader is not null && Leader != leader, "the leader with the slow disk still leads");
+        int completed = Shop.Completed;
+        Shop.Open();
+        RunFor(Minute);
+        Require(Shop.Completed > completed, "no job has completed beside the slow disk");
+        RequireLeases(lost, Machines.Where(m => m != leader), permitted: 0);
+    }
+
+    private void OutageWithLittleCpu()
+    {
+        int devices = DevicesOfHost * Machines.Count;
+        SetDevices(devices);
+        int[] lost = CountLostLeases();
+        foreach (SimulatedMachine machine in Machines)
+        {
+            machine.Host.Load.Cpus = FewCpus;
+            machine.Host.Pause(Outage);
+        }
+
+        RunFor(Outage + CheckInterval);
+        Require(Shop.Devices == 0, "keys have survived the outage");
+        for (TimeSpan waited = TimeSpan.Zero; Shop.Devices < devices; waited += CheckInterval)
+        {
+            Require(waited < 2 * Minute, $"only {Shop.Devices} of {devices} keys run two minutes after the outage");
+            RunFor(CheckInterval);
+        }
+
+        RequireLeases(lost, Machines, permitted: 1);
+        Heal();
+        SetDevices(0);
+    }
+
+    private void SetDevices(int count)
+    {
+        SimulatedMachine machine = Machines[0];
+        Loop.Run(machine.Host.Create("operator"), () => SimulatedShop.SetDevicesAsync(machine.Program.Services, count), Limit);
+        Settle(withSchedule: false);
+    }
+
+    // With longer ticks, an election can take longer than the shortest lease.
+    private bool CanElectWithinALease => _tick <= TimeSpan.FromMilliseconds(100);
+
+    private int[] CountLostLeases() => [.. Machines.Select(static m => m.LostLeases)];
+
+    private void RequireLeases(int[] before, IEnumerable<SimulatedMachine> machines, int permitted)
+    {
+        foreach (SimulatedMachine machine in machines)
+        {
+            int lost = machine.LostLeases - before[Machines.ToList().IndexOf(machine)];
+            Require(lost <= permitted, $"{machine.Name} has lost {lost} leases");
+        }
+    }
+}
