@@ -28,6 +28,11 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "The node {{ $labels.swarm_node_name }} has no connection to its cluster." }
+      - alert: SwarmNodeOverloaded
+        expr: swarm_node_overloaded == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "The node {{ $labels.swarm_node_name }} is overloaded. The cause is: {{ $labels.cause }}." }
       - alert: SwarmTasksPending
         expr: max by (service) (swarm_cluster_problems{problem="tasks-pending"}) > 0
         for: 5m

@@ -5,6 +5,7 @@
 #   gateway        a forwarded request stays below the path of its route
 #   joining        the calls for the first start and for joining never admit a stranger, and never fail internally
 #   certificates   the validation of a chain never throws, and accepts no forged certificate
+#   links          no bytes crash a link, let a worker call a forbidden method, or leave a call open
 #   hpack          the control socket rejects frames of HTTP/2, or rewrites their headers correctly
 #   compose        a Compose file gives a stack or an error for the user
 #
@@ -45,6 +46,7 @@ guided() {
 fuzz_gateway() { guided Gateway GatewayFuzzTests Swarm.Gateway "$@"; }
 fuzz_joining() { guided Hosting JoinFuzzTests "Swarm.Rpc Swarm.Manager Swarm.Hosting" "$@"; }
 fuzz_certificates() { guided Rpc CertificateFuzzTests Swarm.Rpc "$@"; }
+fuzz_links() { guided Rpc LinkFuzzTests Swarm.Rpc "$@"; }
 fuzz_hpack() { guided Hosting HpackFuzzTests Swarm.Hosting "$@"; }
 fuzz_compose() { guided Compose ComposeFuzzTests "Swarm.Compose Swarm.Core" "$@"; }
 fuzz_dns() { SWARM_FUZZ_INPUTS=${1:-10000000} build_and_test tests/Swarm.Networking.Tests --filter-class '*DnsFuzzTests'; }

@@ -58,9 +58,9 @@ spec:
             # The last manager waits two thirds of this time for its successor, from which a cache of DNS can hide it for 30 s.
             - name: DOTNET_SHUTDOWNTIMEOUTSECONDS
               value: "60"
-          # Without a request, a pod gets almost no CPU on a busy machine, and cannot renew its lease.
+          # Without a request, a pod gets almost no CPU on a busy machine, and cannot renew its lease. Add what your own work needs.
           resources:
-            requests: { cpu: 100m }
+            requests: { cpu: 200m, memory: 256Mi }
           envFrom:
             - secretRef:
                 name: dns-name
@@ -69,9 +69,12 @@ spec:
             periodSeconds: 1
             timeoutSeconds: 5
             failureThreshold: 120
+          # A pod with a busy thread pool cannot respond, but it keeps its part of the cluster. So it restarts only after five minutes.
           livenessProbe:
             httpGet: { path: /health/live, port: http }
+            periodSeconds: 10
             timeoutSeconds: 5
+            failureThreshold: 30
           readinessProbe:
             httpGet: { path: /health/ready, port: http }
             periodSeconds: 2

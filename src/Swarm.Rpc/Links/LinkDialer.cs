@@ -9,7 +9,9 @@ using Swarm.Rpc.Tls;
 namespace Swarm.Rpc.Links;
 
 /// <summary>Opens one link: it resolves the name, connects, and does the handshake. It runs on the poller for handshakes.</summary>
+#pragma warning disable CA1001 // Stop closes the socket, on the thread of the poller.
 internal sealed class LinkDialer(ClientLink link, EndPoint endPoint, TlsDialer tls, TimeSpan timeout)
+#pragma warning restore CA1001
 {
     // The asynchronous methods of DNS use the thread pool.
     private static readonly BlockingWorkQueue Lookups = new("swarm-dns", maxThreads: 8, capacity: 1_000);

@@ -25,7 +25,7 @@ public sealed class LeaseMachineTests
         for (double now = 3.5; now < 60; now++)
         {
             Assert.False(_lease.TryExpire(At(now - 0.1)));
- _lease.OnResponse(open.Dequeue(), isValid: true, At(now - 0.1));
+            _lease.OnResponse(open.Dequeue(), isValid: true, At(now - 0.1));
             open.Enqueue(Send(now));
         }
     }

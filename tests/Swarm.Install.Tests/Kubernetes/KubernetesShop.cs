@@ -159,23 +159,26 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
     public Task<string> SwarmctlAsync(string pod, string arguments) =>
         Lab.RunAsync($"kubectl exec {pod} -- /usr/share/dotnet/dotnet /app/1/swarmctl.dll --socket /home/app/swarm/swarm.sock {arguments}");
 
-    /// <summary>Sends SIGKILL to the programs of pods, and then deletes these pods.</summary>
-    public async Task KillAsync(params string[] pods)
-    {
-        string names = string.Join(' ', pods);
-        await Lab.RunAsync(
+    /// <summary>Sends a signal to the programs of pods.</summary>
+    public Task SignalAsync(string signal, string[] pods) =>
+        Lab.RunAsync(
             $$"""
-            for id in $(kubectl get pods {{names}} -o jsonpath={..containerStatuses[0].containerID}); do
-              ctr --namespace k8s.io tasks kill --signal SIGKILL "${id#*//}" || true
+            for id in $(kubectl get pods {{string.Join(' ', pods)}} -o jsonpath={..containerStatuses[0].containerID}); do
+              ctr --namespace k8s.io tasks kill --signal {{signal}} "${id#*//}" || true
             done
             """
         );
+
+    /// <summary>Sends SIGKILL to the programs of pods, and then deletes these pods.</summary>
+    public async Task KillAsync(params string[] pods)
+    {
+        await SignalAsync("SIGKILL", pods);
         lock (_gate)
         {
             Array.ForEach(pods, _output.OnKilled);
         }
 
-        await Lab.RunAsync($"kubectl delete pods --force --ignore-not-found {names}");
+        await Lab.RunAsync($"kubectl delete pods --force --ignore-not-found {string.Join(' ', pods)}");
     }
 
     /// <summary>Gets the response of a pod, also with an error status. Empty if it does not respond.</summary>

@@ -31,6 +31,33 @@ public sealed class KubernetesTests
     }
 
     [Fact]
+    public async Task Deployment_WithHalfACpu_FiveRolloutsLoseNothing_AndASilentMinuteRestartsNoPod()
+    {
+        await using KubernetesShop shop = await KubernetesShop.StartAsync(
+            KubernetesShop.Deployment.Replace("requests: {", "limits: { cpu: 500m }\n            requests: {", StringComparison.Ordinal),
+            tenants: 2_000
+        );
+        await shop.OpenAsync();
+
+        for (int rollout = 0; rollout < 5; rollout++)
+        {
+            await shop.Lab.RunAsync($"kubectl rollout restart deployment/shop && {Wait}");
+        }
+
+        await shop.WaitForPodsAsync(3);
+        await shop.CloseAsync();
+        Assert.Equal("500m 500m 500m", await shop.Lab.RunAsync("kubectl get pods -o jsonpath={..spec..limits.cpu}"));
+
+        // For the probes, a paused process is the same as one without a free thread.
+        string[] pods = await shop.GetPodsAsync();
+        await shop.SignalAsync("SIGSTOP", pods);
+        await shop.Lab.RunAsync("sleep 75");
+        await shop.SignalAsync("SIGCONT", pods);
+        await shop.WaitForPodsAsync(3);
+        Assert.Equal("0 0 0", await shop.Lab.RunAsync("kubectl get pods -o jsonpath={..restartCount}"));
+    }
+
+[Fact]
     public async Task Deployment_UnusualRolloutsAndDeletedPods_LoseNothing()
     {
         await using KubernetesShop shop = await KubernetesShop.StartAsync(KubernetesShop.Deployment);

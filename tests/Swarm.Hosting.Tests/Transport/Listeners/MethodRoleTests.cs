@@ -7,7 +7,7 @@ using Swarm.Rpc;
 namespace Swarm.Hosting.Tests.Transport;
 
 /// <summary>Calls every method with every kind of caller on a real server.</summary>
-public sealed class MethodRoleTests : IAsyncLifetime
+public class MethodRoleTests : IAsyncLifetime
 {
     private readonly TestCluster _cluster = new();
     private RpcServer _server = null!;
@@ -88,7 +88,7 @@ public sealed class MethodRoleTests : IAsyncLifetime
     public async Task ExpiredClient_IsRejectedByTheConnection()
     {
         ClientCredentials expired = _cluster.IssueClient("alice", now: DateTimeOffset.UtcNow.AddDays(-2));
-        await using IRpcConnection connection = TestCluster.Connect(_server, RpcTrust.Client(expired));
+        await using IRpcConnection connection = Connect(_server, RpcTrust.Client(expired));
         var e = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, MethodRoles.All.Keys.First()));
         SwarmException error = RpcErrors.ToSwarmException(e);
         Assert.Equal(SwarmErrorCode.Unauthenticated, error.Code);
@@ -113,7 +113,7 @@ public sealed class MethodRoleTests : IAsyncLifetime
     public async Task Worker_AllowedByTheCluster_IsAlsoAClient(CallerRole role, AllowedCallers client)
     {
         await using RpcServer server = await _cluster.ServeAsync(o => o.WorkerClientRole = _ => role);
-        await using IRpcConnection connection = TestCluster.Connect(server, With(_cluster.Issue("worker1", NodeRole.Worker)));
+        await using IRpcConnection connection = Connect(server, With(_cluster.Issue("worker1", NodeRole.Worker)));
         foreach ((string method, AllowedCallers allowed) in MethodRoles.All.OrderBy(m => m.Key, StringComparer.Ordinal))
         {
             if (allowed.HasFlag(AllowedCallers.Worker) || (allowed.HasFlag(client) && !allowed.HasFlag(AllowedCallers.ExceptWorkers)))
@@ -135,18 +135,20 @@ public sealed class MethodRoleTests : IAsyncLifetime
         await using RpcServer server = await _cluster.ServeAsync(static o =>
             o.WorkerClientRole = static _ => throw new SwarmException(SwarmErrorCode.Unavailable, "the manager is starting")
         );
-        await using IRpcConnection connection = TestCluster.Connect(server, With(_cluster.Issue("worker1", NodeRole.Worker)));
+        await using IRpcConnection connection = Connect(server, With(_cluster.Issue("worker1", NodeRole.Worker)));
 
         var e = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, "/docker.swarmkit.v1.Control/ListNodes"));
 
         Assert.Equal((StatusCode.Unavailable, "the manager is starting"), (e.StatusCode, e.Status.Detail));
     }
 
+    private protected virtual IRpcConnection Connect(RpcServer server, RpcTrust trust) => TestCluster.Connect(server, trust);
+
     private static RpcTrust With(NodeCredentials credentials) => RpcTrust.Mutual(new NodeCredentialsSource(credentials));
 
     private async Task CheckAsync(RpcTrust trust, Func<AllowedCallers, bool> allows, string caller, string reason = "")
     {
-        await using IRpcConnection connection = TestCluster.Connect(_server, trust);
+        await using IRpcConnection connection = Connect(_server, trust);
         foreach ((string method, AllowedCallers allowed) in MethodRoles.All.OrderBy(m => m.Key, StringComparer.Ordinal))
         {
             if (allows(allowed))
@@ -168,11 +170,17 @@ public sealed class MethodRoleTests : IAsyncLifetime
         foreach (string method in MethodRoles.All.Keys.Order(StringComparer.Ordinal))
         {
             // Use a new connection for each method. The rejection must not depend on the method or on earlier calls.
-            await using IRpcConnection connection = TestCluster.Connect(_server, With(credentials));
+            await using IRpcConnection connection = Connect(_server, With(credentials));
             var e = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, method));
             SwarmException error = RpcErrors.ToSwarmException(e);
             Assert.True(error.Code == SwarmErrorCode.Unauthenticated, error.ToString());
             Assert.Contains("rejected this node's certificate", error.Message, StringComparison.Ordinal);
         }
     }
+}
+
+/// <summary>Makes the same calls with links.</summary>
+public sealed class MethodRoleLinkTests : MethodRoleTests
+{
+    private protected override IRpcConnection Connect(RpcServer server, RpcTrust trust) => TestCluster.ConnectWithLinks(server, trust);
 }

@@ -5,6 +5,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
@@ -128,6 +129,13 @@ internal sealed class TestCluster
         new GrpcTransport(new RpcClientOptions { ConnectTimeout = TestLimits.Hang })
             .CreateConnector(trust)
             .Connect(server.RemoteEndPoint!.ToString(), serverName);
+
+    /// <summary>Connects as a node does: vital methods use a link if the server permits it.</summary>
+    public static IRpcConnection ConnectWithLinks(RpcServer server, RpcTrust trust) =>
+        new LinkConnector(trust, new RpcClientOptions { ConnectTimeout = TestLimits.Hang }, new ThreadPoolMailboxFactory()).Connect(
+            server.RemoteEndPoint!.ToString(),
+            SwarmRoleNames.Manager
+        );
 
     /// <summary>Gets a method whose messages are not converted.</summary>
     public static Method<byte[], byte[]> MethodOf(string fullName)

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting.Tests.Claims;
+using Swarm.Hosting.Tests.Hosts;
+
+namespace Swarm.Hosting.Tests.Load;
+
+/// <summary>Tests complete hosts whose thread pool or disk is overloaded. All times are simulated.</summary>
+public sealed class BusyHostTests : IDisposable
+{
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
+
+    private readonly ClaimWorld _world = new();
+
+    public void Dispose() => _world.Dispose();
+
+    // orleans#3332, akka.net#4432: a starved pool made healthy members leave the cluster.
+    [Fact]
+    public void PoolsOfManagersAndWorkersAreBlocked_NoKeyRestarts()
+    {
+        Start(hosts: 5, keys: 50);
+        ulong term = _world.Leader.Node.Manager!.Writer.LeadingTerm;
+
+        _world.Hosts.ForEach(static host => host.Host.Load.BlockPool(Minute));
+        _world.RunFor(90);
+
+        Assert.Equal((term, 50), (_world.Leader.Node.Manager!.Writer.LeadingTerm, _world.Tenants.Count));
+        Assert.All(_world.Tenants, static run => Assert.True(run.Context.IsHeld && !run.Stop.IsCancellationRequested));
+    }
+
+    [Fact]
+    public void HostIsNotWell_TakesNoNewWork_UntilItIsWellAgain()
+    {
+        Start(hosts: 3, keys: 0);
+        SimulatedMachine busy = _world.Hosts[2];
+        busy.Host.Load.PoolDelay = TimeSpan.FromSeconds(2);
+        _world.RunFor(10);
+
+        SetKeys(30);
+        _world.Call(0, static c => Task.WhenAll(Enumerable.Range(0, 30).Select(n => c.Jobs.EnqueueAsync(new Mail($"{n}")))));
+        _world.RunFor(20);
+
+        Assert.Equal((30, 30), (_world.Tenants.Count(run => run.Host != busy), _world.Mails.Count(run => run.Host != busy)));
+        busy.Host.Load.Reset();
+        _world.Until(() => _world.Tenants.Count(run => run.Host == busy) == 10);
+    }
+
+    [Fact]
+    public void NoHostIsWell_AllTakeWork()
+    {
+        Start(hosts: 3, keys: 0);
+        _world.Hosts.ForEach(static host => host.Host.Load.PoolDelay = TimeSpan.FromSeconds(2));
+        _world.RunFor(10);
+
+        SetKeys(30);
+
+        Assert.Equal(3, _world.Tenants.DistinctBy(static run => run.Host).Count());
+    }
+
+    [Fact]
+    public void HostIsPaused_ItsWorkSeesByTheClockThatItHoldsNothing_BeforeAnyTimerHasRun()
+    {
+        _world.OnMail = static run => run.WorkAsync(1_000);
+        Start(hosts: 4, keys: 4);
+        SimulatedMachine worker = _world.Hosts[3];
+        IClusterLock held = _world.Call(3, static c => c.Locks.AcquireAsync("import"));
+        _world.Call(0, static c => Task.WhenAll(Enumerable.Range(0, 4).Select(n => c.Jobs.EnqueueAsync(new Mail($"{n}")))));
+        _world.Until(() => _world.Mails.Count == 4);
+        TenantRun key = _world.Tenants.Single(run => run.Host == worker);
+        MailRun job = _world.Mails.First(run => run.Host == worker);
+        Assert.Equal((true, true, true), (key.Context.IsHeld, job.Attempt.IsHeld, held.IsHeld));
+
+        worker.Host.Pause(Minute);
+        _world.Until(() => _world.Tenants.Count == 5);
+
+        Assert.False(key.Stop.IsCancellationRequested);
+        Assert.Equal((false, false, false), (key.Context.IsHeld, job.Attempt.IsHeld, held.IsHeld));
+    }
+
+    // etcd#15247: a leader with a stalled disk kept its leadership, and all leases were revoked.
+    [Fact]
+    public void DiskOfTheLeaderStalls_AnotherManagerLeads_AndNoKeyOfOtherHostsRestarts()
+    {
+        Start(hosts: 3, keys: 30);
+        SimulatedMachine leader = _world.Leader;
+
+        leader.Host.Load.DiskDelay = 10 * Minute;
+        _world.Call(1, static c => c.Jobs.EnqueueAsync(new Mail("a")));
+        _world.Until(() => _world.Mails.Count == 1);
+        _world.RunFor(60);
+
+        Assert.NotSame(leader, _world.Leader);
+        Assert.All(_world.Tenants.Where(run => run.Host != leader), static run => Assert.True(run.IsRunning));
+    }
+
+    // etcd#3068: if each write takes longer than the election timeout, no election ends.
+    [Fact]
+    public void LeaderIsKilledWhileAllDisksAreSlow_TheOthersElectOne_AndJobsRun()
+    {
+        Start(hosts: 3, keys: 0);
+        _world.Hosts.ForEach(static host => host.Host.Load.DiskDelay = TimeSpan.FromSeconds(3));
+        _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail("a")));
+        _world.Until(() => _world.Mails.Count == 1);
+
+        _world.Kill(_world.Hosts[0]);
+        _world.Until(() => _world.Leader.Node.Manager!.Writer.LeadingTerm > 0);
+        _world.Call(1, static c => c.Jobs.EnqueueAsync(new Mail("b")));
+
+        _world.Until(() => _world.Mails.Exists(static run => run.To == "b"));
+    }
+
+    private void Start(int hosts, int keys)
+    {
+        _world.Start(hosts);
+        _world.RunFor(10);
+        SetKeys(keys);
+    }
+
+    private void SetKeys(int count)
+    {
+        _world.Call(0, c => c.Keys.SetAsync(Enumerable.Range(0, count).Select(static number => $"{number}")));
+        _world.Until(() => _world.Tenants.Count == count);
+    }
+}

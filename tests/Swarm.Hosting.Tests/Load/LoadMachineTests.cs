@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
+
+namespace Swarm.Hosting.Tests.Load;
+
+public sealed class LoadMachineTests
+{
+    private readonly LoadMachine _machine = new();
+
+    [Theory]
+    [InlineData(0.9, 0.9, 1, 0.4, 10, "")]
+    [InlineData(2, 0, 0.01, 0, 0, "work has waited 2.0 s for the thread pool, because code of the application blocks its threads")]
+    [InlineData(2, 0, 0.9, 0, 0, "because its threads use the CPU")]
+    [InlineData(2, 0, 0.1, 0, 10, "because the process has reached its CPU limit")]
+    [InlineData(0, 3, 0, 0, 0, "has waited 3.0 s for the disk")]
+    [InlineData(2, 3, 1, 0.8, 10, "the garbage collector paused this process for 0.8 s")]
+    public void Sample_NamesTheCause(double pool, double write, double cpu, double gc, long throttled, string expected)
+    {
+        Add(pool, write, new ProcessUsage(TimeSpan.FromSeconds(cpu), TimeSpan.FromSeconds(gc), throttled));
+
+        Assert.Equal(expected.Length == 0, _machine.Current.IsWell);
+        Assert.Contains(expected, _machine.Current.Problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Host_IsWellAgain_AfterFiveGoodSamplesInARow()
+    {
+        double[] delays = [2, 0, 0, 0, 0, 2, 0, 0, 0, 0];
+        foreach (double delay in delays)
+        {
+            Add(delay);
+            Assert.Equal(LoadCause.ThreadPool, _machine.Current.Cause);
+        }
+
+        Add(0);
+
+        Assert.True(_machine.Current.IsWell);
+    }
+
+    [Theory]
+    [InlineData(3, 0, "the garbage collector")]
+    [InlineData(0, 20, "its CPU limit")]
+    [InlineData(0, 0, "A debugger")]
+    public void Pause_NamesTheCause(double gc, long throttled, string expected) =>
+        Assert.Contains(
+            expected,
+            LoadMachine.DescribePause(TimeSpan.FromSeconds(4), new ProcessUsage(TimeSpan.Zero, TimeSpan.FromSeconds(gc), throttled)),
+            StringComparison.Ordinal
+        );
+
+    private void Add(double pool, double write = 0, ProcessUsage used = default) =>
+        _machine.Add(new LoadSample(TimeSpan.FromSeconds(1), used, TimeSpan.FromSeconds(pool), TimeSpan.FromSeconds(write)));
+}

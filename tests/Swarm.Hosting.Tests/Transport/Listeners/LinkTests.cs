@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text;
+using Grpc.Core;
+using Microsoft.Extensions.Time.Testing;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Hosting.Tests.Transport;
+
+/// <summary>Tests which calls use a link, and what happens to open links.</summary>
+public sealed class LinkTests
+{
+    private const string Vital = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
+    private const string Other = "/docker.swarmkit.v1.LogBroker/PublishLogs";
+
+    private readonly TestCluster _cluster = new();
+
+    [Fact]
+    public async Task OnlyVitalMethods_UseALink()
+    {
+        await using RpcServer server = await ServeAsync();
+        await using IRpcConnection connection = Connect(server, new(_cluster.Issue("w1", NodeRole.Worker)));
+
+        Assert.Equal("w1 link", await TestCluster.CallAsync(connection, Vital));
+        Assert.Equal("w1 http2", await TestCluster.CallAsync(connection, Other));
+    }
+
+    [Fact]
+    public async Task NodeWithTooManyLinks_OrTooManyCalls_UsesHttp2()
+    {
+        await using RpcServer server = await ServeAsync();
+        var worker = new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker));
+        List<IRpcConnection> connections = [];
+        List<string> ways = [];
+        for (int i = 0; i <= LinkListener.MaxLinksOfNode; i++)
+        {
+            connections.Add(Connect(server, worker));
+            ways.Add(await TestCluster.CallAsync(connections[i], Vital));
+        }
+
+        AsyncDuplexStreamingCall<byte[], byte[]>[] open = [.. Enumerable.Range(0, 32).Select(_ => Open(connections[0]))];
+
+        Assert.Equal([.. Enumerable.Repeat("w1 link", LinkListener.MaxLinksOfNode), "w1 http2"], ways);
+        Assert.Equal("w1 http2", await TestCluster.CallAsync(connections[0], Vital));
+        Array.ForEach(open, static call => call.Dispose());
+        await Task.WhenAll(connections.Select(static connection => connection.DisposeAsync().AsTask()));
+    }
+
+    [Fact]
+    public async Task LargeMessages_ArriveInOrder_AndACallThatNobodyReadsDelaysNoOther()
+    {
+        await using RpcServer server = await ServeAsync();
+        await using IRpcConnection connection = Connect(server, new(_cluster.Issue("w1", NodeRole.Worker)));
+        using AsyncDuplexStreamingCall<byte[], byte[]> call = Open(connection);
+        byte[][] messages = [.. Enumerable.Range(1, 5).Select(static n => Enumerable.Repeat((byte)n, n * 800_000).ToArray())];
+
+        Task writing = WriteAllAsync();
+        Assert.Equal("w1 link", await TestCluster.CallAsync(connection, Vital));
+        Assert.False(writing.IsCompleted);
+
+        foreach (byte[] message in messages)
+        {
+            Assert.True(await call.ResponseStream.MoveNext());
+            Assert.True(message.AsSpan().SequenceEqual(call.ResponseStream.Current));
+        }
+
+        await writing;
+
+        async Task WriteAllAsync()
+        {
+            foreach (byte[] message in messages)
+            {
+                await call.RequestStream.WriteAsync(message);
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Credentials_Replaced_NewCallsShowThem_OpenOnesGoOn()
+    {
+        await using RpcServer server = await ServeAsync();
+        var client = new NodeCredentialsSource(_cluster.Issue("before", NodeRole.Worker));
+        await using IRpcConnection connection = Connect(server, client);
+        using AsyncDuplexStreamingCall<byte[], byte[]> open = Open(connection);
+        Assert.Equal("before link", await AskAsync(open));
+
+        client.Replace(_cluster.Issue("after", NodeRole.Manager));
+
+        Assert.Equal(1, connection.Generation);
+        Assert.Equal("after link", await TestCluster.CallAsync(connection, Vital));
+        Assert.Equal("before link", await AskAsync(open));
+    }
+
+    [Fact]
+    public async Task Certificate_ExpiresWhileTheLinkIsOpen_NewCallsAreRejected()
+    {
+        var clock = new FakeTimeProvider(DateTimeOffset.UtcNow);
+        await using RpcServer server = await _cluster.ServeAsync(options => options.Time = clock);
+        using RawLink link = await RawLink.ConnectAsync(server, _cluster.Issue("w1", NodeRole.Worker));
+        await link.StartAsync(1, Vital);
+        Assert.Equal((int)StatusCode.OK, (await link.ReadEndAsync())?.Code);
+
+        clock.Advance(TimeSpan.FromDays(2));
+        await link.StartAsync(2, Vital);
+
+        Assert.NotEqual((int)StatusCode.OK, (await link.ReadEndAsync())?.Code);
+        Assert.Null(await link.ReadEndAsync());
+    }
+
+    [Fact]
+    public async Task Root_Replaced_LinksThatWereJudgedByTheOldOneEnd()
+    {
+        var own = new NodeCredentialsSource(_cluster.Issue("manager1", NodeRole.Manager));
+        await using RpcServer server = await _cluster.ServeAsync(credentials: own);
+        NodeCredentials worker = _cluster.Issue("w1", NodeRole.Worker);
+        using RawLink link = await RawLink.ConnectAsync(server, worker);
+        await link.StartAsync(1, Vital);
+        await link.ReadEndAsync();
+
+        own.Replace(new TestCluster().Issue("manager1", NodeRole.Manager));
+
+        Assert.Null(await link.ReadEndAsync());
+        using RawLink next = await RawLink.ConnectAsync(server, worker);
+        Assert.Null(next.MaxCalls);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Server_OfAnotherClusterOrAWorker_IsNotTrusted(bool isWorker)
+    {
+        NodeCredentials shown = isWorker
+            ? _cluster.Issue("w2", NodeRole.Worker)
+            : _cluster.Foreign(_cluster.Rogue(), "manager1", NodeRole.Manager);
+        await using RpcServer server = await _cluster.ServeAsync(credentials: new(shown));
+        await using IRpcConnection connection = Connect(server, new(_cluster.Issue("w1", NodeRole.Worker)));
+
+        var error = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, Vital));
+
+        Assert.Equal(SwarmErrorCode.Unauthenticated, RpcErrors.ToSwarmException(error).Code);
+    }
+
+    [Fact]
+    public async Task Server_Stops_OpenCallsFail()
+    {
+        RpcServer server = await ServeAsync();
+        await using IRpcConnection connection = Connect(server, new(_cluster.Issue("w1", NodeRole.Worker)));
+        using AsyncDuplexStreamingCall<byte[], byte[]> open = Open(connection);
+        await AskAsync(open);
+
+        await server.DisposeAsync();
+
+        Assert.Equal(StatusCode.Unavailable, (await Assert.ThrowsAsync<RpcException>(() => open.ResponseStream.MoveNext())).StatusCode);
+    }
+
+    private static IRpcConnection Connect(RpcServer server, NodeCredentialsSource credentials) =>
+        TestCluster.ConnectWithLinks(server, RpcTrust.Mutual(credentials));
+
+    private static AsyncDuplexStreamingCall<byte[], byte[]> Open(IRpcConnection connection) =>
+        connection.Invoker.AsyncDuplexStreamingCall(TestCluster.MethodOf(Vital), null, default);
+
+    private static async Task<string> AskAsync(AsyncDuplexStreamingCall<byte[], byte[]> call)
+    {
+        await call.RequestStream.WriteAsync([]);
+        Assert.True(await call.ResponseStream.MoveNext());
+        return Encoding.UTF8.GetString(call.ResponseStream.Current);
+    }
+
+    // Responds to an empty message with the caller and its way, and returns all other messages.
+    private static async Task EchoAsync(
+        IAsyncStreamReader<byte[]> requests,
+        IServerStreamWriter<byte[]> responses,
+        ServerCallContext context
+    )
+    {
+        byte[] caller = Encoding.UTF8.GetBytes($"{context.GetCaller().NodeId} {(VitalThread.IsCurrent ? "link" : "http2")}");
+        while (await requests.MoveNext())
+        {
+            await responses.WriteAsync(requests.Current.Length == 0 ? caller : requests.Current);
+        }
+    }
+
+    private Task<RpcServer> ServeAsync() =>
+        _cluster.ServeAsync(static options =>
+            options.RemoteServices = [
+                ServerServiceDefinition
+                    .CreateBuilder()
+                    .AddMethod(TestCluster.MethodOf(Vital), EchoAsync)
+                    .AddMethod(TestCluster.MethodOf(Other), EchoAsync)
+                    .Build(),
+            ]
+        );
+}
