@@ -111,7 +111,7 @@ public sealed partial class AlertTests
         "swarm_raft_write_duration_seconds_count{instance='a'}: 0+60x2000"
     )]
     [InlineData("SwarmNodeOverloaded", "swarm_node_overloaded{swarm_node_name='node-1', cause='disk'}: 1x2000")]
-[InlineData("SwarmInternalError", "swarm_store_alarms_total{instance='a'}: 0+1x2000")]
+    [InlineData("SwarmInternalError", "swarm_store_alarms_total{instance='a'}: 0+1x2000")]
     [InlineData(
         "",
         "swarm_raft_elections_total{instance='a'}: 0x1770 5x100",

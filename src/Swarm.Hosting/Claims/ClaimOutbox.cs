@@ -182,11 +182,10 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         }
 
         const string Advice = "If the call changes something, this may or may not be stored. Repeat the call with the same id or key";
-        foreach (
-            Pending old in _waiting.Where(pending =>
-                !pending.IsReport && mailbox.Time.GetElapsedTime(pending.Added) >= ManagerRouter.MaxOutage
-            )
-        )
+        IEnumerable<Pending> expired = _waiting.Where(pending =>
+            !pending.IsReport && mailbox.Time.GetElapsedTime(pending.Added) >= ManagerRouter.MaxOutage
+        );
+        foreach (Pending old in expired)
         {
             old.Response?.TrySetException(ManagerRouter.CreateOutageError(cause, Advice));
         }

@@ -50,7 +50,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     {
         if (_pace.NextTimer <= now)
         {
-            _pace.OnTimer();
+            _pace.OnTimer(now);
             foreach (StartQueue queue in _work.Values)
             {
                 StartNext(queue, now);

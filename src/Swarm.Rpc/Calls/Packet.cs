@@ -67,8 +67,13 @@ internal sealed class Packet
 
         public byte[] Result()
         {
+            if (_payload is not null)
+            {
+                return _payload;
+            }
+
             MemoryMarshal.TryGetArray(_writer.WrittenMemory, out ArraySegment<byte> written);
-            return _payload ?? (_writer.FreeCapacity == 0 ? written.Array! : written.ToArray());
+            return _writer.FreeCapacity == 0 ? written.Array! : written.ToArray();
         }
 
         public override void Complete(byte[] payload) => _payload = payload;

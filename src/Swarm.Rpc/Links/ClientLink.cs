@@ -8,7 +8,7 @@ namespace Swarm.Rpc.Links;
 /// <summary>The end of a link that makes calls. Calls wait until the server has greeted. Belongs to its mailbox.</summary>
 /// <param name="mailbox">Runs the link.</param>
 /// <param name="getHttp2">Gets the way for the waiting calls if the server has no link for this node.</param>
-internal sealed class ClientLink(Mailbox mailbox, Func<CallInvoker> getHttp2) : Link(mailbox)
+internal sealed class ClientLink(Mailbox mailbox, Func<CallInvoker> getHttp2) : LinkEnd(mailbox)
 {
     /// <summary>The number of calls that each server permits.</summary>
     public const int MinMaxCalls = 32;

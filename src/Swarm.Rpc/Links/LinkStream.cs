@@ -10,7 +10,7 @@ namespace Swarm.Rpc.Links;
 /// <param name="number">The number of the call.</param>
 /// <param name="inbox">Receives the messages.</param>
 /// <param name="maxMessageSize">The maximum size of a received message, in bytes.</param>
-internal sealed class LinkStream(Link link, uint number, Inbox inbox, int maxMessageSize)
+internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int maxMessageSize)
 {
     public const int Window = 256 * 1024;
 

@@ -13,7 +13,7 @@ namespace Swarm.Rpc.Links;
 /// <param name="peer">The other node.</param>
 /// <param name="maxCalls">The number of calls that the client may have open. 0 rejects the link.</param>
 /// <param name="onClosed">Called once.</param>
-internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdentity peer, int maxCalls, Action onClosed) : Link(mailbox)
+internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdentity peer, int maxCalls, Action onClosed) : LinkEnd(mailbox)
 {
     private const int MaxDetailLength = 8 * 1024;
 

@@ -6,7 +6,7 @@ using Swarm.Core;
 namespace Swarm.Rpc.Links;
 
 /// <summary>Connects a link with its TLS stream. It reads on the thread of the poller, and writes in the mailbox of the link.</summary>
-internal sealed class TlsWire(SslStream tls, PolledStream socket, Link link) : ILinkWire
+internal sealed class TlsWire(SslStream tls, PolledStream socket, LinkEnd link) : ILinkWire
 {
     private const int ReadSize = 32 * 1024;
     private const int MaxWaitingReads = 16;

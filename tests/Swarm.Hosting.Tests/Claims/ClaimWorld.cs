@@ -94,13 +94,17 @@ internal sealed class ClaimWorld : IDisposable
     {
         SimulatedHost host = Loop.AddHost(machine.Name, machine.ClockOffset);
         machine.Host = host;
+        host.IsMeasured = true;
         machine.Meters ??= new SimulatedMeters();
         var dependencies = new SwarmNodeDependencies
         {
             Executors = [],
             Identity = machine.Directory.Identity,
             Tasks = machine.Directory.Tasks,
-            Transport = new InMemoryNodeTransport(_connections.AddHost(machine.Name, host.Create("network")), host.Create("services")),
+            Transport = new InMemoryNodeTransport(_connections.AddHost(machine.Name, host.CreateVital("network")), host.Create("services"))
+            {
+                VitalServices = host.CreateVital("links"),
+            },
             Issuer = _issuer,
             Mailboxes = host,
             Ids = new SeededIdGenerator(_random.Fork()),

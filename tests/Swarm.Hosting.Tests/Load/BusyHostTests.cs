@@ -84,7 +84,7 @@ public sealed class BusyHostTests : IDisposable
         SimulatedMachine leader = _world.Leader;
 
         leader.Host.Load.DiskDelay = 10 * Minute;
-        _world.Call(1, static c => c.Jobs.EnqueueAsync(new Mail("a")));
+        _world.Call(1, static c => c.Jobs.EnqueueAsync(new Mail("a"), new EnqueueOptions { Id = "a" }));
         _world.Until(() => _world.Mails.Count == 1);
         _world.RunFor(60);
 

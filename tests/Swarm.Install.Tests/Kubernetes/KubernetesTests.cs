@@ -57,7 +57,7 @@ public sealed class KubernetesTests
         Assert.Equal("0 0 0", await shop.Lab.RunAsync("kubectl get pods -o jsonpath={..restartCount}"));
     }
 
-[Fact]
+    [Fact]
     public async Task Deployment_UnusualRolloutsAndDeletedPods_LoseNothing()
     {
         await using KubernetesShop shop = await KubernetesShop.StartAsync(KubernetesShop.Deployment);

@@ -110,7 +110,7 @@ public sealed class LinkFuzzTests
         private static byte[] End(FrameType type, uint call) =>
             Frame(type, call, new LinkCallStatus { Detail = "a", Headers = { new LinkHeader { Key = "b-bin" } } }.ToByteArray());
 
-        private static void Feed(Link link, QueueMailbox mailbox, byte[][] parts)
+        private static void Feed(LinkEnd link, QueueMailbox mailbox, byte[][] parts)
         {
             link.Attach(new Wire());
             mailbox.Drain();

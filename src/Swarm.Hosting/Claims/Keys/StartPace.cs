@@ -37,7 +37,15 @@ internal sealed class StartPace
         _waiting.Clear();
     }
 
-    public void OnTimer() => NextTimer = null;
+    public void OnTimer(DateTimeOffset now)
+    {
+        if (now >= _intervalEnd)
+        {
+            BeginInterval(now);
+        }
+
+        NextTimer = null;
+    }
 
     public bool TryStart(ClaimRun run, DateTimeOffset now)
     {
@@ -64,9 +72,11 @@ internal sealed class StartPace
             _waiting.Dequeue();
         }
 
-        TimeSpan wait = _waiting.TryPeek(out var oldest) ? now - oldest.Time : TimeSpan.Zero;
+        // If the CPU is scarce, this timer is late, too. The starts can then have begun meanwhile.
+        TimeSpan lateness = NextTimer is { } due && due == _intervalEnd ? now - due : TimeSpan.Zero;
+        TimeSpan wait = _waiting.TryPeek(out var oldest) && now - oldest.Time > lateness ? now - oldest.Time : lateness;
         bool isDelayed = wait > MaxWait;
-        if (isDelayed && oldest.Time >= _decreased)
+        if (isDelayed && now - wait >= _decreased)
         {
             // Earlier starts say nothing about the new rate.
             _perInterval = Math.Clamp(_perInterval / 2, 1, MaxAfterDelay);

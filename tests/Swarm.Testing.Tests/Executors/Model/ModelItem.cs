@@ -27,7 +27,6 @@ internal sealed class ModelItem(ConformanceWork work)
 
     public void Run(TimeProvider time)
     {
-        Starts++;
         Running++;
         foreach (
             (LogStream stream, string line) in work
@@ -38,6 +37,8 @@ internal sealed class ModelItem(ConformanceWork work)
             Lines.Add(new TaskLogLine(time.GetUtcNow(), stream, System.Text.Encoding.UTF8.GetBytes(line)));
         }
 
+        // A reader on another thread must see the lines when it sees the start.
+        Starts++;
         if (work.ExitCode is { } code)
         {
             End(code);

@@ -5,10 +5,10 @@ using Swarm.Core;
 
 namespace Swarm.Rpc.Links;
 
-/// <summary>The encrypted connection below a <see cref="Link"/>. No method blocks.</summary>
+/// <summary>The encrypted connection below a <see cref="LinkEnd"/>. No method blocks.</summary>
 internal interface ILinkWire
 {
-    /// <summary>Gets the number of written bytes that the kernel has not taken yet. <see cref="Link.Flush"/> is called when it becomes 0.</summary>
+    /// <summary>Gets the number of written bytes that the kernel has not taken yet. <see cref="LinkEnd.Flush"/> is called when it becomes 0.</summary>
     int Unsent { get; }
 
     void Write(ReadOnlySpan<byte> bytes);
@@ -17,7 +17,7 @@ internal interface ILinkWire
 }
 
 /// <summary>One end of a connection that carries calls as frames. README.md has the design. Belongs to its mailbox.</summary>
-internal abstract class Link(Mailbox mailbox)
+internal abstract class LinkEnd(Mailbox mailbox)
 {
     private const int MaxBytesInFlush = 256 * 1024;
 
@@ -185,7 +185,7 @@ internal abstract class Link(Mailbox mailbox)
         if (!_isFlushPosted)
         {
             _isFlushPosted = true;
-            mailbox.Post(static link => ((Link)link!).Flush(), this);
+            mailbox.Post(static link => ((LinkEnd)link!).Flush(), this);
         }
     }
 
