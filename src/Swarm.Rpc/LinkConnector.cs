@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Net;
+using Google.Protobuf;
 using Grpc.Core;
+using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc.Links;
 using Swarm.Rpc.Tls;
@@ -103,10 +105,15 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
             return _http2?.DisposeAsync() ?? ValueTask.CompletedTask;
         }
 
-        private CallInvoker Select(IMethod method) =>
-            VitalMethods.Contains(method.FullName) && FindLink(method.Type) is { } link
+        private CallInvoker Select(IMethod method, object? request) =>
+            VitalMethods.Contains(method.FullName) && !IsTooLarge(request) && FindLink(method.Type) is { } link
                 ? new PacketCallInvoker(link.Begin, _options.MaxSendSize, passesObjects: false)
                 : GetHttp2();
+
+        private bool IsTooLarge(object? request) =>
+            _trust.Current is NodeCredentials { Role: NodeRole.Worker }
+            && request is IMessage message
+            && message.CalculateSize() > LinkFrames.MaxRequestSizeOfWorker;
 
         private ClientLink? FindLink(MethodType type)
         {

@@ -5,8 +5,8 @@ using System.ComponentModel;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Runs work that can block, without the thread pool. While work waits, the queue adds a thread each millisecond. Threads end when they have
-/// been idle for some seconds. With one thread, the work runs in order. Thread-safe.
+/// Runs work that can block, without the thread pool. While work waits, the queue adds a thread each millisecond, and more if all block. Threads end
+/// when they have been idle for some seconds. With one thread, the work runs in order. Thread-safe.
 /// </summary>
 /// <param name="name">The name of the threads.</param>
 /// <param name="maxThreads">The maximum number of threads.</param>
@@ -20,7 +20,8 @@ public sealed class BlockingWorkQueue(string name, int maxThreads, int capacity)
     private readonly Queue<Action> _work = new();
     private int _threads;
     private int _idleThreads;
-    private bool _isGrowing;
+    private int _startingThreads;
+    private long _taken;
 
     /// <summary>Adds work. If it throws, the exception is written to standard error.</summary>
     /// <returns>False if the queue is full. The work does not run then.</returns>
@@ -35,39 +36,57 @@ public sealed class BlockingWorkQueue(string name, int maxThreads, int capacity)
 
             _work.Enqueue(work);
             Monitor.Pulse(_work);
-            Grow();
-            return true;
         }
+
+        Grow(maxStarting: 1);
+        return true;
     }
 
-    // Call this with the lock.
-    private void Grow()
+    // The start of a thread waits for the scheduler, so it must not have the lock.
+    private void Grow(int maxStarting)
     {
-        if (_work.Count > _idleThreads && _threads < maxThreads && !_isGrowing)
+        long? taken;
+        lock (_work)
         {
-            bool isFirst = _threads == 0;
-            new Thread(() => Run(isFirst)) { IsBackground = true, Name = name }.UnsafeStart();
+            if (_work.Count <= _idleThreads + _startingThreads || _threads == maxThreads || _startingThreads >= maxStarting)
+            {
+                return;
+            }
+
+            taken = _threads == 0 ? null : _taken;
             _threads++;
-            _isGrowing = true;
+            _startingThreads++;
         }
+
+        new Thread(() => Run(taken)) { IsBackground = true, Name = name }.UnsafeStart();
     }
 
-    private void Run(bool isFirst)
+    private void Run(long? takenBefore)
     {
-        if (!isFirst)
+        if (takenBefore is not null)
         {
             // Short work then ends on the threads that exist.
             Thread.Sleep(GrowthDelay);
         }
 
+        bool areOthersBlocked;
         lock (_work)
         {
-            _isGrowing = false;
+            _startingThreads--;
+            areOthersBlocked = _taken - takenBefore < _threads;
+        }
+
+        // On a busy machine, each start needs many milliseconds. So the number of threads doubles.
+        if (areOthersBlocked)
+        {
+            Grow(maxThreads);
+            Grow(maxThreads);
         }
 
         ExecutionContext empty = ExecutionContext.Capture()!;
         while (Take() is { } work)
         {
+            Grow(maxStarting: 1);
             try
             {
                 work();
@@ -97,9 +116,8 @@ public sealed class BlockingWorkQueue(string name, int maxThreads, int capacity)
                 }
             }
 
-            Action work = _work.Dequeue();
-            Grow();
-            return work;
+            _taken++;
+            return _work.Dequeue();
         }
     }
 }

@@ -97,4 +97,7 @@ internal static partial class ClaimLog
         Message = "{Request} failed in its last attempt ({Attempt}). It stays until you retry or delete it"
     )]
     public static partial void RequestFailed(ILogger logger, string request, uint attempt, Exception error);
+
+    [LoggerMessage(EventId = 76, Level = LogLevel.Warning, Message = "{Callback} has thrown an exception. This changes no result")]
+    public static partial void CallbackFailed(ILogger logger, string callback, Exception error);
 }

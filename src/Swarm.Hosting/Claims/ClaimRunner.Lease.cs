@@ -19,6 +19,11 @@ internal sealed partial class ClaimRunner
     private bool _isUnsupported;
     private int _unsupportedCount;
 
+    // Work cannot end without a thread. After the request to stop, it would then run nowhere, so the host waits much shorter.
+    private bool MustGiveUpLease =>
+        Load?.Current.Last.PoolDelay >= (_phase == Phase.Running ? LoadMachine.MaxStandstill : LoadMachine.MaxStandstillAtStop)
+        && _phase is Phase.Running or Phase.HandingOver or Phase.Stopping;
+
     /// <summary>Waits until this host has a lease.</summary>
     /// <returns>Its id, and a token that is cancelled in the mailbox when it is lost.</returns>
     /// <exception cref="SwarmException">No leader has responded.</exception>
@@ -64,12 +69,12 @@ internal sealed partial class ClaimRunner
 
     private string ExplainLoss()
     {
-        if (Load?.Current is { StandsStill: true } standing)
+        if (MustGiveUpLease)
         {
-            return $"this host gave it up: {standing.Problem}";
+            return $"this host gave it up: {Load!.Current.Problem}";
         }
 
-        if (Load?.DescribePause() is { Length: > 0 } pause)
+        if (Load?.TakePause() is { Length: > 0 } pause)
         {
             return pause;
         }

@@ -207,15 +207,15 @@ internal sealed partial class ClaimRunner : IHostedService
         return claims;
     }
 
-    private static void CancelToken(ClaimRun run)
+    private void CancelToken(ClaimRun run)
     {
         try
         {
             run.Cancellation.Cancel();
         }
-        catch (AggregateException)
+        catch (AggregateException e)
         {
-            // A callback of the work failed. The work itself decides whether this is an error.
+            ClaimLog.CallbackFailed(Logger, $"a callback of the token of {ClaimIds.Describe(run.Claim)}", e.Flatten());
         }
     }
 
@@ -309,7 +309,7 @@ internal sealed partial class ClaimRunner : IHostedService
             return;
         }
 
-        if (_phase == Phase.Running && Load is { Current.StandsStill: true })
+        if (MustGiveUpLease)
         {
             _lease.Postpone(_clock.Now);
         }
@@ -377,20 +377,28 @@ internal sealed partial class ClaimRunner : IHostedService
             }
         }
 
-        // Work that waits for a thread cannot end, although it obeys its token.
-        string cause =
-            overdue.Count > 0 && Load?.Current is { Cause: not (LoadCause.None or LoadCause.Disk) } load
-                ? $"The host is overloaded: {load.Problem}"
-                : "It ignores its stop request. Pass the cancellation token to all calls";
         if (overdue.FindAll(static run => run.Stop == StopReason.Lost) is { Count: > 0 } lost)
         {
-            ClaimLog.WorkOverdue(Logger, Describe(lost), (_times.EndAfter - _times.StopAfter).TotalSeconds, cause);
+            ClaimLog.WorkOverdue(Logger, Describe(lost), (_times.EndAfter - _times.StopAfter).TotalSeconds, ExplainDelay(lost));
         }
 
         if (overdue.FindAll(static run => run.Stop != StopReason.Lost) is { Count: > 0 } hanging)
         {
-            ClaimLog.WorkHangs(Logger, Describe(hanging), cause);
+            ClaimLog.WorkHangs(Logger, Describe(hanging), ExplainDelay(hanging));
         }
+    }
+
+    private string ExplainDelay(List<ClaimRun> overdue)
+    {
+        if (overdue.Exists(static run => !run.Cancellation.IsCancellationRequested))
+        {
+            return "Some tokens are not cancelled yet, because the callbacks of other tokens block. Make these callbacks short";
+        }
+
+        // Work that waits for a thread cannot end, although it obeys its token.
+        return Load?.Current is { Cause: not (LoadCause.None or LoadCause.Disk) } load
+            ? $"The host is overloaded: {load.Problem}"
+            : "It ignores its stop request. Pass the cancellation token to all calls, and dispose each lock";
     }
 
     private async Task RunAsync(ClaimRun run)

@@ -29,7 +29,7 @@ internal sealed partial class ManagerRouter(
     public bool HasClaims { get; set; }
 
     /// <summary>Gets the calls of the application to the control API. They fail while the node does not run.</summary>
-    public CallInvoker ControlApi => field ??= new RoutingCallInvoker(_ => SelectControlApi());
+    public CallInvoker ControlApi => field ??= new RoutingCallInvoker((_, _) => SelectControlApi());
 
     /// <summary>Gets the calls to the other managers, also while the node stops. Null if there are none.</summary>
     public CallInvoker? Others => managers.Others.Count > 0 ? _others?.Invoker : null;

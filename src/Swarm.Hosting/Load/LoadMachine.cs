@@ -13,15 +13,19 @@ internal sealed class LoadMachine
     /// <summary>The time after which a host whose thread pool stands still gives its work away.</summary>
     public static readonly TimeSpan MaxStandstill = TimeSpan.FromMinutes(3);
 
-    // Each change is a write to the log. So a host is well again only after some good samples.
-    private const int GoodSamples = 5;
+    /// <summary>The same time for a host that must stop.</summary>
+    public static readonly TimeSpan MaxStandstillAtStop = TimeSpan.FromSeconds(5);
+
+    // Each change is a line in the log, or a write. So a host is well again, or has another cause, only after some equal samples.
+    private const int StableSamples = 5;
     private const double MaxGcShare = 0.5;
 
     // Threads that are blocked use almost no CPU time. Several busy processes can share the CPUs of a machine.
     private const double BusyCpuShare = 0.25;
     private const int ThrottledPeriods = 3;
 
-    private int _goodSamples;
+    private LoadCause _lastCause;
+    private int _sameSamples;
 
     public HostLoad Current { get; private set; } = HostLoad.Well;
 
@@ -30,7 +34,7 @@ internal sealed class LoadMachine
     {
         if (used.GcPauseTime >= pause * MaxGcShare)
         {
-            return $"the garbage collector paused this process for {Format(used.GcPauseTime)}. Give the host more memory, or allocate less";
+            return $"the garbage collector paused this process for {Format(used.GcPauseTime)}. Allocate less, or give the host more memory or CPU";
         }
 
         return used.ThrottledPeriods >= ThrottledPeriods
@@ -41,9 +45,10 @@ internal sealed class LoadMachine
     public void Add(LoadSample sample)
     {
         (LoadCause cause, string problem) = FindProblem(sample);
-        _goodSamples = cause == LoadCause.None ? Math.Min(_goodSamples + 1, GoodSamples) : 0;
-        bool keepsProblem = cause == LoadCause.None && _goodSamples < GoodSamples;
-        Current = new HostLoad(keepsProblem ? Current.Cause : cause, keepsProblem ? Current.Problem : problem, sample);
+        _sameSamples = cause == _lastCause ? Math.Min(_sameSamples + 1, StableSamples) : 1;
+        _lastCause = cause;
+        bool isAccepted = Current.IsWell || cause == Current.Cause || _sameSamples == StableSamples;
+        Current = isAccepted ? new HostLoad(cause, problem, sample) : Current with { Last = sample };
     }
 
     private static (LoadCause, string) FindProblem(LoadSample sample)
@@ -110,6 +115,4 @@ internal sealed record HostLoad(LoadCause Cause, string Problem, LoadSample Last
     public static HostLoad Well { get; } = new(LoadCause.None, "", default);
 
     public bool IsWell => Cause == LoadCause.None;
-
-    public bool StandsStill => Last.PoolDelay >= LoadMachine.MaxStandstill;
 }

@@ -50,8 +50,8 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
 
     public void Stop() => Interlocked.Exchange(ref _timer, null)?.Dispose();
 
-    /// <summary>Describes a pause of the process that has just ended. Empty if there was none.</summary>
-    public string DescribePause()
+    /// <summary>Describes a pause of the process that has just ended, but only once. Empty if there was none.</summary>
+    public string TakePause()
     {
         lock (_gate)
         {
@@ -61,7 +61,9 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
                 Sample();
             }
 
-            return _pause is { } pause && Time.GetElapsedTime(pause.End) < PauseMemory ? pause.Text : "";
+            string text = _pause is { } pause && Time.GetElapsedTime(pause.End) < PauseMemory ? pause.Text : "";
+            _pause = null;
+            return text;
         }
     }
 

@@ -255,6 +255,7 @@ internal sealed class ManagerRunner(
             LocalServices = manager.LocalServices,
             IsBlacklisted = manager.IsBlacklisted,
             IsWorker = id => manager.Writer.Committed.Get<Node>(id)?.Role == NodeRole.Worker,
+            IsNodeAddress = new KnownAddresses(manager, context.Time).Contains,
             HasNewerCertificate = manager.HasNewerCertificate,
             IsLastCertificate = manager.IsLastCertificate,
             WorkerClientRole = manager.GetWorkerClientRole,

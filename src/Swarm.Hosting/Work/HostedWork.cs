@@ -50,14 +50,21 @@ internal static class HostedWork
     {
         T service = ActivatorUtilities.CreateInstance<T>(services);
 
+        // The callbacks of a token run in reverse order. So those of the service run on the thread that cancels, and not in its StopAsync.
+        var mustStop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using CancellationTokenRegistration registration = stop.Register(() => mustStop.TrySetResult());
+
         // A background service runs on the thread pool. So it can continue after its node, but not after its host.
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(
-            stop,
-            services.GetService<IHostApplicationLifetime>()?.ApplicationStopped ?? CancellationToken.None
-        );
+        // The Dispose of a linked source would block a thread until the callbacks have ended.
+#pragma warning disable CA2000 // The source has no timer.
+        var end = new CancellationTokenSource();
+#pragma warning restore CA2000
+        CancellationToken hostStopped = services.GetService<IHostApplicationLifetime>()?.ApplicationStopped ?? CancellationToken.None;
+        await using CancellationTokenRegistration onStop = stop.Register(end.Cancel);
+        await using CancellationTokenRegistration onHostStopped = hostStopped.Register(end.Cancel);
         try
         {
-            await RunAsync(service, onStarted, stop, end.Token);
+            await RunAsync(service, onStarted, mustStop, end.Token);
         }
         finally
         {
@@ -97,13 +104,10 @@ internal static class HostedWork
     private static async Task RunAsync(
         IHostedService service,
         Action<IHostedService>? onStarted,
-        CancellationToken stop,
+        TaskCompletionSource mustStop,
         CancellationToken end
     )
     {
-        var mustStop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using CancellationTokenRegistration registration = stop.Register(() => mustStop.TrySetResult());
-
         await service.StartAsync(end);
         onStarted?.Invoke(service);
         Task ended = (service as BackgroundService)?.ExecuteTask ?? mustStop.Task;

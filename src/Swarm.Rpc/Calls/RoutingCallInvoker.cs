@@ -7,7 +7,7 @@ namespace Swarm.Rpc.Internal;
 /// <summary>Passes each call to the invoker that a function selects. Thread-safe if the function is.</summary>
 /// <param name="select">Selects the invoker. If it throws, the caller gets the exception.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RoutingCallInvoker(Func<IMethod, CallInvoker> select) : CallInvoker
+public sealed class RoutingCallInvoker(Func<IMethod, object?, CallInvoker> select) : CallInvoker
 {
     /// <inheritdoc/>
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
@@ -15,7 +15,7 @@ public sealed class RoutingCallInvoker(Func<IMethod, CallInvoker> select) : Call
         string? host,
         CallOptions options,
         TRequest request
-    ) => select(method).BlockingUnaryCall(method, host, options, request);
+    ) => select(method, request).BlockingUnaryCall(method, host, options, request);
 
     /// <inheritdoc/>
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
@@ -23,7 +23,7 @@ public sealed class RoutingCallInvoker(Func<IMethod, CallInvoker> select) : Call
         string? host,
         CallOptions options,
         TRequest request
-    ) => select(method).AsyncUnaryCall(method, host, options, request);
+    ) => select(method, request).AsyncUnaryCall(method, host, options, request);
 
     /// <inheritdoc/>
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
@@ -31,19 +31,19 @@ public sealed class RoutingCallInvoker(Func<IMethod, CallInvoker> select) : Call
         string? host,
         CallOptions options,
         TRequest request
-    ) => select(method).AsyncServerStreamingCall(method, host, options, request);
+    ) => select(method, request).AsyncServerStreamingCall(method, host, options, request);
 
     /// <inheritdoc/>
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         string? host,
         CallOptions options
-    ) => select(method).AsyncClientStreamingCall(method, host, options);
+    ) => select(method, null).AsyncClientStreamingCall(method, host, options);
 
     /// <inheritdoc/>
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         string? host,
         CallOptions options
-    ) => select(method).AsyncDuplexStreamingCall(method, host, options);
+    ) => select(method, null).AsyncDuplexStreamingCall(method, host, options);
 }

@@ -16,6 +16,9 @@ public interface ILinkHost
     /// <summary>Gets the time in which a client must send its first bytes, and the timeout of its handshake.</summary>
     TimeSpan HandshakeTimeout { get; }
 
+    /// <summary>Gets whether a node of the cluster has the address of a peer. This proves nothing, but strangers cannot crowd such a peer out.</summary>
+    bool IsNodeAddress(EndPoint? peer);
+
     /// <summary>Counts a connection that has not proved its identity, until the result is disposed.</summary>
     /// <param name="peer">The other side.</param>
     /// <param name="close">Closes the connection if there are too many. Any thread can call it.</param>

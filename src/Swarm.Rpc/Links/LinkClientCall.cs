@@ -104,9 +104,9 @@ internal sealed class LinkClientCall : ClientCall
 
     private void Start(byte[] start)
     {
-        if (start.Length > LinkFrames.MaxPayloadSize)
+        if (start.Length > LinkFrames.MaxStartSize || _options.Headers?.Count > LinkFrames.MaxHeaders)
         {
-            Fail(new SwarmException(SwarmErrorCode.ResourceExhausted, $"the headers of the call exceed {LinkFrames.MaxPayloadSize} bytes"));
+            Fail(new SwarmException(SwarmErrorCode.ResourceExhausted, "the call has too many headers, or they are too large"));
         }
         else
         {

@@ -52,8 +52,7 @@ internal sealed class LinkDialer(ClientLink link, EndPoint endPoint, TlsDialer t
             SslStream secure = await tls.SecureAsync(_stream, LinkFrames.Protocol, CancellationToken.None);
             if (secure.NegotiatedApplicationProtocol == LinkFrames.Protocol)
             {
-                new TlsWire(secure, _stream, link).Start();
-                _stream = null;
+                _stream = new TlsWire(secure, _stream, link).TryStart() ? null : throw new IOException("it ended during the handshake");
             }
             else
             {
@@ -93,7 +92,7 @@ internal sealed class LinkDialer(ClientLink link, EndPoint endPoint, TlsDialer t
             {
                 _socket = new Socket(candidate.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { Blocking = false };
                 await ConnectAsync(_socket, candidate);
-                var stream = new PolledStream(_socket, link.Mailbox.Time);
+                var stream = new PolledStream(_socket, Poller, link.Mailbox.Time);
                 _socket = null;
                 return stream;
             }

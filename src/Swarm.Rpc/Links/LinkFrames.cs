@@ -47,6 +47,11 @@ internal static class LinkFrames
     public const int HeaderSize = 9;
     public const int MaxPayloadSize = 64 * 1024;
 
+    // Parsed data can need fifty times its size. So these limits bound the time for which one frame or request keeps a vital thread.
+    public const int MaxStartSize = 4 * 1024;
+    public const int MaxHeaders = 32;
+    public const int MaxRequestSizeOfWorker = 320 * 1024;
+
     /// <summary>Gets the name of links in the handshake of TLS (ALPN).</summary>
     public static SslApplicationProtocol Protocol { get; } = new("swarm-link/1");
 
@@ -93,9 +98,13 @@ internal static class LinkFrames
     public static IEnumerable<LinkHeader> ToHeaders(Metadata? metadata) =>
         (metadata ?? []).Select(static entry => new LinkHeader { Key = entry.Key, Value = ByteString.CopyFrom(entry.ValueBytes) });
 
-    /// <exception cref="InvalidDataException">A key is not valid.</exception>
-    public static Metadata ToMetadata(IEnumerable<LinkHeader> headers)
+    /// <exception cref="InvalidDataException">A key is not valid, or there are too many headers.</exception>
+    public static Metadata ToMetadata(IReadOnlyCollection<LinkHeader> headers)
     {
+        if (headers.Count > MaxHeaders)
+        {
+            throw new InvalidDataException($"a call has {headers.Count} headers, but the limit is {MaxHeaders}");
+        }
         Metadata metadata = [];
         try
         {

@@ -21,14 +21,17 @@ public sealed class LinkListener
     /// <summary>The maximum number of links of all workers. Further workers use HTTP/2. Managers always get a link.</summary>
     public const int MaxLinksOfWorkers = 256;
 
-    /// <summary>The maximum number of links of one node.</summary>
-    public const int MaxLinksOfNode = 16;
+    /// <summary>The maximum number of links of one worker.</summary>
+    public const int MaxLinksOfWorker = 8;
+
+    private const int MaxLinksOfManager = 16;
 
     // A manager forwards the calls of its workers.
     private const int MaxCallsOfManager = 1_000;
 
     // Each handshake needs about 100 KiB.
     private const int MaxHandshakes = 64;
+    private const int MaxAcceptsInTurn = 64;
     private const int MaxHelloSize = 4 * 1024;
     private const int TlsHeaderSize = 5;
     private const byte TlsHandshake = 22;
@@ -41,7 +44,8 @@ public sealed class LinkListener
     private readonly IMailboxFactory _mailboxes;
     private readonly Mailbox _mailbox;
     private readonly MethodTable _methods = new(RpcClientOptions.MaxReceiveSize, passesObjects: false);
-    private readonly ConnectionQuota _handshakes = new(MaxHandshakes);
+    private readonly ConnectionQuota _handshakesOfNodes = new(MaxHandshakes);
+    private readonly ConnectionQuota _handshakesOfStrangers = new(MaxHandshakes);
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // These belong to the thread of the poller.
@@ -141,9 +145,7 @@ public sealed class LinkListener
         {
             try
             {
-#pragma warning disable CA1849 // The socket does not block.
-                _mailbox.Observe(ServeAsync(_port.Accept()));
-#pragma warning restore CA1849
+                AcceptWaiting();
             }
             catch (SocketException e) when (e.SocketErrorCode is SocketError.TooManyOpenSockets or SocketError.NoBufferSpaceAvailable)
             {
@@ -156,6 +158,14 @@ public sealed class LinkListener
         }
     }
 
+    private void AcceptWaiting()
+    {
+        for (int i = 0; i < MaxAcceptsInTurn && _port.Poll(0, SelectMode.SelectRead); i++)
+        {
+            _mailbox.Observe(ServeAsync(_port.Accept()));
+        }
+    }
+
     private async Task ServeAsync(Socket socket)
     {
         try
@@ -164,7 +174,11 @@ public sealed class LinkListener
             EndPoint? peer = socket.RemoteEndPoint;
             if (await WaitForHelloAsync(socket, peer))
             {
-                await HandshakeAsync(new PolledStream(socket, _mailbox.Time), peer);
+                bool isNode = _host.IsNodeAddress(peer);
+                SocketPoller poller = isNode ? Poller : SocketPoller.Strangers;
+                var stream = new PolledStream(socket, poller, _mailbox.Time);
+                IDisposable place = (isNode ? _handshakesOfNodes : _handshakesOfStrangers).Enter(peer, stream.Dispose);
+                poller.Post(() => _mailbox.Observe(HandshakeAsync(stream, peer, place)));
             }
             else
             {
@@ -219,12 +233,12 @@ public sealed class LinkListener
             });
     }
 
-    private async Task HandshakeAsync(PolledStream stream, EndPoint? address)
+    private async Task HandshakeAsync(PolledStream stream, EndPoint? address, IDisposable place)
     {
         var tls = new SslStream(stream);
         try
         {
-            using (_handshakes.Enter(address, stream.Dispose))
+            using (place)
             using (_mailbox.Time.CreateTimer(_ => stream.Dispose(), null, _host.HandshakeTimeout, Timeout.InfiniteTimeSpan))
             {
                 SslServerAuthenticationOptions options = _host.CreateTlsOptions();
@@ -232,9 +246,11 @@ public sealed class LinkListener
                 await tls.AuthenticateAsServerAsync(options);
             }
 
-            if (!_isStopping && tls.NegotiatedApplicationProtocol == LinkFrames.Protocol)
+            if (tls.NegotiatedApplicationProtocol == LinkFrames.Protocol)
             {
-                Open(tls, stream, _host.Identify(tls.RemoteCertificate as X509Certificate2, address));
+                PeerIdentity peer = _host.Identify(tls.RemoteCertificate as X509Certificate2, address);
+                CallerRole role = _authorizer.GetCurrentRole(peer);
+                Poller.Post(() => Open(tls, stream, peer, role));
                 return;
             }
         }
@@ -246,15 +262,18 @@ public sealed class LinkListener
         await tls.DisposeAsync();
     }
 
-    private void Open(SslStream tls, PolledStream stream, PeerIdentity peer)
+    private void Open(SslStream tls, PolledStream stream, PeerIdentity peer, CallerRole role)
     {
         string nodeId = peer.Subject?.CommonName ?? "";
-        CallerRole role = _authorizer.GetCurrentRole(peer);
         int maxCalls = GetMaxCalls(nodeId, role);
         IDisposable? watch = null;
         ServerLink link = null!;
-        link = new ServerLink(_mailboxes.CreateVital("link"), _methods, peer, maxCalls, OnClosed);
-        new TlsWire(tls, stream, link).Start();
+        link = new ServerLink(SelectMailbox(nodeId, role), _methods, peer, maxCalls, OnClosed);
+        if (_isStopping || !new TlsWire(tls, stream, link).TryStart())
+        {
+            tls.Dispose();
+            return;
+        }
         link.Mailbox.Post(link.Greet);
         if (maxCalls > 0)
         {
@@ -270,19 +289,22 @@ public sealed class LinkListener
             });
     }
 
+    // The links of a worker share one mailbox, so that a worker can occupy only one vital thread.
+    private Mailbox SelectMailbox(string nodeId, CallerRole role)
+    {
+        ServerLink? earlier = role == CallerRole.Worker ? _links.FirstOrDefault(other => other.Value == (nodeId, role)).Key : null;
+        return earlier?.Mailbox ?? _mailboxes.CreateVital("link");
+    }
+
     // With HTTP/2, a rejected caller gets the reason and the limits for strangers.
     private int GetMaxCalls(string nodeId, CallerRole role)
     {
-        if (_links.Values.Count(other => other.NodeId == nodeId) >= MaxLinksOfNode)
-        {
-            return 0;
-        }
-
+        int ofNode = _links.Values.Count(other => other.NodeId == nodeId);
+        int ofWorkers = _links.Values.Count(static other => other.Role == CallerRole.Worker);
         return role switch
         {
-            CallerRole.Manager => MaxCallsOfManager,
-            CallerRole.Worker when _links.Values.Count(static other => other.Role == CallerRole.Worker) < MaxLinksOfWorkers =>
-                ClientLink.MinMaxCalls,
+            CallerRole.Manager when ofNode < MaxLinksOfManager => MaxCallsOfManager,
+            CallerRole.Worker when ofNode < MaxLinksOfWorker && ofWorkers < MaxLinksOfWorkers => ClientLink.MinMaxCalls,
             _ => 0,
         };
     }

@@ -15,15 +15,16 @@ internal sealed class PolledStream : Stream
     private readonly Socket _socket;
     private readonly TcpMonitor _monitor;
     private readonly Queue<byte[]> _unsent = new();
-    private SocketPoller _poller = SocketPoller.Handshakes;
+    private SocketPoller _poller;
     private int _sentOfFirst;
     private volatile int _unsentBytes;
     private bool _isReadable;
     private bool _isClosed;
 
-    /// <summary>Creates a stream that owns a connected socket. It starts with the poller for handshakes.</summary>
-    public PolledStream(Socket socket, TimeProvider time)
+    /// <summary>Creates a stream that owns a connected socket. It starts with the poller of its handshake.</summary>
+    public PolledStream(Socket socket, SocketPoller poller, TimeProvider time)
     {
+        _poller = poller;
         _socket = socket;
         socket.NoDelay = true;
         _monitor = new TcpMonitor(socket, TlsDialer.UnreachableTimeout, time, () => Close(discards: true));
@@ -50,18 +51,19 @@ internal sealed class PolledStream : Stream
     }
 
     /// <summary>Moves the stream to the poller for open links, and runs the reader there.</summary>
-    /// <exception cref="IOException">The stream is closed, or the other side has not read the handshake.</exception>
-    public void MoveToLinks(Action read)
+    /// <returns>False if the stream is closed, or the other side has not read the handshake.</returns>
+    public bool TryMoveToLinks(Action read)
     {
         lock (_gate)
         {
             if (_isClosed || _unsentBytes > 0)
             {
-                throw new IOException("the connection was closed during the handshake");
+                return false;
             }
 
             _poller = SocketPoller.Links;
             _poller.Post(read);
+            return true;
         }
     }
 

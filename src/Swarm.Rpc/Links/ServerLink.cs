@@ -18,6 +18,10 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
     private const int MaxDetailLength = 8 * 1024;
 
     private readonly Dictionary<uint, Call> _calls = [];
+
+    // The certificate decides, because this server may not know yet that its new leader was promoted.
+    private readonly int _maxRequestSize =
+        peer.Subject?.OrganizationalUnit == SwarmRoleNames.Manager ? SwarmDefaults.MaxMessageSize : LinkFrames.MaxRequestSizeOfWorker;
     private bool _isGoingAway;
     private bool _isStopping;
 
@@ -61,7 +65,7 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
     {
         switch (type)
         {
-            case FrameType.Start when !_calls.ContainsKey(call):
+            case FrameType.Start when !_calls.ContainsKey(call) && payload.Length <= LinkFrames.MaxStartSize:
                 Start(call, LinkCallStart.Parser.ParseFrom(payload));
                 break;
             case FrameType.Complete:
@@ -71,7 +75,7 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
                 _calls.GetValueOrDefault(call)?.Cancel();
                 break;
             default:
-                throw new InvalidDataException($"a client cannot send a frame of type {type} now");
+                throw new InvalidDataException($"a client cannot send this frame of type {type} now");
         }
     }
 
@@ -119,7 +123,7 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
             : base(readsInPlace: true)
         {
             _link = link;
-            Stream = new LinkStream(link, number, Inbox, SwarmDefaults.MaxMessageSize);
+            Stream = new LinkStream(link, number, Inbox, link._maxRequestSize);
         }
 
         public LinkStream Stream { get; }

@@ -26,8 +26,11 @@ internal sealed class SocketPoller(string name)
     private bool _isRunning;
     private bool _isSignalled;
 
-    /// <summary>Gets the poller for new connections. Strangers can keep it busy, so open links do not use it.</summary>
+    /// <summary>Gets the poller for new connections, and for the handshakes with nodes. They are slow, so open links do not use it.</summary>
     public static SocketPoller Handshakes { get; } = new("swarm-accept");
+
+    /// <summary>Gets the poller for the handshakes with unknown addresses. A flood of them then delays no node.</summary>
+    public static SocketPoller Strangers { get; } = new("swarm-strangers");
 
     public static SocketPoller Links { get; } = new("swarm-links");
 

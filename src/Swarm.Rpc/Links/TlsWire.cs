@@ -15,13 +15,12 @@ internal sealed class TlsWire(SslStream tls, PolledStream socket, LinkEnd link) 
 
     public int Unsent => socket.Unsent;
 
-    /// <summary>Starts to read. Call it on the thread of the handshake.</summary>
-    /// <exception cref="IOException">The connection is closed.</exception>
-    public void Start()
+    /// <summary>Starts to read, after the handshake. Returns false if the connection is closed.</summary>
+    public bool TryStart()
     {
         socket.Drained = () => link.Mailbox.Post(link.Flush);
         link.Mailbox.Post(() => link.Attach(this));
-        socket.MoveToLinks(() => _ = ReadAsync());
+        return socket.TryMoveToLinks(() => _ = ReadAsync());
     }
 
     public void Write(ReadOnlySpan<byte> bytes)

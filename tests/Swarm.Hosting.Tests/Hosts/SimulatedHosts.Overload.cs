@@ -126,6 +126,7 @@ internal sealed partial class SimulatedHosts
             RunFor(CheckInterval);
         }
 
+        RunFor(Outage);
         RequireLeases(lost, Machines, permitted: 1);
         Heal();
         SetDevices(0);

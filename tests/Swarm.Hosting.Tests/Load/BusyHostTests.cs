@@ -1,4 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Swarm.Core;
 using Swarm.Hosting.Tests.Claims;
 using Swarm.Hosting.Tests.Hosts;
 
@@ -74,6 +78,58 @@ public sealed class BusyHostTests : IDisposable
 
         Assert.False(key.Stop.IsCancellationRequested);
         Assert.Equal((false, false, false), (key.Context.IsHeld, job.Attempt.IsHeld, held.IsHeld));
+    }
+
+    [Fact]
+    public void HostWithABlockedPoolMustStop_ItsKeysAndLocksMove()
+    {
+        Start(hosts: 4, keys: 8);
+        SimulatedMachine worker = _world.Hosts[3];
+        IClusterLock held = _world.Call(3, static c => c.Locks.AcquireAsync("import"));
+        worker.Host.Load.BlockPool(2 * Minute);
+        _world.RunFor(1);
+
+        worker.Host.CreateVital("signal").Post(worker.Program.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication);
+
+        Assert.InRange(_world.Until(() => _world.Tenants.Count == 10), 5, 12);
+        Assert.True(held.Lost.IsCancellationRequested);
+    }
+
+    [Fact]
+    public void CallbackOfATokenThrows_IsLogged_AndTheKeyStops()
+    {
+        Start(hosts: 1, keys: 1);
+        _world.Tenants[0].Stop.Register(static () => throw new InvalidOperationException());
+
+        _world.Call(0, static c => c.Keys.RemoveAsync("0"));
+
+        _world.Until(() => !_world.Tenants[0].IsRunning);
+        Assert.Single(_world.Log, static line => line.Contains("a callback of the token of", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void ListenerOfMetricsThrows_TheRequestRunsOnce()
+    {
+        int thread = Environment.CurrentManagedThreadId;
+        using var listener = new MeterListener
+        {
+            InstrumentPublished = static (instrument, l) =>
+            {
+                if (instrument.Meter.Name == SwarmTelemetry.Jobs)
+                {
+                    l.EnableMeasurementEvents(instrument);
+                }
+            },
+        };
+        listener.SetMeasurementEventCallback<long>((_, _, _, _) => Assert.NotEqual(thread, Environment.CurrentManagedThreadId));
+        Start(hosts: 1, keys: 0);
+        listener.Start();
+
+        _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail("a")));
+        _world.RunFor(60);
+
+        Assert.Single(_world.Mails);
+        Assert.Contains(_world.Log, static line => line.Contains("a listener of metrics", StringComparison.Ordinal));
     }
 
     // etcd#15247: a leader with a stalled disk kept its leadership, and all leases were revoked.

@@ -37,6 +37,16 @@ public sealed class LoadMachineTests
         Assert.True(_machine.Current.IsWell);
     }
 
+    [Fact]
+    public void Cause_ChangesForOneSample_TheFirstOneStays()
+    {
+        Add(2, used: new ProcessUsage(TimeSpan.FromSeconds(1), TimeSpan.Zero, 0));
+
+        Add(3);
+
+        Assert.Equal((LoadCause.Cpu, 3), (_machine.Current.Cause, _machine.Current.Last.PoolDelay.Seconds));
+    }
+
     [Theory]
     [InlineData(3, 0, "the garbage collector")]
     [InlineData(0, 20, "its CPU limit")]

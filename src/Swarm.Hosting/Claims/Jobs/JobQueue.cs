@@ -157,7 +157,7 @@ internal sealed class JobQueue(ClaimRunner runner, IEnumerable<ClaimWork> work, 
             KeepMs = (long)retention.TotalMilliseconds,
         };
 
-        using JobTelemetry operation = JobTelemetry.StartSend(claim, runner.ApplicationTime);
+        using JobTelemetry operation = JobTelemetry.StartSend(claim, runner);
         try
         {
             await runner.CallAsync(

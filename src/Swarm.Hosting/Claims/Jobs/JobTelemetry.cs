@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -12,6 +13,7 @@ internal sealed class JobTelemetry : IDisposable
 {
     private const string Send = "send";
     private const string Process = "process";
+    private const string Listener = "a listener of metrics or activities";
 
     private static readonly Meter Meter = new(SwarmTelemetry.Jobs);
     private static readonly InstrumentAdvice<double> Durations = new()
@@ -46,40 +48,49 @@ internal sealed class JobTelemetry : IDisposable
     private readonly string _job;
     private readonly TimeProvider _time;
     private readonly long _started;
+    private readonly ILogger _logger;
     private readonly Activity? _activity;
     private string? _errorType;
 
-    private JobTelemetry(string operation, Claim claim, TimeProvider time)
+    private JobTelemetry(string operation, Claim claim, ClaimRunner runner)
     {
+        _logger = runner.Logger;
         _operation = operation;
         _job = ClaimIds.GetName(claim.Work);
-        _time = time;
-        _started = time.GetTimestamp();
+        _time = runner.ApplicationTime;
+        _started = _time.GetTimestamp();
         if (!NodeTelemetry.Activities.HasListeners())
         {
             return;
         }
 
         _ = ActivityContext.TryParse(claim.TraceParent, traceState: null, isRemote: true, out ActivityContext parent);
-        _activity = NodeTelemetry.Activities.StartActivity(
-            operation,
-            operation == Send ? ActivityKind.Producer : ActivityKind.Consumer,
-            parent,
-            GetTags()
-        );
+        try
+        {
+            _activity = NodeTelemetry.Activities.StartActivity(
+                operation,
+                operation == Send ? ActivityKind.Producer : ActivityKind.Consumer,
+                parent,
+                GetTags()
+            );
+        }
+        catch (Exception e)
+        {
+            ClaimLog.CallbackFailed(_logger, Listener, e);
+        }
         _activity?.DisplayName = $"{operation} {_job}";
         _activity?.SetTag("messaging.operation.type", operation).SetTag("messaging.message.id", claim.Key);
     }
 
     /// <summary>Starts an enqueue, and writes its trace context to the request.</summary>
-    public static JobTelemetry StartSend(Claim claim, TimeProvider time)
+    public static JobTelemetry StartSend(Claim claim, ClaimRunner runner)
     {
-        var send = new JobTelemetry(Send, claim, time);
+        var send = new JobTelemetry(Send, claim, runner);
         claim.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : "";
         return send;
     }
 
-    public static JobTelemetry StartProcess(Claim claim, TimeProvider time) => new(Process, claim, time);
+    public static JobTelemetry StartProcess(Claim claim, ClaimRunner runner) => new(Process, claim, runner);
 
     public void Fail(Exception error)
     {
@@ -92,9 +103,19 @@ internal sealed class JobTelemetry : IDisposable
         TagList tags = GetTags();
         Counter<long> count = _operation == Send ? Sent : Consumed;
         Histogram<double> duration = _operation == Send ? SendDuration : ProcessDuration;
-        count.Add(1, tags);
-        duration.Record(_time.GetElapsedTime(_started).TotalSeconds, tags);
-        _activity?.Dispose();
+        try
+        {
+            using (_activity)
+            {
+                count.Add(1, tags);
+                duration.Record(_time.GetElapsedTime(_started).TotalSeconds, tags);
+            }
+        }
+        catch (Exception e)
+        {
+            // The request is stored, or its handler has ended. A listener must not change this result.
+            ClaimLog.CallbackFailed(_logger, Listener, e);
+        }
     }
 
     private TagList GetTags()

@@ -42,7 +42,7 @@ internal abstract class JobWork(string id, JobOptions options, IServiceScopeFact
             : null;
         try
         {
-            await runner.RunApplicationCodeAsync(run, () => HandleAsync(run, attempt, runner.ApplicationTime));
+            await runner.RunApplicationCodeAsync(run, () => HandleAsync(run, attempt, runner));
             ClaimCommand report = run.CreateReport(ClaimAction.Succeeded);
             report.Claim.Data = attempt.Data;
             report.Claim.Error = "";
@@ -68,9 +68,9 @@ internal abstract class JobWork(string id, JobOptions options, IServiceScopeFact
     /// <summary>Calls the code of the application.</summary>
     protected abstract Task InvokeAsync(IServiceProvider scope, Claim request, JobAttempt attempt, CancellationToken stop);
 
-    private async Task HandleAsync(ClaimRun run, JobAttempt attempt, TimeProvider time)
+    private async Task HandleAsync(ClaimRun run, JobAttempt attempt, ClaimRunner runner)
     {
-        using JobTelemetry operation = JobTelemetry.StartProcess(run.Claim, time);
+        using JobTelemetry operation = JobTelemetry.StartProcess(run.Claim, runner);
         try
         {
             await using AsyncServiceScope scope = scopes.CreateAsyncScope();

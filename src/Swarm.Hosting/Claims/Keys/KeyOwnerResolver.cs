@@ -9,7 +9,7 @@ namespace Swarm.Hosting;
 /// <inheritdoc/>
 internal sealed class KeyOwnerResolver(ClaimRunner runner, IOptions<SwarmNodeOptions> options) : IKeyOwnerResolver
 {
-    public TimeProvider Time => runner.Mailbox.Time;
+    public TimeProvider Time => runner.ApplicationTime;
 
     public TimeSpan FailoverTime => options.Value.LeaseDuration + ManagerRouter.MaxOutage;
 

@@ -11,7 +11,8 @@ public sealed class KeyedWorkOptions
     public int Shards { get; set; }
 
     /// <summary>Gets or sets how many keys start on one host at the same time. A key is starting until its <c>StartAsync</c> has returned.</summary>
-    /// <value>Default: 64. At least 1. Also, the rate of starts follows the load of the host. After 30 s, a key that is still starting no longer counts, and the health check reports it.</value>
+    /// <value>Default: 64. At least 1. After 30 s, a key that is still starting no longer counts, and the health check reports it.</value>
+    /// <remarks>The rate of starts also follows the load of the host.</remarks>
     public int MaxStarting { get; set; } = 64;
 
     /// <summary>Gets or sets the delay after the first exception of a key. It doubles with each failure in a row (exponential backoff).</summary>

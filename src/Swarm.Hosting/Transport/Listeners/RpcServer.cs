@@ -46,7 +46,8 @@ public sealed class RpcServer : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly List<WebApplication> _listeners = [];
     private readonly CallerAuthorizer _authorizer;
-    private readonly ConnectionQuota _handshakes;
+    private readonly ConnectionQuota _handshakesOfNodes;
+    private readonly ConnectionQuota _handshakesOfStrangers;
     private readonly HandshakeQueue _handshakeQueue;
     private readonly ConnectionQuota _anonymousConnections;
     private readonly ConnectionRules _rules;
@@ -69,7 +70,8 @@ public sealed class RpcServer : IAsyncDisposable
         _loggers = DeferredLoggerFactory.Wrap(loggers);
         _logger = _loggers.CreateLogger<RpcServer>();
         _authorizer = new CallerAuthorizer(options, credentials, options.Time);
-        _handshakes = new ConnectionQuota(options.MaxHandshakes);
+        _handshakesOfNodes = new ConnectionQuota(options.MaxHandshakes);
+        _handshakesOfStrangers = new ConnectionQuota(options.MaxHandshakes);
         _handshakeQueue = new HandshakeQueue(2 * Environment.ProcessorCount, options.HandshakeTimeout, options.Time);
         _anonymousConnections = new ConnectionQuota(options.AnonymousCallers.MaxConnections);
         _rules = new ConnectionRules(options, credentials, _logger);
@@ -312,7 +314,7 @@ public sealed class RpcServer : IAsyncDisposable
     private ConnectionDelegate LimitHandshakes(ConnectionDelegate next) =>
         async connection =>
         {
-            using IDisposable place = Enter(_handshakes, connection);
+            using IDisposable place = Enter(SelectHandshakes(connection.RemoteEndPoint), connection);
             IDisposable slot;
             try
             {
@@ -341,6 +343,11 @@ public sealed class RpcServer : IAsyncDisposable
             using IDisposable? place = isAnonymous ? Enter(_anonymousConnections, connection) : null;
             await next(connection);
         };
+
+    private bool IsNodeAddress(EndPoint? peer) =>
+        peer is IPEndPoint { Address: var address } && _options.IsNodeAddress(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
+
+    private ConnectionQuota SelectHandshakes(EndPoint? peer) => IsNodeAddress(peer) ? _handshakesOfNodes : _handshakesOfStrangers;
 
     private IDisposable Enter(ConnectionQuota quota, ConnectionContext connection) =>
         Enter(quota, connection.RemoteEndPoint, () =>
@@ -386,7 +393,9 @@ public sealed class RpcServer : IAsyncDisposable
     {
         public TimeSpan HandshakeTimeout => server._options.HandshakeTimeout;
 
-        public IDisposable EnterHandshake(EndPoint? peer, Action close) => server.Enter(server._handshakes, peer, close);
+        public IDisposable EnterHandshake(EndPoint? peer, Action close) => server.Enter(server.SelectHandshakes(peer), peer, close);
+
+        public bool IsNodeAddress(EndPoint? peer) => server.IsNodeAddress(peer);
 
         public void AcceptHttp2(Socket socket) => port.Add(socket, EnterHandshake(socket.RemoteEndPoint, socket.Dispose));
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using Grpc.Core;
 using Swarm.Core;
 using Swarm.Rpc;
@@ -31,6 +32,11 @@ public sealed class RpcServerOptions : CallerRules
 
     /// <summary>Gets or sets the factory for the mailboxes of links. Default: a new one with <see cref="Time"/>.</summary>
     internal IMailboxFactory? Mailboxes { get; set; }
+
+    /// <summary>
+    /// Gets or sets the function that says whether a node has an address. Handshakes from other addresses have their own limits. It must not block.
+    /// </summary>
+    internal Func<IPAddress, bool> IsNodeAddress { get; set; } = static _ => false;
 
     /// <summary>Gets or sets the services of the remote API. Each method requires a role of its caller.</summary>
     public IReadOnlyList<ServerServiceDefinition> RemoteServices { get; set; } = [];

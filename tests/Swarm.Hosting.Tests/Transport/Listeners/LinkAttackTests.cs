@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Rpc.Links;
@@ -96,6 +95,30 @@ public sealed class LinkAttackTests : IAsyncLifetime
         silent.ForEach(static socket => socket.Dispose());
     }
 
+    [Fact]
+    public async Task Stranger_KeepsTheThreadOfItsHandshakeBusy_ANodeGetsItsLink()
+    {
+        var busy = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var ended = new ManualResetEventSlim();
+        await using RpcServer server = await _cluster.ServeAsync(options =>
+        {
+            options.IsNodeAddress = _ => busy.Task.IsCompleted;
+            options.CertificateRejected = _ =>
+            {
+                busy.SetResult();
+                ended.Wait();
+            };
+        });
+        Task<RawLink> stranger = RawLink.ConnectAsync(server, _cluster.Foreign(_cluster.Rogue(), "m2", NodeRole.Manager));
+        await busy.Task;
+
+        using RawLink node = await RawLink.ConnectAsync(server, _cluster.Issue("w1", NodeRole.Worker)).WaitAsync(TestLimits.Hang);
+
+        ended.Set();
+        (await stranger).Dispose();
+        Assert.Equal(32u, node.MaxCalls);
+    }
+
     [Theory]
     [InlineData("w1", NodeRole.Worker)]
     [InlineData("demoted", NodeRole.Manager)]
@@ -154,10 +177,23 @@ public sealed class LinkAttackTests : IAsyncLifetime
         using RawLink link = await ConnectAsync("w1", NodeRole.Worker);
         await link.StartAsync(1, Heartbeat);
 
-        for (int sent = 0; sent <= SwarmDefaults.MaxMessageSize; sent += LinkFrames.MaxPayloadSize)
+        for (int sent = 0; sent <= LinkFrames.MaxRequestSizeOfWorker; sent += LinkFrames.MaxPayloadSize)
         {
             await link.SendAsync(FrameType.Part, 1, new byte[LinkFrames.MaxPayloadSize]);
         }
+
+        Assert.Null(await link.ReadEndAsync());
+    }
+
+    [Theory]
+    [InlineData(LinkFrames.MaxHeaders + 1, 0)]
+    [InlineData(1, LinkFrames.MaxStartSize)]
+    public async Task Worker_SendsTooManyOrTooLargeHeaders_LosesItsLink(int count, int size)
+    {
+        using RawLink link = await ConnectAsync("w1", NodeRole.Worker);
+
+        await link.StartAsync(1, Heartbeat, [.. Enumerable.Repeat(new Metadata.Entry("a", new string('b', size)), count)]);
+        await link.SendAsync(FrameType.Complete, 1, []);
 
         Assert.Null(await link.ReadEndAsync());
     }
@@ -176,7 +212,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
     public async Task Worker_NeverReads_LosesItsLink()
     {
         using RawLink link = await ConnectAsync("w1", NodeRole.Worker);
-        string unknown = new('x', 8_000);
+        string unknown = new('x', 4_000);
 
         uint number = 0;
         while (await link.StartAsync(++number, unknown).WaitAsync(TestLimits.Hang))
@@ -189,10 +225,10 @@ public sealed class LinkAttackTests : IAsyncLifetime
     public async Task Workers_OpenTooManyLinks_GetNoMore_ButAManagerDoes()
     {
         List<RawLink> links = [];
-        for (int node = 0; node <= LinkListener.MaxLinksOfWorkers / LinkListener.MaxLinksOfNode; node++)
+        for (int node = 0; node <= LinkListener.MaxLinksOfWorkers / LinkListener.MaxLinksOfWorker; node++)
         {
             NodeCredentials worker = _cluster.Issue($"w{node}", NodeRole.Worker);
-            for (int i = 0; i <= LinkListener.MaxLinksOfNode; i++)
+            for (int i = 0; i <= LinkListener.MaxLinksOfWorker; i++)
             {
                 links.Add(await RawLink.ConnectAsync(_server, worker));
             }
@@ -200,7 +236,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
 
         using RawLink manager = await ConnectAsync("m2", NodeRole.Manager);
 
-        Assert.Equal(0u, links[LinkListener.MaxLinksOfNode].MaxCalls);
+        Assert.Equal(0u, links[LinkListener.MaxLinksOfWorker].MaxCalls);
         Assert.Equal(LinkListener.MaxLinksOfWorkers, links.Count(static link => link.MaxCalls > 0));
         Assert.Equal(1_000u, manager.MaxCalls);
         links.ForEach(static link => link.Dispose());

@@ -35,7 +35,7 @@ public sealed class LinkTests
         var worker = new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker));
         List<IRpcConnection> connections = [];
         List<string> ways = [];
-        for (int i = 0; i <= LinkListener.MaxLinksOfNode; i++)
+        for (int i = 0; i <= LinkListener.MaxLinksOfWorker; i++)
         {
             connections.Add(Connect(server, worker));
             ways.Add(await TestCluster.CallAsync(connections[i], Vital));
@@ -43,22 +43,39 @@ public sealed class LinkTests
 
         AsyncDuplexStreamingCall<byte[], byte[]>[] open = [.. Enumerable.Range(0, 32).Select(_ => Open(connections[0]))];
 
-        Assert.Equal([.. Enumerable.Repeat("w1 link", LinkListener.MaxLinksOfNode), "w1 http2"], ways);
+        Assert.Equal([.. Enumerable.Repeat("w1 link", LinkListener.MaxLinksOfWorker), "w1 http2"], ways);
         Assert.Equal("w1 http2", await TestCluster.CallAsync(connections[0], Vital));
         Array.ForEach(open, static call => call.Dispose());
         await Task.WhenAll(connections.Select(static connection => connection.DisposeAsync().AsTask()));
+    }
+
+    [Theory]
+    [InlineData(NodeRole.Worker, 300_000, true)]
+    [InlineData(NodeRole.Worker, 400_000, false)]
+    [InlineData(NodeRole.Manager, 400_000, true)]
+    public async Task LargeRequestOfAWorker_UsesHttp2(NodeRole role, int size, bool usesLink)
+    {
+        var dispatcher = new RecordingDispatcher();
+        await using RpcServer server = await _cluster.ServeAsync(options => options.RemoteServices = [Dispatcher.BindService(dispatcher)]);
+        await using IRpcConnection connection = Connect(server, new(_cluster.Issue("n1", role)));
+
+        await new Dispatcher.DispatcherClient(connection.Invoker).HeartbeatAsync(
+            new HeartbeatRequest { SessionId = new string('x', size) }
+        );
+
+        Assert.Equal(usesLink, dispatcher.WasVital);
     }
 
     [Fact]
     public async Task LargeMessages_ArriveInOrder_AndACallThatNobodyReadsDelaysNoOther()
     {
         await using RpcServer server = await ServeAsync();
-        await using IRpcConnection connection = Connect(server, new(_cluster.Issue("w1", NodeRole.Worker)));
+        await using IRpcConnection connection = Connect(server, new(_cluster.Issue("m2", NodeRole.Manager)));
         using AsyncDuplexStreamingCall<byte[], byte[]> call = Open(connection);
         byte[][] messages = [.. Enumerable.Range(1, 5).Select(static n => Enumerable.Repeat((byte)n, n * 800_000).ToArray())];
 
         Task writing = WriteAllAsync();
-        Assert.Equal("w1 link", await TestCluster.CallAsync(connection, Vital));
+        Assert.Equal("m2 link", await TestCluster.CallAsync(connection, Vital));
         Assert.False(writing.IsCompleted);
 
         foreach (byte[] message in messages)
@@ -193,4 +210,15 @@ public sealed class LinkTests
                     .Build(),
             ]
         );
+
+    private sealed class RecordingDispatcher : Dispatcher.DispatcherBase
+    {
+        public bool? WasVital { get; private set; }
+
+        public override Task<HeartbeatResponse> Heartbeat(HeartbeatRequest request, ServerCallContext context)
+        {
+            WasVital = VitalThread.IsCurrent;
+            return Task.FromResult(new HeartbeatResponse());
+        }
+    }
 }
