@@ -50,7 +50,8 @@ internal sealed partial class ManagerRouter
     /// <exception cref="SwarmException">The rejection by the manager, or Unavailable.</exception>
     public static async Task<T> RetryAsync<T>(Func<Task<T>> call, TimeProvider time, CancellationToken cancellationToken)
     {
-        long started = time.GetTimestamp();
+        // A long poll can fail after a long time in which all was well. So the outage begins with the first failure.
+        long? started = null;
         for (int failures = 1; ; failures++)
         {
             try
@@ -59,9 +60,10 @@ internal sealed partial class ManagerRouter
             }
             catch (Exception e) when (IsCallError(e))
             {
+                started ??= time.GetTimestamp();
                 await Task.Delay(GetRetryDelay(failures), time, cancellationToken);
                 SwarmException error = ToError(e);
-                if (error.Code == SwarmErrorCode.InvalidArgument || time.GetElapsedTime(started) >= MaxOutage)
+                if (error.Code == SwarmErrorCode.InvalidArgument || time.GetElapsedTime(started.Value) >= MaxOutage)
                 {
                     throw IsRejection(error.Code) ? error : CreateOutageError(error, "Try again later");
                 }
