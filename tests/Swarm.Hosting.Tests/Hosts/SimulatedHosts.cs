@@ -311,7 +311,9 @@ internal sealed partial class SimulatedHosts : IDisposable
         if (machine.Started.IsCompleted)
         {
             Task stopped = machine.Host.Create("stop").RunAsync(machine.Program.StopAsync);
-            Require(Loop.RunUntil(() => stopped.IsCompleted, TimeSpan.FromMinutes(2)), $"{machine.Name} does not stop");
+            // A manager finishes the writes that it has begun, and closes its files.
+            TimeSpan limit = TimeSpan.FromMinutes(2) + (4 * machine.Host.Load.DiskDelay);
+            Require(Loop.RunUntil(() => stopped.IsCompleted, limit), $"{machine.Name} does not stop");
             stopped.GetAwaiter().GetResult();
         }
 

@@ -2,8 +2,8 @@
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Limits the rate at which the keys of a host start, as TCP's slow start and congestion control do (RFC 5681). The signal is the time for which
-/// a start waits for a thread. Deterministic state machine without clock or I/O. Not thread-safe.
+/// Limits the rate at which the keys of a host start, as TCP's slow start and congestion control do (RFC 5681). The signals are the time for which
+/// a start waits for a thread, and the lateness of the timer. Deterministic state machine without clock or I/O. Not thread-safe.
 /// </summary>
 internal sealed class StartPace
 {
@@ -72,11 +72,11 @@ internal sealed class StartPace
             _waiting.Dequeue();
         }
 
-        // If the CPU is scarce, this timer is late, too. The starts can then have begun meanwhile.
+        // If the CPU is scarce, this timer is late, and so is each step of a renewal. The starts can have begun meanwhile.
         TimeSpan lateness = NextTimer is { } due && due == _intervalEnd ? now - due : TimeSpan.Zero;
-        TimeSpan wait = _waiting.TryPeek(out var oldest) && now - oldest.Time > lateness ? now - oldest.Time : lateness;
-        bool isDelayed = wait > MaxWait;
-        if (isDelayed && now - wait >= _decreased)
+        TimeSpan wait = _waiting.TryPeek(out var oldest) ? now - oldest.Time : TimeSpan.Zero;
+        bool isDelayed = wait > MaxWait || lateness >= Interval;
+        if (lateness >= Interval || (isDelayed && oldest.Time >= _decreased))
         {
             // Earlier starts say nothing about the new rate.
             _perInterval = Math.Clamp(_perInterval / 2, 1, MaxAfterDelay);
@@ -86,7 +86,7 @@ internal sealed class StartPace
         {
             _perInterval = MaxPerInterval;
         }
-        else if (wait < Interval && _intervalEnd is not null && _left < 1)
+        else if (wait < Interval && lateness < Interval / 4 && _intervalEnd is not null && _left < 1)
         {
             _perInterval = Math.Min(_perInterval * Growth, MaxPerInterval);
         }
