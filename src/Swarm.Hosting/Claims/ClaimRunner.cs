@@ -377,12 +377,12 @@ internal sealed partial class ClaimRunner : IHostedService
             }
         }
 
-        if (overdue.FindAll(static run => run.Stop == StopReason.Lost) is { Count: > 0 } lost)
+        if (overdue.FindAll(static run => !run.IsHeld) is { Count: > 0 } lost)
         {
             ClaimLog.WorkOverdue(Logger, Describe(lost), (_times.EndAfter - _times.StopAfter).TotalSeconds, ExplainDelay(lost));
         }
 
-        if (overdue.FindAll(static run => run.Stop != StopReason.Lost) is { Count: > 0 } hanging)
+        if (overdue.FindAll(static run => run.IsHeld) is { Count: > 0 } hanging)
         {
             ClaimLog.WorkHangs(Logger, Describe(hanging), ExplainDelay(hanging));
         }

@@ -52,16 +52,16 @@ internal static class HostedWork
 
         // The callbacks of a token run in reverse order. So those of the service run on the thread that cancels, and not in its StopAsync.
         var mustStop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using CancellationTokenRegistration registration = stop.Register(() => mustStop.TrySetResult());
+        CancellationTokenRegistration registration = stop.Register(() => mustStop.TrySetResult());
 
         // A background service runs on the thread pool. So it can continue after its node, but not after its host.
-        // The Dispose of a linked source would block a thread until the callbacks have ended.
+
 #pragma warning disable CA2000 // The source has no timer.
         var end = new CancellationTokenSource();
 #pragma warning restore CA2000
         CancellationToken hostStopped = services.GetService<IHostApplicationLifetime>()?.ApplicationStopped ?? CancellationToken.None;
-        await using CancellationTokenRegistration onStop = stop.Register(end.Cancel);
-        await using CancellationTokenRegistration onHostStopped = hostStopped.Register(end.Cancel);
+        CancellationTokenRegistration onStop = stop.Register(end.Cancel);
+        CancellationTokenRegistration onHostStopped = hostStopped.Register(end.Cancel);
         try
         {
             await RunAsync(service, onStarted, mustStop, end.Token);
@@ -69,6 +69,11 @@ internal static class HostedWork
         finally
         {
             await StopRemainingWorkAsync(service, end);
+
+            // Dispose would keep a thread until the callbacks have ended. So would that of a linked source.
+            registration.Unregister();
+            onStop.Unregister();
+            onHostStopped.Unregister();
             switch (service)
             {
                 case IAsyncDisposable disposable:

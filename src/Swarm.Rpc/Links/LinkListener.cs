@@ -30,7 +30,11 @@ public sealed class LinkListener
     private const int MaxCallsOfManager = 1_000;
 
     // Each handshake needs about 100 KiB.
-    private const int MaxHandshakes = 64;
+    private const int MaxHandshakesOfNodes = 512;
+    private const int MaxHandshakesOfStrangers = 64;
+
+    // The tasks of a node share its address. Above this number, their handshakes count as those of strangers.
+    private const int MaxHandshakesOfAddress = 8;
     private const int MaxAcceptsInTurn = 64;
     private const int MaxHelloSize = 4 * 1024;
     private const int TlsHeaderSize = 5;
@@ -44,11 +48,14 @@ public sealed class LinkListener
     private readonly IMailboxFactory _mailboxes;
     private readonly Mailbox _mailbox;
     private readonly MethodTable _methods = new(RpcClientOptions.MaxReceiveSize, passesObjects: false);
-    private readonly ConnectionQuota _handshakesOfNodes = new(MaxHandshakes);
-    private readonly ConnectionQuota _handshakesOfStrangers = new(MaxHandshakes);
+    private readonly ConnectionQuota _handshakesOfNodes = new(MaxHandshakesOfNodes);
+    private readonly ConnectionQuota _handshakesOfStrangers = new(MaxHandshakesOfStrangers);
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    private int _waitingStrangers;
+
     // These belong to the thread of the poller.
+    private readonly List<IPAddress> _nodesInHandshake = [];
     private readonly HashSet<Socket> _silent = [];
     private readonly Dictionary<ServerLink, (string NodeId, CallerRole Role)> _links = [];
     private readonly byte[] _hello = new byte[MaxHelloSize];
@@ -171,24 +178,49 @@ public sealed class LinkListener
         try
         {
             socket.Blocking = false;
-            EndPoint? peer = socket.RemoteEndPoint;
-            if (await WaitForHelloAsync(socket, peer))
+            var peer = (IPEndPoint)socket.RemoteEndPoint!;
+            if (!await WaitForHelloAsync(socket, peer))
             {
-                bool isNode = _host.IsNodeAddress(peer);
-                SocketPoller poller = isNode ? Poller : SocketPoller.Strangers;
-                var stream = new PolledStream(socket, poller, _mailbox.Time);
-                IDisposable place = (isNode ? _handshakesOfNodes : _handshakesOfStrangers).Enter(peer, stream.Dispose);
-                poller.Post(() => _mailbox.Observe(HandshakeAsync(stream, peer, place)));
+                _host.AcceptHttp2(socket);
+            }
+            else if (_host.IsNodeAddress(peer) && _nodesInHandshake.Count(peer.Address.Equals) < MaxHandshakesOfAddress)
+            {
+                await ServeNodeAsync(socket, peer);
             }
             else
             {
-                _host.AcceptHttp2(socket);
+                ServeStranger(socket, peer);
             }
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
             Poller.Close(socket);
         }
+    }
+
+    private async Task ServeNodeAsync(Socket socket, IPEndPoint peer)
+    {
+        var stream = new PolledStream(socket, Poller, _mailbox.Time);
+        _nodesInHandshake.Add(peer.Address);
+        await HandshakeAsync(stream, peer, _handshakesOfNodes);
+        _nodesInHandshake.Remove(peer.Address);
+    }
+
+    private void ServeStranger(Socket socket, IPEndPoint peer)
+    {
+        if (Volatile.Read(ref _waitingStrangers) >= MaxHandshakesOfStrangers)
+        {
+            Poller.Close(socket);
+            return;
+        }
+
+        var stream = new PolledStream(socket, SocketPoller.Strangers, _mailbox.Time);
+        Interlocked.Increment(ref _waitingStrangers);
+        SocketPoller.Strangers.Post(() =>
+        {
+            Interlocked.Decrement(ref _waitingStrangers);
+            _mailbox.Observe(HandshakeAsync(stream, peer, _handshakesOfStrangers));
+        });
     }
 
     // Returns whether the client requests a link.
@@ -233,12 +265,12 @@ public sealed class LinkListener
             });
     }
 
-    private async Task HandshakeAsync(PolledStream stream, EndPoint? address, IDisposable place)
+    private async Task HandshakeAsync(PolledStream stream, EndPoint address, ConnectionQuota quota)
     {
         var tls = new SslStream(stream);
         try
         {
-            using (place)
+            using (quota.Enter(address, stream.Dispose))
             using (_mailbox.Time.CreateTimer(_ => stream.Dispose(), null, _host.HandshakeTimeout, Timeout.InfiniteTimeSpan))
             {
                 SslServerAuthenticationOptions options = _host.CreateTlsOptions();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Swarm.Core;
 
 namespace Swarm.Hosting.Tests.Load;
 
@@ -13,18 +12,14 @@ public sealed class BlockingCallbackTests
         var probe = new Probe();
         await using ServiceProvider services = new ServiceCollection().AddSingleton(probe).BuildServiceProvider();
         using var stop = new CancellationTokenSource();
-        Mailbox pool = new ThreadPoolMailboxFactory().Create("pool");
-        Task running = pool.RunAsync(() => HostedWork.RunAsync<Key>(services, onStarted: null, stop.Token));
+        Task running = Task.Run(() => HostedWork.RunAsync<Key>(services, onStarted: null, stop.Token));
         await probe.Started.Task;
         var cancelling = new Thread(stop.Cancel) { IsBackground = true };
 
         cancelling.Start();
-        await probe.Disposed.Task.WaitAsync(TestLimits.Hang);
+        await running.WaitAsync(TestLimits.Hang);
 
-        // The mailbox has only one thread.
-        await pool.InvokeAsync(static () => true).WaitAsync(TestLimits.Hang);
         probe.Released.SetResult();
-        await running;
         Assert.Same(cancelling, await probe.Callback.Task);
     }
 
@@ -34,19 +29,11 @@ public sealed class BlockingCallbackTests
 
         public TaskCompletionSource<Thread> Callback { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public TaskCompletionSource Disposed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
         public TaskCompletionSource Released { get; } = new();
     }
 
     private sealed class Key(Probe probe) : BackgroundService
     {
-        public override void Dispose()
-        {
-            base.Dispose();
-            probe.Disposed.SetResult();
-        }
-
         protected override Task ExecuteAsync(CancellationToken stoppingToken)
         {
             stoppingToken.Register(() =>
