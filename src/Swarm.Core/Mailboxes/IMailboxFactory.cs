@@ -35,9 +35,10 @@ public interface IMailboxFactory
     void PostCancellation(Action cancel) => CreateVital("cancellation").Post(cancel);
 
     /// <summary>Measures the process. Null if the clock does not follow the work of the process, such as a fake clock.</summary>
+    /// <param name="includeThreads">True also reads the state of each thread, which takes longer.</param>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    ProcessUsage? ReadUsage() => null;
+    ProcessUsage? ReadUsage(bool includeThreads) => null;
 
     /// <summary>Runs code of the application, which can block. By default, it gets a new mailbox, so that a simulation can follow it.</summary>
     /// <param name="name">A name for logs and traces.</param>

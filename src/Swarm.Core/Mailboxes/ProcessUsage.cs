@@ -15,9 +15,34 @@ public readonly record struct ProcessUsage(TimeSpan CpuTime, TimeSpan GcPauseTim
 {
     private static readonly Lazy<SafeFileHandle?> CpuStatistics = new(OpenCpuStatistics);
 
+    /// <summary>Gets the share of the busy threads of the pool that use or await a CPU now, from 0 to 1. The others block. Null if it is unknown.</summary>
+    public double? RunnableShare { get; init; }
+
     /// <summary>Measures this process.</summary>
-    internal static ProcessUsage Read() =>
-        new(Environment.CpuUsage.TotalTime / Environment.ProcessorCount, GC.GetTotalPauseDuration(), ReadThrottledPeriods());
+    internal static ProcessUsage Read(bool includeThreads) =>
+        new(Environment.CpuUsage.TotalTime / Environment.ProcessorCount, GC.GetTotalPauseDuration(), ReadThrottledPeriods())
+        {
+            RunnableShare = includeThreads && OperatingSystem.IsLinux() ? ReadRunnableShare() : null,
+        };
+
+    private static double? ReadRunnableShare()
+    {
+        ThreadPool.GetMaxThreads(out int max, out _);
+        ThreadPool.GetAvailableThreads(out int available, out _);
+        try
+        {
+            // The file begins with the id, the name and the state of the thread.
+            int runnable = Directory
+                .EnumerateDirectories("/proc/self/task")
+                .Count(static thread => File.ReadAllText($"{thread}/stat").Contains("(.NET TP Worker) R", StringComparison.Ordinal));
+            return max > available ? Math.Min(1, (double)runnable / (max - available)) : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A thread has just ended.
+            return null;
+        }
+    }
 
     private static long ReadThrottledPeriods()
     {

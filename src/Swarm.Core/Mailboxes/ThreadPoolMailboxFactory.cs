@@ -47,7 +47,7 @@ public sealed class ThreadPoolMailboxFactory : IMailboxFactory
     public void PostCancellation(Action cancel) => Cancellations.TryPost(cancel);
 
     /// <inheritdoc/>
-    ProcessUsage? IMailboxFactory.ReadUsage() => _vital is null ? null : ProcessUsage.Read();
+    ProcessUsage? IMailboxFactory.ReadUsage(bool includeThreads) => _vital is null ? null : ProcessUsage.Read(includeThreads);
 
     private static bool HasSystemTimers(TimeProvider time)
     {

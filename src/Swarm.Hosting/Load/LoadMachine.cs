@@ -22,6 +22,7 @@ internal sealed class LoadMachine
 
     // Threads that are blocked use almost no CPU time. Several busy processes can share the CPUs of a machine.
     private const double BusyCpuShare = 0.25;
+    private const double MinRunnableShare = 0.6;
     private const int ThrottledPeriods = 3;
 
     private LoadCause _lastCause;
@@ -73,18 +74,24 @@ internal sealed class LoadMachine
         }
 
         string wait = $"work has waited {Format(sample.PoolDelay)} for the thread pool";
-        if (used.ThrottledPeriods >= ThrottledPeriods)
-        {
-            return (LoadCause.Cpu, $"{wait}, because the process has reached its CPU limit. Raise the limit, or add hosts");
-        }
+        bool isThrottled = used.ThrottledPeriods >= ThrottledPeriods;
 
-        return used.CpuTime >= sample.Interval * BusyCpuShare
-            ? (LoadCause.Cpu, $"{wait}, because its threads use the CPU. Run less work at the same time, or add CPUs or hosts")
-            : (
+        // The CPU time is only a hint: it includes the JIT compiler, and other processes can take the CPU.
+        bool needsCpu = used.RunnableShare is { } share
+            ? share >= MinRunnableShare
+            : isThrottled || used.CpuTime >= sample.Interval * BusyCpuShare;
+        if (!needsCpu)
+        {
+            return (
                 LoadCause.ThreadPool,
                 $"{wait}, because code of the application blocks its threads. "
                     + "Use await instead of Result, Wait and Sleep, or raise the minimum with ThreadPool.SetMinThreads"
             );
+        }
+
+        return isThrottled
+            ? (LoadCause.Cpu, $"{wait}, because the process has reached its CPU limit. Raise the limit, or add hosts")
+            : (LoadCause.Cpu, $"{wait}, because its threads use the CPU. Run less work at the same time, or add CPUs or hosts");
     }
 
     private static string Format(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.0} s");

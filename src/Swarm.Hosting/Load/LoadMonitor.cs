@@ -37,7 +37,7 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
     {
         lock (_gate)
         {
-            if (mailboxes.ReadUsage() is { } usage)
+            if (mailboxes.ReadUsage(includeThreads: false) is { } usage)
             {
                 Mailbox vital = mailboxes.CreateVital("load");
                 _usage = usage;
@@ -78,23 +78,24 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
                 return;
             }
 
-            ProcessUsage total = mailboxes.ReadUsage().GetValueOrDefault();
-            var used = new ProcessUsage(
-                total.CpuTime - _usage.CpuTime,
-                total.GcPauseTime - _usage.GcPauseTime,
-                total.ThrottledPeriods - _usage.ThrottledPeriods
-            );
-            _sampled = now;
-            _usage = total;
-
             // A pause of the whole process says nothing about its pool or its disk.
             TimeSpan pause = interval >= Interval + LoadMachine.MaxDelay ? interval : TimeSpan.Zero;
+            TimeSpan poolDelay = MeasurePool(now, pause);
+            ProcessUsage total = mailboxes.ReadUsage(includeThreads: poolDelay >= LoadMachine.MaxDelay).GetValueOrDefault();
+            ProcessUsage used = total with
+            {
+                CpuTime = total.CpuTime - _usage.CpuTime,
+                GcPauseTime = total.GcPauseTime - _usage.GcPauseTime,
+                ThrottledPeriods = total.ThrottledPeriods - _usage.ThrottledPeriods,
+            };
+            _sampled = now;
+            _usage = total;
             if (pause > TimeSpan.Zero)
             {
                 _pause = (LoadMachine.DescribePause(pause - (Interval / 2), used), now);
             }
 
-            _machine.Add(new LoadSample(interval, used, MeasurePool(now, pause), pause > TimeSpan.Zero ? TimeSpan.Zero : getWriteAge()));
+            _machine.Add(new LoadSample(interval, used, poolDelay, pause > TimeSpan.Zero ? TimeSpan.Zero : getWriteAge()));
             Publish(_machine.Current);
         }
     }

@@ -70,7 +70,7 @@ public sealed class SimulatedHost : IMailboxFactory
     /// <inheritdoc/>
     public Mailbox CreateVital(string name) => Create(name, name is "raft-log" or "raft-snapshot" ? MailboxKind.Disk : MailboxKind.Vital);
 
-    ProcessUsage? IMailboxFactory.ReadUsage() => IsMeasured ? Load.Usage : null;
+    ProcessUsage? IMailboxFactory.ReadUsage(bool includeThreads) => IsMeasured ? Load.Usage : null;
 
     /// <summary>
     /// Simulates code that blocks its thread, for example with synchronous I/O. The mailbox that runs now processes no other work until the

@@ -22,6 +22,16 @@ public sealed class LoadMachineTests
         Assert.Contains(expected, _machine.Current.Problem, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(0.9, 0.1, "blocks its threads")]
+    [InlineData(0.05, 1, "use the CPU")]
+    public void StatesOfTheThreads_CountMoreThanTheCpuTime(double cpu, double runnable, string expected)
+    {
+        Add(2, used: new ProcessUsage(TimeSpan.FromSeconds(cpu), TimeSpan.Zero, 0) { RunnableShare = runnable });
+
+        Assert.Contains(expected, _machine.Current.Problem, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Host_IsWellAgain_AfterFiveGoodSamplesInARow()
     {
