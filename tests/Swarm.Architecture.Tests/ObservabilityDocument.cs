@@ -50,7 +50,7 @@ internal static partial class ObservabilityDocument
     private static partial Regex MeterHeading();
 
     // Name, type, unit, labels, meaning.
-    [GeneratedRegex(@"^\| `((?:swarm|messaging)\.[a-z.]+)` \| ([a-z -]+) \| `([^`]+)` \|([^|]*)\| ([^|]+) \|$")]
+    [GeneratedRegex(@"^\| `((?:swarm|messaging)\.[a-z._]+)` \| ([a-z -]+) \| `([^`]+)` \|([^|]*)\| ([^|]+) \|$")]
     private static partial Regex MetricRow();
 
     [GeneratedRegex(@"^\| `([a-z.]+)` \| `(Swarm\.[A-Za-z.]+)` \|", RegexOptions.Multiline)]
