@@ -12,7 +12,7 @@ namespace Swarm.EndToEnd.Tests.Overload;
 internal sealed class LabCluster : IAsyncDisposable
 {
     private const int Managers = 3;
-    private const int EndlessRequests = 6;
+
     private const int NoHost = -1;
 
     // A blocked pool adds up to six threads per second. These requests keep all new threads for more than a minute.
@@ -39,6 +39,9 @@ internal sealed class LabCluster : IAsyncDisposable
     }
 
     public int Keys { get; init; } = 1000;
+
+    /// <summary>Gets the number of requests that never end. A test that kills a host needs 1, because its requests run again one at a time.</summary>
+    public int EndlessRequests { get; init; } = 6;
 
     /// <summary>Gets whether <see cref="DelayDisks"/> works. It needs gcc.</summary>
     public bool CanDelayDisks { get; init; }

@@ -25,7 +25,7 @@ public sealed class OverloadTests
     [Fact]
     public async Task Leader_Killed_LosesNothing()
     {
-        await using var lab = new LabCluster();
+        await using var lab = new LabCluster { EndlessRequests = 1 };
         await lab.StartAsync();
         int leader = lab.Leader;
 
@@ -79,7 +79,7 @@ public sealed class OverloadTests
     [Fact]
     public async Task Leader_KilledWhileAllPoolsAreBlocked_IsReplacedAndTheOthersKeepTheirLeases()
     {
-        await using var lab = new LabCluster(hosts: 5);
+        await using var lab = new LabCluster(hosts: 5) { EndlessRequests = 1 };
         await lab.StartAsync();
         await lab.BlockPoolsAsync(BlockMode.Sleep, lab.Hosts);
         await lab.UntilPoolsWereBlockedAsync(seconds: 5, lab.Hosts);

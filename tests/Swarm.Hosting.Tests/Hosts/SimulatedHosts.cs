@@ -311,8 +311,9 @@ internal sealed partial class SimulatedHosts : IDisposable
         if (machine.Started.IsCompleted)
         {
             Task stopped = machine.Host.Create("stop").RunAsync(machine.Program.StopAsync);
-            // A manager finishes the writes that it has begun, and closes its files.
-            TimeSpan limit = TimeSpan.FromMinutes(2) + (4 * machine.Host.Load.DiskDelay);
+            // A stop has many steps. Each of them can wait for the thread pool, or for the disks of a quorum.
+            bool isSlow = machine.Host.Load.PoolDelay > TimeSpan.Zero || Machines.Any(static m => m.Host.Load.DiskDelay > TimeSpan.Zero);
+            TimeSpan limit = TimeSpan.FromMinutes(isSlow ? 60 : 2);
             Require(Loop.RunUntil(() => stopped.IsCompleted, limit), $"{machine.Name} does not stop");
             stopped.GetAwaiter().GetResult();
         }
