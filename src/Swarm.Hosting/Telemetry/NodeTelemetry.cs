@@ -176,7 +176,7 @@ internal sealed class NodeTelemetry : IDisposable
                 : ImmutableSortedDictionary<string, string>.Empty,
             Executors = Volatile.Read(ref _executors),
             ExpectedManagers = CountExpectedManagers(options),
-            MissingManagers = MissingManagers(),
+            MissingManagers = [.. MissingManagers().Union(FindMissingAsLeader(manager, credentials))],
             RecoveryAdvice = GetRecoveryAdvice(manager),
             DeclarationProblem = DeclarationProblem,
             ClaimProblem = ClaimProblem,
@@ -199,6 +199,15 @@ internal sealed class NodeTelemetry : IDisposable
             _meter.Dispose();
             _swarmKitMeter.Dispose();
         }
+    }
+
+    // The list from the session waits for the thread pool. Meanwhile, a new leader would already count as healthy.
+    private static IEnumerable<string> FindMissingAsLeader(SwarmManager? manager, NodeCredentials? own)
+    {
+        IReadOnlyList<ManagerMember> members = manager?.ManagerStatuses.Members ?? [];
+        return members.Any(member => member.IsLeader && member.NodeId == own?.NodeId)
+            ? members.Where(static m => m.Reachability != RaftMemberStatus.Types.Reachability.Reachable).Select(static m => m.Addr)
+            : [];
     }
 
     // A single entry is a DNS name.
