@@ -23,6 +23,8 @@ public sealed class BlockingWorkQueue(string name, int maxThreads, int capacity)
     private int _startingThreads;
     private long _taken;
 
+    internal ThreadStarter Threads { get; init; } = ThreadStarter.System;
+
     /// <summary>Adds work. If it throws, the exception is written to standard error.</summary>
     /// <returns>False if the queue is full. The work does not run then.</returns>
     public bool TryPost(Action work)
@@ -58,7 +60,7 @@ public sealed class BlockingWorkQueue(string name, int maxThreads, int capacity)
             _startingThreads++;
         }
 
-        new Thread(() => Run(taken)) { IsBackground = true, Name = name }.UnsafeStart();
+        Threads.Start(name, () => Run(taken));
     }
 
     private void Run(long? takenBefore)

@@ -94,6 +94,8 @@ internal sealed class VitalScheduler
 
             ExecutionContext.Restore(empty);
         }
+
+        _current = null;
     }
 
     private VitalMailbox? Take(AutoResetEvent wake)

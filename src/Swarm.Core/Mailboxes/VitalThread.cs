@@ -20,16 +20,14 @@ public static class VitalThread
     public static bool IsCurrent => _isCurrent;
 
     /// <summary>Starts a vital thread. It does not keep the process alive.</summary>
-    public static void Start(string name, Action run) =>
-        new Thread(() =>
+    public static void Start(string name, Action run) => ThreadStarter.System.Start(name, () =>
         {
             _isCurrent = true;
             run();
-        })
-        {
-            IsBackground = true,
-            Name = name,
-        }.UnsafeStart();
+
+            // The thread can be one of the pool.
+            _isCurrent = false;
+        });
 
     /// <summary>Records a measurement on another thread, because its listeners can block. If too many wait, it is dropped.</summary>
     public static void PostMeasurement(Action record) => Listeners.TryPost(record);

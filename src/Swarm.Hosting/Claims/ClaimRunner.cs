@@ -377,12 +377,19 @@ internal sealed partial class ClaimRunner : IHostedService
             }
         }
 
-        if (overdue.FindAll(static run => !run.IsHeld) is { Count: > 0 } lost)
+        if (overdue.Count == 0)
+        {
+            return;
+        }
+
+        // IsHeld reads the clock, so each run is asked once.
+        ILookup<bool, ClaimRun> byHold = overdue.ToLookup(static run => run.IsHeld);
+        if (byHold[false].ToList() is { Count: > 0 } lost)
         {
             ClaimLog.WorkOverdue(Logger, Describe(lost), (_times.EndAfter - _times.StopAfter).TotalSeconds, ExplainDelay(lost));
         }
 
-        if (overdue.FindAll(static run => run.IsHeld) is { Count: > 0 } hanging)
+        if (byHold[true].ToList() is { Count: > 0 } hanging)
         {
             ClaimLog.WorkHangs(Logger, Describe(hanging), ExplainDelay(hanging));
         }

@@ -68,21 +68,31 @@ internal static class HostedWork
         }
         finally
         {
-            await StopRemainingWorkAsync(service, end);
-
-            // Dispose would keep a thread until the callbacks have ended. So would that of a linked source.
-            registration.Unregister();
-            onStop.Unregister();
-            onHostStopped.Unregister();
-            switch (service)
+            try
             {
-                case IAsyncDisposable disposable:
-                    await disposable.DisposeAsync();
-                    break;
-                case IDisposable disposable:
-                    disposable.Dispose();
-                    break;
+                await StopRemainingWorkAsync(service, end);
             }
+            finally
+            {
+                // Dispose would keep a thread until the callbacks have ended. So would that of a linked source.
+                registration.Unregister();
+                onStop.Unregister();
+                onHostStopped.Unregister();
+                await DisposeAsync(service);
+            }
+        }
+    }
+
+    private static async ValueTask DisposeAsync(IHostedService service)
+    {
+        switch (service)
+        {
+            case IAsyncDisposable disposable:
+                await disposable.DisposeAsync();
+                break;
+            case IDisposable disposable:
+                disposable.Dispose();
+                break;
         }
     }
 

@@ -138,6 +138,23 @@ public sealed class VitalMailboxTests
     }
 
     [Fact]
+    public async Task BlockingWorkQueue_SystemRefusesThreads_WorkRunsOnThePool_AndThisIsReportedOnce()
+    {
+        var lines = new ConcurrentQueue<string>();
+#pragma warning disable CA2201 // Thread.Start throws this at a limit of threads.
+        var threads = new ThreadStarter(static _ => throw new OutOfMemoryException(), lines.Enqueue);
+#pragma warning restore CA2201
+        var queue = new BlockingWorkQueue("test", maxThreads: 2, capacity: 3) { Threads = threads };
+        var second = new TaskCompletionSource<bool>();
+
+        queue.TryPost(() => second.Task.Wait());
+        queue.TryPost(() => second.SetResult(Thread.CurrentThread.IsThreadPoolThread));
+
+        Assert.True(await second.Task.WaitAsync(TestLimits.Hang));
+        Assert.Contains("refused the thread 'test'", Assert.Single(lines), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task BlockingWorkQueue_HasBoundedThreadsAndItems()
     {
         var queue = new BlockingWorkQueue("test", maxThreads: 2, capacity: 3);

@@ -23,6 +23,45 @@ public sealed class BlockingCallbackTests
         Assert.Same(cancelling, await probe.Callback.Task);
     }
 
+    [Fact]
+    public async Task CallbackThrowsAfterAFailedStart_TheServiceIsDisposed()
+    {
+        var probe = new Probe();
+        await using ServiceProvider services = new ServiceCollection().AddSingleton(probe).BuildServiceProvider();
+
+        await Assert.ThrowsAsync<AggregateException>(() => HostedWork.RunAsync<FailsToStart>(services, null, CancellationToken.None));
+
+        Assert.True(probe.Released.Task.IsCompleted);
+    }
+
+    private sealed class FailsToStart(Probe probe) : BackgroundService
+    {
+        public override async Task StartAsync(CancellationToken cancellationToken)
+        {
+            await base.StartAsync(cancellationToken);
+            await probe.Started.Task;
+            throw new InvalidOperationException("start");
+        }
+
+        public override void Dispose()
+        {
+            probe.Released.SetResult();
+            base.Dispose();
+        }
+
+        protected override Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            var ended = new TaskCompletionSource();
+            stoppingToken.Register(() =>
+            {
+                ended.SetResult();
+                throw new InvalidOperationException("callback");
+            });
+            probe.Started.SetResult();
+            return ended.Task;
+        }
+    }
+
     private sealed class Probe
     {
         public TaskCompletionSource Started { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma warning disable RS0030 // This I/O adapter starts threads.
+namespace Swarm.Core.Internal;
+
+/// <summary>
+/// Starts background threads, and never throws. If the system refuses a thread, the thread pool runs its work: the callers have already
+/// counted the thread, and work waits for it. Thread-safe.
+/// </summary>
+internal sealed class ThreadStarter(Action<Thread> start, Action<string> report)
+{
+    private int _isRefusing;
+
+    public static ThreadStarter System { get; } = new(static thread => thread.UnsafeStart(), static line => Console.Error.WriteLine(line));
+
+    public void Start(string name, Action run)
+    {
+        try
+        {
+            start(new Thread(run.Invoke) { IsBackground = true, Name = name });
+            Volatile.Write(ref _isRefusing, 0);
+        }
+        catch (Exception e) when (e is OutOfMemoryException or ThreadStartException)
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(static run => run(), run, preferLocal: false);
+            if (Interlocked.Exchange(ref _isRefusing, 1) == 0)
+            {
+                report(
+                    $"The system refused the thread '{name}', so Swarm uses the thread pool for it. A blocked pool can now cost this host "
+                        + "its lease, and delay its tokens. Raise the limit of threads (pids.max, ulimit -u) or of memory."
+                );
+            }
+        }
+    }
+}
