@@ -53,6 +53,16 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "The job {{ $labels.service }} has failed, or does not run at its planned times." }
+      - alert: SwarmQueueFull
+        expr: max by (service) (swarm_cluster_problems{problem="queue-full"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "The queue or the keys of {{ $labels.service }} use 80 % of a limit. 'swarmctl work ls' says what uses it." }
+      - alert: SwarmQueueStuck
+        expr: max by (service) (swarm_cluster_problems{problem="queue-stuck"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "Requests of the job {{ $labels.service }} cannot start. 'swarmctl work ls' says why." }
       - alert: SwarmHostCertificateExpires
         expr: min by (host) (swarm_cluster_host_certificate_remaining_seconds) < 7 * 86400
         for: 1h

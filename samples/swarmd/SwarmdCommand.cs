@@ -358,6 +358,7 @@ internal static partial class SwarmdCommand
         ISwarmBuilder builder = host.Services.AddSwarmNode(node =>
         {
             node.StateDirectory = stateDirectory;
+            node.StateDirectoryTimeout = TimeSpan.Zero;
             node.Hostname = parsed.GetValue(Hostname)!;
             configureCluster(node);
             node.Listen = parsed.GetValue(ListenRemote)!;

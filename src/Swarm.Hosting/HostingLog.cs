@@ -308,4 +308,15 @@ internal static partial class HostingLog
         Message = "unexpected error in the part '{Part}' of this node. The node stops its work. Restart the application"
     )]
     public static partial void UnhandledException(ILogger logger, string part, Exception error);
+
+    [LoggerMessage(
+        EventId = 63,
+        Level = LogLevel.Warning,
+        Message = "another process uses the state directory {Directory}. The application waits for its end, at most for {Timeout}. "
+            + "To run both, give each its own SwarmNodeOptions.StateDirectory"
+    )]
+    public static partial void DirectoryInUse(ILogger logger, string directory, string timeout);
+
+    [LoggerMessage(EventId = 64, Level = LogLevel.Warning, Message = "cannot note the stop in the state directory: {Reason}")]
+    public static partial void StopNotSaved(ILogger logger, string reason);
 }

@@ -37,6 +37,7 @@ internal static class NodeConfiguration
 
         [nameof(SwarmNodeOptions.JoinToken)] = static (options, key) => options.JoinToken = ReadText(key),
         [nameof(SwarmNodeOptions.LeaseDuration)] = static (options, key) => options.LeaseDuration = ReadTime(key),
+        [nameof(SwarmNodeOptions.LongJobLeaseDuration)] = static (options, key) => options.LongJobLeaseDuration = ReadTime(key),
         [nameof(SwarmNodeOptions.Listen)] = static (options, key) => options.Listen = ReadText(key),
         [nameof(SwarmNodeOptions.ListenControlApi)] = static (options, key) => options.ListenControlApi = ReadText(key),
         [nameof(SwarmNodeOptions.Managers)] = static (options, key) =>
@@ -48,6 +49,7 @@ internal static class NodeConfiguration
         [nameof(SwarmNodeOptions.Rebalance)] = static (options, key) => options.Rebalance = ReadWord<RebalanceMode>(key),
         [nameof(SwarmNodeOptions.Secret)] = static (options, key) => options.Secret = ReadText(key),
         [nameof(SwarmNodeOptions.StartTimeout)] = static (options, key) => options.StartTimeout = ReadTime(key),
+        [nameof(SwarmNodeOptions.StateDirectoryTimeout)] = static (options, key) => options.StateDirectoryTimeout = ReadTime(key),
         [nameof(SwarmNodeOptions.StateDirectory)] = static (options, key) => options.StateDirectory = ReadText(key),
         [nameof(SwarmNodeOptions.StopTasksOnShutdown)] = static (options, key) => options.StopTasksOnShutdown = ReadSwitch(key),
         [nameof(SwarmNodeOptions.SubnetSize)] = static (options, key) => options.SubnetSize = ReadNumber(key),

@@ -251,7 +251,6 @@ public static class SwarmBuilderClaimExtensions
 
         builder.Services.AddSingleton(added);
         builder.Services.TryAddSingleton(CreateRunner);
-        builder.Services.AddHostedService(static services => services.GetRequiredService<ClaimRunner>());
 
         // A node needs at least one executor, also if the application has no tasks.
         builder.UseInProcessExecutor(static _ => { });
@@ -268,13 +267,17 @@ public static class SwarmBuilderClaimExtensions
             new ClaimConnection(failures => node.Router.Connect(failures, isVital: true), node.Router.IsOutdated),
             services.GetRequiredService<IMailboxFactory>(),
             services.GetRequiredService<IIdGenerator>().NewId(),
-            new LeaseTimes(options.LeaseDuration),
-            services.GetRequiredService<DeferredLoggerFactory>().CreateLogger<SwarmNode>()
+            new LeaseTimes(options.LeaseDuration) { LongDuration = options.LongJobLeaseDuration },
+            services.GetRequiredService<DeferredLoggerFactory>().CreateLogger<SwarmNode>(),
+            StopTimes.Of(services)
         )
         {
             MinFencingToken = options.MinFencingToken,
             Load = node.Load,
-            HostStopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping,
+            HostStarted = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted,
+            StartNode = () => services.GetRequiredService<SwarmNodeHostedService>().StartNodeOnce(),
+            StartTimeout = options.StartTimeout,
+            IsAlone = leaseId => node.Manager?.IsLeaseOfOnlyNode(leaseId) == true,
             FindWebEndpoint = new OwnWebServer(services, options.HttpPort).Find,
             OnProblem = problem => node.ClaimProblem = problem,
         };

@@ -383,6 +383,34 @@ public class SwarmNode : IAsyncDisposable
     /// <inheritdoc cref="Handover.Begin"/>
     internal void BeginHandover() => _context.Mailbox.Post(_life.BeginHandover);
 
+    /// <summary>Stops the tasks of the node, if it stops them with the host. The node continues to run. Does not throw.</summary>
+    /// <param name="limit">Ends the wait. Null means no limit.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    internal Task DrainAsync(TimeSpan? limit, CancellationToken cancellationToken) =>
+        _context.Mailbox.RunAsync(async () =>
+        {
+            if (
+                !_context.StopsTasks
+                || _stopped is not null
+                || _telemetry.Phase != SwarmNodePhase.Running
+                || _telemetry.Agent() is not { TaskCounts.Count: > 0 } agent
+            )
+            {
+                return;
+            }
+
+            var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            using ITimer timer = _context.Time.CreateTimer(
+                _ => ended.TrySetResult(),
+                null,
+                limit ?? Timeout.InfiniteTimeSpan,
+                Timeout.InfiniteTimeSpan
+            );
+            using CancellationTokenRegistration cancellation = cancellationToken.Register(() => ended.TrySetResult());
+            agent.DrainAsync().GetAwaiter().OnCompleted(() => ended.TrySetResult());
+            await ended.Task;
+        });
+
     /// <summary>Lets the health check report shared data that are missing or not usable.</summary>
     internal void AddToHealth(SharedDataFollower follower) => _telemetry.SharedData.Enqueue(follower);
 

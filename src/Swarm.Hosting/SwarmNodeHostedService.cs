@@ -4,6 +4,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime;
 
 namespace Swarm.Hosting;
 
@@ -13,43 +15,108 @@ namespace Swarm.Hosting;
 /// <remarks>
 /// A host starts its services one after the other, and its web server last. So in a web application, a node that needs other machines
 /// continues its start in the background. The host waits for the rest in <see cref="StartedAsync"/>.
+/// The order of registration does not matter: the first call of the application starts the node, work ends before the first service stops, and
+/// the node stops after the last one. docs/explanations/start-and-stop.md has the whole order. Thread-safe.
 /// </remarks>
+#pragma warning disable CA2213 // The host can cancel the token after it has disposed its services. The source has no timer.
 internal sealed class SwarmNodeHostedService(
     SwarmNode node,
     ServiceDeclarer declarer,
     IServiceProvider services,
     IHostApplicationLifetime lifetime,
     ILogger<SwarmNode> logger
-) : IHostedLifecycleService
+) : IHostedLifecycleService, IAsyncDisposable
 {
-    private Task _start = Task.CompletedTask;
+    private readonly Lock _gate = new();
+    private readonly CancellationTokenSource _abortStart = new();
+    private readonly ClaimRunner? _claims = services.GetService<ClaimRunner>();
+    private readonly INodeIdentityStore _identity = services.GetRequiredService<INodeIdentityStore>();
+    private readonly InspectionTool? _tool = services.GetService<InspectionTool>();
+    private readonly bool _hasOnlyOwnTasks = services.GetServices<IExecutor>().All(static executor => executor is InProcessExecutor);
+    private volatile IReadOnlyList<string>? _stoppedProcesses;
+    private Task? _start;
+    private int _hasBegunStop;
+
+    /// <summary>Starts the node, unless this has happened.</summary>
+    /// <returns>Completes when the node runs.</returns>
+    public Task StartNodeOnce()
+    {
+        lock (_gate)
+        {
+            return _start ??= _tool is null ? StartUnlessStoppedAsync(_abortStart.Token) : Task.FromException(_tool.CreateError());
+        }
+    }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        ManagerExtensions.CheckControllers(services);
-
-        // The web server stops first, and can need all the time that the platform gives to the host.
-        lifetime.ApplicationStopping.Register(node.BeginHandover);
-        node.OnPromoted = () =>
+        if (_tool is not null)
         {
-            node.Observe(RunUntilStopAsync(declarer.DeclareInBackgroundAsync));
-            node.Observe(RunUntilStopAsync(declarer.FollowRollbacksAsync));
-        };
-        _start = StartUnlessStoppedAsync(cancellationToken);
+            return Task.CompletedTask;
+        }
+
+        cancellationToken.Register(_abortStart.Cancel);
+        Task start = StartNodeOnce();
         bool hasWebServer = services.GetService<IServiceProviderIsService>()?.IsService(typeof(IServer)) == true;
-        return hasWebServer ? Task.WhenAny(_start, node.NeedsOthers).Unwrap() : _start;
+        return hasWebServer ? Task.WhenAny(start, node.NeedsOthers).Unwrap() : start;
     }
 
-    public Task StartedAsync(CancellationToken cancellationToken) => _start;
+    public Task StartedAsync(CancellationToken cancellationToken) => _tool is null ? StartNodeOnce() : Task.CompletedTask;
 
-    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    // Work can need each of the other services.
+    public async Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        BeginStop();
+        Task tasksEnded = _hasOnlyOwnTasks ? node.DrainAsync(StopTimes.Of(services).CancelLocks, cancellationToken) : Task.CompletedTask;
+        await (_claims?.DrainAsync(cancellationToken) ?? Task.CompletedTask);
+        await tasksEnded;
+    }
 
-    // Each task has its grace period, and the agent has a total limit. So the timeout of the host is not needed here.
-    public Task StopAsync(CancellationToken cancellationToken) => node.StopAsync(CancellationToken.None);
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public async Task StoppedAsync(CancellationToken cancellationToken)
+    {
+        await (_claims?.StopAsync(cancellationToken) ?? Task.CompletedTask);
+
+        // Each task has its grace period, and the agent has a total limit. So the timeout of the host is not needed here.
+        await node.StopAsync(CancellationToken.None);
+    }
+
+    // A host is not stopped if its start has failed, or if the program only took a lock.
+    public async ValueTask DisposeAsync()
+    {
+        BeginStop();
+        await (_claims?.StopAsync(new CancellationToken(canceled: true)) ?? Task.CompletedTask);
+    }
+
+    private void BeginStop()
+    {
+        if (Interlocked.Exchange(ref _hasBegunStop, 1) == 1)
+        {
+            return;
+        }
+
+        _claims?.BeginStop();
+        node.BeginHandover();
+        if (_claims is { HasJobs: true } && _stoppedProcesses is { } earlier)
+        {
+            SaveStop([.. earlier.TakeLast(ClaimLimits.MaxStoppedProcesses - 1), _claims.ProcessId]);
+        }
+    }
+
+    // Without a quorum, no leader learns that this is no crash. The next process then tells it.
+    private void SaveStop(string[] processes)
+    {
+        try
+        {
+            _identity.SaveStoppedProcesses(processes);
+        }
+        catch (SwarmException e)
+        {
+            HostingLog.StopNotSaved(logger, e.Message);
+        }
+    }
 
     private async Task StartUnlessStoppedAsync(CancellationToken cancellationToken)
     {
@@ -66,8 +133,21 @@ internal sealed class SwarmNodeHostedService(
 
     private async Task StartNodeAsync(CancellationToken cancellationToken)
     {
+        ManagerExtensions.CheckControllers(services);
         declarer.Validate();
+        lifetime.ApplicationStopping.Register(BeginStop);
+        lifetime.ApplicationStopping.Register(_abortStart.Cancel);
+        node.OnPromoted = () =>
+        {
+            node.Observe(RunUntilStopAsync(declarer.DeclareInBackgroundAsync));
+            node.Observe(RunUntilStopAsync(declarer.FollowRollbacksAsync));
+        };
         await node.StartAsync(cancellationToken);
+        if (_claims is not null)
+        {
+            _stoppedProcesses = [.. _identity.LoadStoppedProcesses().TakeLast(ClaimLimits.MaxStoppedProcesses)];
+            _claims.Start(_stoppedProcesses);
+        }
         node.Observe(RunUntilStopAsync(declarer.FollowRollbacksAsync));
         if (node.Manager is null)
         {

@@ -46,6 +46,13 @@ public sealed class SwarmNodeOptions
     } = ApplicationFolders.GetDefault("swarm");
 
     /// <summary>
+    /// Gets or sets how long the application waits if another process uses its <see cref="StateDirectory"/>. IIS, for example, starts the new
+    /// process before it stops the old one.
+    /// </summary>
+    /// <value>Default: 90 s. At least 0.</value>
+    public TimeSpan StateDirectoryTimeout { get; set; } = TimeSpan.FromSeconds(90);
+
+    /// <summary>
     /// Gets or sets the name of this machine. It is shown in lists of nodes and used by constraints for <c>node.hostname</c>.
     /// </summary>
     /// <value>Default: empty. The node then uses the name from the operating system.</value>
@@ -273,6 +280,13 @@ public sealed class SwarmNodeOptions
     public TimeSpan LeaseDuration { get; set; } = LeaseTimes.Default.Duration;
 
     /// <summary>
+    /// Gets or sets the same time as <see cref="LeaseDuration"/>, for requests that have run for 10 s. They continue without a manager for two
+    /// thirds of this time. After the real loss of their host, they wait for the whole time before they run again.
+    /// </summary>
+    /// <value>Default: 45 s. From <see cref="LeaseDuration"/> to 1 hour.</value>
+    public TimeSpan LongJobLeaseDuration { get; set; } = TimeSpan.FromSeconds(45);
+
+    /// <summary>
     /// Gets or sets the lowest fencing token for keys, requests, locks and leader-only work of the whole cluster. After the loss of all state,
     /// tokens start from the clock. Set this option if your database has a higher token, because a clock was ahead.
     /// </summary>
@@ -417,6 +431,11 @@ public sealed class SwarmNodeOptions
             LeaseDuration >= LeaseTimes.Default.Duration && LeaseDuration <= ClaimLimits.MaxLeaseDuration,
             "SwarmNodeOptions.LeaseDuration must be from 6 s to 15 s"
         );
+        Require(
+            LongJobLeaseDuration >= LeaseDuration && LongJobLeaseDuration <= ClaimLimits.MaxLongLeaseDuration,
+            "SwarmNodeOptions.LongJobLeaseDuration must be from LeaseDuration to 1 hour"
+        );
+        Require(StateDirectoryTimeout >= TimeSpan.Zero, "SwarmNodeOptions.StateDirectoryTimeout must not be negative");
         Require(MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken, "SwarmNodeOptions.MinFencingToken must be from 0 to 2^62");
         Require(HttpPort is >= 0 and <= ushort.MaxValue, "SwarmNodeOptions.HttpPort must be from 0 to 65535");
         Require(StartTimeout > TimeSpan.Zero, "SwarmNodeOptions.StartTimeout must be greater than zero");

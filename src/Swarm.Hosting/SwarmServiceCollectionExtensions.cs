@@ -12,6 +12,7 @@ using Swarm.Agent.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Runtime;
@@ -59,10 +60,18 @@ public static class SwarmServiceCollectionExtensions
                 s.GetRequiredService<TimeProvider>()
             ));
             services.TryAddSingleton<INodeTransport>(s => new KestrelNodeTransport(loggers: s.GetRequiredService<LimitedLoggerFactory>()));
-            services.TryAddSingleton(s => new NodeStateDirectory(
-                s.GetRequiredService<IOptions<SwarmNodeOptions>>().Value.StateDirectory,
-                s.GetRequiredService<CertificateIssuer>()
-            ));
+            services.TryAddSingleton(static s =>
+                NodeStateDirectory.OpenWhenFree(
+                    s.GetRequiredService<IOptions<SwarmNodeOptions>>().Value,
+                    s.GetRequiredService<CertificateIssuer>(),
+                    s.GetRequiredService<ILogger<SwarmNode>>(),
+                    s.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None
+                )
+            );
+            if (InspectionTool.Find() is { } tool)
+            {
+                UseNoNode(services, tool);
+            }
             services.TryAddSingleton<INodeIdentityStore>(s => s.GetRequiredService<NodeStateDirectory>());
             services.TryAddSingleton<ITaskStateStore>(s => new FileTaskStateStore(
                 s.GetRequiredService<NodeStateDirectory>().File("tasks.db"),
@@ -80,7 +89,14 @@ public static class SwarmServiceCollectionExtensions
                 s.GetService<ClaimRunner>() is { } claims ? () => claims.HasLease : static () => true,
                 s.GetRequiredService<IHostApplicationLifetime>()
             ));
-            services.AddHostedService<SwarmNodeHostedService>();
+            services.AddSingleton<SwarmNodeHostedService>();
+            services.AddHostedService(static s => s.GetRequiredService<SwarmNodeHostedService>());
+            services
+                .AddOptions<InProcessExecutorOptions>()
+                .Configure<IServiceProvider>(
+                    static (options, s) =>
+                        options.ApplicationStarted = s.GetService<IHostApplicationLifetime>()?.ApplicationStarted ?? new(canceled: true)
+                );
             StoppableWebServer.AddTo(services);
         }
 
@@ -104,6 +120,15 @@ public static class SwarmServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(configuration);
         return services.AddSwarmNode(options => NodeConfiguration.Read(configuration, options));
+    }
+
+    // The application can run at the same time, and has the lock of the state directory.
+    private static void UseNoNode(IServiceCollection services, InspectionTool tool)
+    {
+        services.AddSingleton(tool);
+        services.TryAddSingleton<INodeIdentityStore>(new InMemoryNodeIdentityStore());
+        services.TryAddSingleton<ITaskStateStore>(static _ => new InMemoryTaskStateStore());
+        services.PostConfigure<SwarmNodeOptions>(InspectionTool.Simplify);
     }
 
     private static SwarmNode CreateNode(IServiceProvider services)
@@ -151,7 +176,7 @@ public static class SwarmServiceCollectionExtensions
         };
 
         // The rest of the time is for the stop of the node's parts.
-        if (GetShutdownTimeout(services) * 2 / 3 is { } limit)
+        if (StopTimes.Of(services).Timeout * 2 / 3 is { } limit)
         {
             dependencies.HandoverTimeout = limit < MaxHandoverTimeout ? limit : MaxHandoverTimeout;
         }
@@ -198,17 +223,13 @@ public static class SwarmServiceCollectionExtensions
 
         // After the shutdown timeout of the host, the process ends and everything that still runs is killed. Stop the tasks after 90 % of
         // this time, so that the node can still report to the manager.
-        if (GetShutdownTimeout(services) * 0.9 is { } limit && limit < agent.DrainTimeout)
+        if (StopTimes.Of(services).Timeout * 0.9 is { } limit && limit < agent.DrainTimeout)
         {
             agent.DrainTimeout = limit;
         }
 
         return agent;
     }
-
-    // Null if the host has no limit.
-    private static TimeSpan? GetShutdownTimeout(IServiceProvider services) =>
-        services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout is { Ticks: > 0 } timeout ? timeout : null;
 
     private static SwarmException NoExecutor() =>
         new(SwarmErrorCode.InvalidArgument, "the node has no executor. Add at least one to the result of AddSwarmNode(…).");

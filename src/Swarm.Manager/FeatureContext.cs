@@ -19,6 +19,9 @@ internal sealed record FeatureContext : ManagerContext
     /// <summary>Gets the filter that rejects changes while this cluster has taken the place of a member of another cluster.</summary>
     public required SecondClusterGuard SecondCluster { get; init; }
 
+    /// <summary>Gets or sets the part that renews the leases of hosts.</summary>
+    public LeaseRenewals? Leases { get; set; }
+
     /// <summary>Gets the gRPC services that only the leader executes. The other managers forward their calls.</summary>
     public List<ServerServiceDefinition> LeaderServices { get; } = [];
 

@@ -30,6 +30,7 @@ public sealed class SwarmManager : IAsyncDisposable
     private readonly DispatcherService _dispatcher;
     private readonly NetworksService _networks;
     private readonly ManagerGroup _group;
+    private readonly LeaseRenewals _leases;
     private readonly CertificateIssuer _issuer;
     private readonly bool _hasPeers;
     private readonly Mailbox _mailbox;
@@ -87,6 +88,7 @@ public sealed class SwarmManager : IAsyncDisposable
         AddDispatcher(features);
         _networks = AddNetworks(features);
         AddFeatures(features);
+        _leases = features.Leases!;
         AddLeaderParts(features, bootstrap);
         LocalServices = BindServices(features);
         RemoteServices = _group.ToRemoteServices(LocalServices);
@@ -280,6 +282,11 @@ public sealed class SwarmManager : IAsyncDisposable
         await Writer.DisposeAsync();
         _stopping.Dispose();
     }
+
+    /// <inheritdoc cref="LeaseRenewals.IsOfOnlyNode"/>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsLeaseOfOnlyNode(string leaseId) => _leases.IsOfOnlyNode(leaseId);
 
     /// <inheritdoc cref="CallerRules.HasNewerCertificate"/>
     /// <remarks>Only for other Swarm packages.</remarks>

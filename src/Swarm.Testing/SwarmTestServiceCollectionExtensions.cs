@@ -64,7 +64,20 @@ public static class SwarmTestServiceCollectionExtensions
         services.Insert(0, ServiceDescriptor.Singleton<IHttpMessageHandlerBuilderFilter, TestServerKeyFilter>());
         services.RemoveAll<IManagerDiscovery>();
         services.PostConfigure<SwarmNodeOptions>(RunAlone);
+
+        // The node can start before the host, so its clock is set when it is created.
+        ServiceDescriptor node = services.Last(static s => s.ServiceType == typeof(SwarmNode));
+        services[services.IndexOf(node)] = ServiceDescriptor.Singleton(s => (SwarmNode)node.ImplementationFactory!(UseClock(s)));
         return services.AddHostedService(static s => new TestStart(s));
+    }
+
+    private static IServiceProvider UseClock(IServiceProvider services)
+    {
+        TimeProvider clock = services.GetRequiredService<TimeProvider>();
+        SwarmManagerOptions manager = services.GetService<SwarmManagerOptions>()
+            ?? services.GetRequiredService<IOptions<SwarmManagerOptions>>().Value;
+        manager.WrapStoreMailbox(mailbox => new ControllerMailbox(mailbox, clock));
+        return services;
     }
 
     private static void RunAlone(SwarmNodeOptions node)
@@ -72,6 +85,7 @@ public static class SwarmTestServiceCollectionExtensions
         node.Peers = [];
         node.Secret = null;
         node.Managers = null;
+        node.IsEphemeral = null;
         node.JoinAddress = "";
         node.JoinToken = "";
         node.Listen = "127.0.0.1:4242";
@@ -80,19 +94,12 @@ public static class SwarmTestServiceCollectionExtensions
         node.ListenControlApi = "";
         node.IsClusterOptional = false;
         node.Availability = NodeSpec.Types.Availability.Active;
-
-        // Parallel tests can pause a process for seconds.
-        node.LeaseDuration = ClaimLimits.MaxLeaseDuration;
     }
 
     private sealed class TestStart(IServiceProvider services) : IHostedLifecycleService
     {
         public Task StartingAsync(CancellationToken cancellationToken)
         {
-            TimeProvider clock = services.GetRequiredService<TimeProvider>();
-            SwarmManagerOptions manager = services.GetService<SwarmManagerOptions>()
-                ?? services.GetRequiredService<IOptions<SwarmManagerOptions>>().Value;
-            manager.WrapStoreMailbox(mailbox => new ControllerMailbox(mailbox, clock));
             if (services.GetService<IServer>() is TestServer server)
             {
                 server.Features.Set<IServerAddressesFeature>(new ServerAddressesFeature { Addresses = { server.BaseAddress.AbsoluteUri } });

@@ -20,7 +20,7 @@ spec:
     - port: 80
       targetPort: http
 ---
-# The pods have no volumes. If all of them end at once, the waiting jobs and the keys are lost.
+# The state of a pod survives the restart of its container, but not the pod. If all pods end at once, the waiting jobs and the keys are lost.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -44,6 +44,9 @@ spec:
             matchLabels:
               app: dns-name
           matchLabelKeys: [pod-template-hash]
+      volumes:
+        - name: state
+          emptyDir: {}
       containers:
         - name: app
           image: dns-name:1.0.0
@@ -61,6 +64,9 @@ spec:
           # Without a request, a pod gets almost no CPU on a busy machine, and cannot renew its lease. Add what your own work needs.
           resources:
             requests: { cpu: 200m, memory: 256Mi }
+          volumeMounts:
+            - name: state
+              mountPath: /home/app
           envFrom:
             - secretRef:
                 name: dns-name

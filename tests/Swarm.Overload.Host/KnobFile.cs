@@ -16,7 +16,7 @@ internal sealed class KnobFile(string path, Recorder recorder)
 
     public void Read()
     {
-        Knobs knobs = JsonSerializer.Deserialize<Knobs>(File.ReadAllBytes(path))!;
+        Knobs knobs = File.Exists(path) ? JsonSerializer.Deserialize<Knobs>(File.ReadAllBytes(path))! : _current;
         if (knobs == _current)
         {
             return;

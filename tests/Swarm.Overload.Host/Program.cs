@@ -28,6 +28,7 @@ builder
     .AddJob<QuickRequest, QuickHandler>()
     .AddJob<EndlessRequest, EndlessHandler>()
     .AddJob<BlockingRequest, BlockingHandler>()
+    .AddJob<TrialRequest, TrialHandler>()
     .AddKeyedWork<KeyWorker>("key")
     .AddLeaderOnly<LeaderWork>()
     .AddLocks();
@@ -35,6 +36,7 @@ builder.Services.AddHostedService(static services => services.GetRequiredService
 
 WebApplication app = builder.Build();
 app.MapSwarmProbes();
+TrialHandler.MapEndpoints(app);
 app.MapGet("/block", (BlockMode mode) => Blocker.BlockUntil(mode, knobs.RequestsReleased));
 app.MapPost("/keys", (int count, IKeySet<KeyWorker> keys) =>
     keys.SetAsync(Enumerable.Range(0, count).Select(static i => i.ToString(CultureInfo.InvariantCulture)))

@@ -5,6 +5,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Samples.Swarmctl;
@@ -27,9 +28,7 @@ internal static class WorkCommands
             ChangeKeys(cli, "cancel", "Cancel requests, or remove keys with their checkpoints", static (run, work, key) =>
                 run.Client.Work.CancelAsync(work, key, run.Cancellation)
             ),
-            ChangeKeys(cli, "delete", "Delete requests that do not run", static (run, work, key) =>
-                run.Client.Work.DeleteAsync(work, key, run.Cancellation)
-            ),
+            Delete(cli),
             Inspect(cli),
             List(cli),
             ChangeWork(cli, "pause", "Pause a job: running requests continue, and no others start", static (run, work) =>
@@ -162,6 +161,25 @@ internal static class WorkCommands
         });
     }
 
+    private static Command Delete(Cli cli)
+    {
+        Argument<string> work = WorkArgument();
+        Argument<string[]> keys = new("key") { Description = "IDs of requests", Arity = ArgumentArity.ZeroOrMore };
+        Option<bool> failed = new("--failed") { Description = "Delete all failed requests of the job" };
+        return cli.CreateCommand("delete", "Delete requests that do not run", [work, keys, failed], async run =>
+        {
+            if (run.Get(failed))
+            {
+                Cli.Require(run.Result.GetValue(keys) is null or [], "use keys or --failed, not both");
+                int count = await run.Client.Work.DeleteFailedAsync(run.Get(work), run.Cancellation);
+                run.Output.WriteLine($"Deleted {Human.Count(count, "request")}.");
+                return;
+            }
+
+            await ForEachKeyAsync(run, work, keys, (id, key) => run.Client.Work.DeleteAsync(id, key, run.Cancellation));
+        });
+    }
+
     private static Command Revoke(Cli cli)
     {
         Argument<string> work = WorkArgument();
@@ -252,7 +270,10 @@ internal static class WorkCommands
             )
             .AddColumn("Schedule", all.Select(static w => w.Schedule?.Rule ?? ""), all.Any(static w => w.Schedule is not null))
             .AddColumn("Next", all.Select(GetNext), all.Any(static w => w.Schedule is not null))
-            .AddColumn("Problem", all.Select(static w => w.Schedule?.Problem ?? ""), all.Any(static w => w.Schedule?.Problem.Length > 0));
+            .AddColumn("Problem", all.Select(GetProblem), all.Any(static w => GetProblem(w).Length > 0));
+
+    private static string GetProblem(WorkSummary work) =>
+        string.Join("; ", ((string?[])[work.Problem, work.Schedule?.Problem]).Where(static text => !string.IsNullOrEmpty(text)));
 
     private static FieldList Fields(WorkSummary work)
     {
@@ -263,6 +284,7 @@ internal static class WorkCommands
         fields.Add("Running", Format(work.Running));
         fields.Add("Failed", Format(work.Failed));
         fields.Add("Paused", work.IsPaused ? "yes" : "no");
+        fields.AddIfSet("Problem", work.Problem);
         fields.AddIfSet("Schedule", work.Schedule?.Rule);
         fields.AddIfSet(" Next", GetNext(work));
         fields.AddIfSet(" Problem", work.Schedule?.Problem);
@@ -285,7 +307,12 @@ internal static class WorkCommands
                 ("Failures", static c => Format(c.Failures)),
                 ("Error", static c => c.Error)
             )
-            .AddColumn("Not Before", claims.Select(GetEndOfDelay), claims.Any(static c => c.DelayMs > 0));
+            .AddColumn("Not Before", claims.Select(GetEndOfDelay), claims.Any(static c => c.DelayMs > 0))
+            .AddColumn(
+                "Waits For",
+                claims.Select(static c => WaitReasons.Describe(c.WaitReason)),
+                claims.Any(static c => c.WaitReason != WaitReason.None)
+            );
 
     private static string GetEndOfDelay(Claim claim) =>
         claim.DelayMs > 0 ? Human.FormatTime(DateTimeOffset.FromUnixTimeMilliseconds(claim.SinceMs + claim.DelayMs).ToTimestamp()) : "";
@@ -302,7 +329,7 @@ internal static class WorkCommands
             ("paused", Value.ForBool(work.IsPaused)),
             ("schedule", Structs.Text(work.Schedule?.Rule ?? "")),
             ("next", Structs.Time(work.Schedule?.Next?.ToDateTimeOffset())),
-            ("problem", Structs.Text(work.Schedule?.Problem ?? "")),
+            ("problem", Structs.Text(GetProblem(work))),
             ("plannedRuns", Value.ForList([.. GetHistory(work).Select(Structs.Text)]))
         );
 

@@ -56,6 +56,10 @@ public class WorkOperations
                     Failed = status.Failed,
                     IsPaused = status.IsPaused,
                     Schedule = status.Schedule,
+                    Problem = string.Join(
+                        "; ",
+                        response.Problems.Where(p => p.Work == status.Work).Select(static p => ForeignText.Clean(p.Message))
+                    ),
                 }
             );
         }
@@ -173,40 +177,16 @@ public class WorkOperations
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The number of these requests.</returns>
     /// <exception cref="SwarmException">A call failed. Some requests can already have started.</exception>
-    public virtual async Task<int> RetryFailedAsync(string work, CancellationToken cancellationToken = default)
-    {
-        WorkSummary found = await ResolveAsync(work, cancellationToken);
-        if (found.Kind != WorkKind.Job)
-        {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(found.Id)} has no requests. Select a job");
-        }
+    public virtual Task<int> RetryFailedAsync(string work, CancellationToken cancellationToken = default) =>
+        ChangeFailedAsync(Action.Retry, work, cancellationToken);
 
-        List<Claim> failed = await ReadClaimsAsync(found, State.Failed, limit: 0, cancellationToken);
-        failed.Sort(static (a, b) => a.Position.CompareTo(b.Position));
-        int done = 0;
-        int retried = 0;
-        while (done < failed.Count)
-        {
-            // The leader executes only the commands that fit into one transaction.
-            IEnumerable<Claim> batch = failed
-                .Skip(done)
-                .Take(ClaimLimits.MaxBatch)
-                .Select(static c => new Claim { Work = c.Work, Key = c.Key });
-            ClaimResults response = await WriteAsync(Action.Retry, batch, cancellationToken);
-            done += response.Results.Count;
-            foreach (ClaimResult result in response.Results)
-            {
-                // Another caller can have deleted or retried a request since the list was read.
-                if ((StatusCode)result.Code is not (StatusCode.NotFound or StatusCode.FailedPrecondition))
-                {
-                    RequireSuccess(result);
-                    retried++;
-                }
-            }
-        }
-
-        return retried;
-    }
+    /// <summary>Deletes all failed requests of a job. One that is retried meanwhile stays.</summary>
+    /// <param name="work">The id or the name of the work.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The number of requests that were failed at the time of the call.</returns>
+    /// <exception cref="SwarmException">A call failed. Some requests can already be deleted.</exception>
+    public virtual Task<int> DeleteFailedAsync(string work, CancellationToken cancellationToken = default) =>
+        ChangeFailedAsync(Action.Delete, work, cancellationToken);
 
     /// <summary>Cancels a request, or removes a key with its checkpoint. The holder is requested to stop first.</summary>
     /// <param name="work">The id or the name of the work.</param>
@@ -307,6 +287,46 @@ public class WorkOperations
 
     private static SwarmException NotFound(WorkSummary work, string problem) =>
         new(SwarmErrorCode.NotFound, $"{problem}. Check it with 'swarmctl work ps {work.Id}'");
+
+    private async Task<int> ChangeFailedAsync(Action action, string work, CancellationToken cancellationToken)
+    {
+        WorkSummary found = await ResolveAsync(work, cancellationToken);
+        if (found.Kind != WorkKind.Job)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(found.Id)} has no requests. Select a job");
+        }
+
+        List<Claim> failed = await ReadClaimsAsync(found, State.Failed, limit: 0, cancellationToken);
+        failed.Sort(static (a, b) => a.Position.CompareTo(b.Position));
+        int done = 0;
+        int changed = 0;
+        while (done < failed.Count)
+        {
+            // The leader executes only the commands that fit into one transaction.
+            IEnumerable<Claim> batch = failed
+                .Skip(done)
+                .Take(ClaimLimits.MaxBatch)
+                .Select(static c => new Claim
+                {
+                    Work = c.Work,
+                    Key = c.Key,
+                    State = State.Failed,
+                });
+            ClaimResults response = await WriteAsync(action, batch, cancellationToken);
+            done += response.Results.Count;
+            foreach (ClaimResult result in response.Results)
+            {
+                // Another caller can have deleted or retried a request since the list was read.
+                if ((StatusCode)result.Code is not (StatusCode.NotFound or StatusCode.FailedPrecondition))
+                {
+                    RequireSuccess(result);
+                    changed++;
+                }
+            }
+        }
+
+        return changed;
+    }
 
     private async Task<List<Claim>> ReadClaimsAsync(WorkSummary work, State? state, int limit, CancellationToken cancellationToken)
     {

@@ -25,6 +25,9 @@ public sealed record WorkSummary(string Id, WorkKind Kind, string Name)
     /// <summary>Gets whether the job is paused.</summary>
     public bool IsPaused { get; init; }
 
+    /// <summary>Gets the text that says that the work is almost full, or cannot continue. Empty if all is well.</summary>
+    public string Problem { get; init; } = "";
+
     /// <summary>Gets the rule, the next time, the history and the problem of the schedule. Null if there is none. Do not change it.</summary>
     public ScheduleStatus? Schedule { get; init; }
 }

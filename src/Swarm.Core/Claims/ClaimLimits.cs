@@ -43,11 +43,11 @@ public static class ClaimLimits
     /// <summary>The holders and waiters of all locks.</summary>
     public const int MaxLocks = 100_000;
 
-    /// <summary>The bytes in the claims of one work. So a full queue leaves room for other work.</summary>
-    public const long MaxWorkBytes = 160L * 1024 * 1024;
+    /// <summary>A request fails after this number of processes have died while they had it.</summary>
+    public const int MaxDeaths = 3;
 
-    /// <summary>The bytes in all claims. A restore accepts 256 MiB.</summary>
-    public const long MaxClusterBytes = 192L * 1024 * 1024;
+    /// <summary>The earlier processes whose normal stop a node remembers.</summary>
+    public const int MaxStoppedProcesses = 8;
 
     /// <summary>The commands in one call, and the claims in one transaction or message.</summary>
     public const int MaxBatch = 1_000;
@@ -60,6 +60,9 @@ public static class ClaimLimits
 
     /// <summary>The longest lease.</summary>
     public static readonly TimeSpan MaxLeaseDuration = TimeSpan.FromSeconds(15);
+
+    /// <summary>The longest lease for long claims.</summary>
+    public static readonly TimeSpan MaxLongLeaseDuration = TimeSpan.FromHours(1);
 
     /// <summary>The longest delay of a request, and the longest time for which it stays after its end.</summary>
     public static readonly TimeSpan MaxDelay = TimeSpan.FromDays(366);

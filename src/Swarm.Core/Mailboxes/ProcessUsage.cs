@@ -14,15 +14,20 @@ namespace Swarm.Core.Internal;
 public readonly record struct ProcessUsage(TimeSpan CpuTime, TimeSpan GcPauseTime, long ThrottledPeriods)
 {
     private static readonly Lazy<SafeFileHandle?> CpuStatistics = new(OpenCpuStatistics);
+    private static readonly long AvailableMemory = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>Gets the share of the busy threads of the pool that use or await a CPU now, from 0 to 1. The others block. Null if it is unknown.</summary>
     public double? RunnableShare { get; init; }
+
+    /// <summary>Gets the bytes that the garbage collector can use. In a container, this is 75 % of its limit. Null if it is unknown.</summary>
+    public long? MemoryLimit { get; init; }
 
     /// <summary>Measures this process.</summary>
     internal static ProcessUsage Read(bool includeThreads) =>
         new(Environment.CpuUsage.TotalTime / Environment.ProcessorCount, GC.GetTotalPauseDuration(), ReadThrottledPeriods())
         {
             RunnableShare = includeThreads && OperatingSystem.IsLinux() ? ReadRunnableShare() : null,
+            MemoryLimit = AvailableMemory,
         };
 
     private static double? ReadRunnableShare()

@@ -24,6 +24,7 @@ internal sealed class WorkActions(WorkOperations client)
             "resumeJob" => Resume(await GetJobAsync()),
             "runJob" => Run(await GetJobAsync()),
             "retryFailed" => RetryFailed(await GetJobAsync()),
+            "deleteFailed" => DeleteFailed(await GetJobAsync()),
             "retry" => Retry(await GetClaimAsync()),
             "cancel" => Cancel(await GetClaimAsync()),
             "delete" => Delete(await GetClaimAsync()),
@@ -97,6 +98,20 @@ internal sealed class WorkActions(WorkOperations client)
         string effect = $"Adds {Words.Count(job.Failed, "failed request")} to the end of the queue.";
         ActionPreview preview = Preview(job, $"Retry all failed requests of {job.Name}?", "Retry all", effect, FindObstacles(job));
         return new WorkPlan(preview, cancel => client.RetryFailedAsync(job.Id, cancel), $"Retried the failed requests of {job.Name}.");
+    }
+
+    private WorkPlan DeleteFailed(WorkSummary job)
+    {
+        Require(job.Failed > 0, $"{job.Name} has no failed requests");
+        string effect = $"Deletes {Words.Count(job.Failed, "failed request")} with their data.";
+        ActionPreview preview = Preview(
+            job,
+            $"Delete all failed requests of {job.Name}?",
+            "Delete all",
+            effect,
+            "You cannot retry them later."
+        );
+        return new WorkPlan(preview, cancel => client.DeleteFailedAsync(job.Id, cancel), $"Deleted the failed requests of {job.Name}.");
     }
 
     private WorkPlan Retry(Claim claim)

@@ -21,7 +21,11 @@ internal sealed record WorkRow(
     long Failed,
     bool IsPaused,
     WorkSchedule? Schedule
-);
+)
+{
+    /// <summary>Gets the text that says that the work is almost full, or cannot continue. Null if all is well.</summary>
+    public string? Problem { get; init; }
+}
 
 /// <summary>The schedule of a job inside an application.</summary>
 /// <param name="Rule">The expression and the time zone.</param>
@@ -47,6 +51,9 @@ internal sealed record ClaimRow(string Id, string Key, string State, DateTimeOff
 
     /// <summary>Gets the end of the delay of a waiting claim. Null if it has none.</summary>
     public DateTimeOffset? NotBefore { get; init; }
+
+    /// <summary>Gets what a waiting claim waits for. Null if it starts in a moment, or does not wait.</summary>
+    public string? WaitsFor { get; init; }
 
     /// <summary>Gets whether the holder was requested to stop.</summary>
     public bool IsStopping { get; init; }

@@ -44,17 +44,10 @@ internal sealed class WorkReader(WorkOperations client)
         // A lock that was not free is no failure.
         long failed = work.Kind == WorkKind.Lock ? 0 : work.Failed;
         WorkSchedule? schedule = work.Schedule is null ? null : CreateSchedule(work.Schedule);
-        return new WorkRow(
-            work.Id,
-            Texts.Of(work.Kind),
-            work.Name,
-            work.Hosts,
-            work.Waiting,
-            work.Running,
-            failed,
-            work.IsPaused,
-            schedule
-        );
+        return new WorkRow(work.Id, Texts.Of(work.Kind), work.Name, work.Hosts, work.Waiting, work.Running, failed, work.IsPaused, schedule)
+        {
+            Problem = Texts.OrNull(work.Problem),
+        };
     }
 
     private static WorkSchedule CreateSchedule(ScheduleStatus status) =>
@@ -86,6 +79,7 @@ internal sealed class WorkReader(WorkOperations client)
         {
             Node = Texts.OrNull(node),
             NotBefore = claim is { State: State.Waiting, DelayMs: > 0 } ? since.AddMilliseconds(claim.DelayMs) : null,
+            WaitsFor = Texts.OrNull(WaitReasons.Describe(claim.WaitReason)),
             IsStopping = claim is { State: State.Running, Stop: not Claim.Types.Stop.None },
             Failures = claim.Failures,
             Error = Texts.OrNull(claim.Error),

@@ -98,6 +98,30 @@ internal static partial class ClaimLog
     )]
     public static partial void RequestFailed(ILogger logger, string request, uint attempt, Exception error);
 
+    [LoggerMessage(EventId = 77, Level = LogLevel.Warning, Message = "{Problem}")]
+    public static partial void WorkProblem(ILogger logger, string problem);
+
+    [LoggerMessage(
+        EventId = 78,
+        Level = LogLevel.Information,
+        Message = "{Count} long requests continue. They stop in {Seconds} s, unless this host has a lease again"
+    )]
+    public static partial void LongRequestsContinue(ILogger logger, int count, double seconds);
+
+    [LoggerMessage(
+        EventId = 79,
+        Level = LogLevel.Warning,
+        Message = "{Request} has ended with an exception {Circumstance}. This is no failed attempt, and it runs again"
+    )]
+    public static partial void AttemptInterrupted(ILogger logger, string request, string circumstance, Exception error);
+
+    [LoggerMessage(
+        EventId = 83,
+        Level = LogLevel.Warning,
+        Message = "this host cannot read {Request}. Another host gets it. If none can read it, this is a failed attempt"
+    )]
+    public static partial void RequestUnreadable(ILogger logger, string request, Exception error);
+
     [LoggerMessage(EventId = 76, Level = LogLevel.Warning, Message = "{Callback} has thrown an exception. This changes no result")]
     public static partial void CallbackFailed(ILogger logger, string callback, Exception error);
 }

@@ -98,8 +98,11 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
             }
             catch (Exception e) when (ManagerRouter.IsCallError(e))
             {
-                failures++;
-                FailOldCommands(ManagerRouter.ToError(e));
+                // After a pause of the process, the first failure says nothing about the leader.
+                if (++failures > 1)
+                {
+                    FailOldCommands(ManagerRouter.ToError(e));
+                }
                 await Task.Delay(_isClosed ? TimeSpan.Zero : ManagerRouter.GetRetryDelay(failures), mailbox.Time);
             }
         }

@@ -10,8 +10,17 @@ namespace Swarm.Hosting;
 internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 #pragma warning restore CA1001
 {
+    private static readonly AsyncLocal<ClaimRun?> Running = new();
+
     private volatile bool _hasBegun;
     private volatile bool _isGone;
+
+    /// <summary>Gets or sets the request whose handler has started the calling code. Null for other code.</summary>
+    public static ClaimRun? Current
+    {
+        get => Running.Value;
+        set => Running.Value = value;
+    }
 
     public string Id => id;
 
@@ -22,7 +31,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 
     public CancellationTokenSource Cancellation { get; } = new();
 
-    /// <summary>Gets or sets the deadline of the lease. It is set before the work starts.</summary>
+    /// <summary>Gets or sets the deadline of the lease. It is set before the work starts, and changes when the claim becomes long.</summary>
     public LeaseDeadline? Lease { get; set; }
 
     /// <summary>Gets whether no other host can have the claim now, by the clock. Thread-safe.</summary>
@@ -37,13 +46,25 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 
     public RunStage Stage { get; set; }
 
+    /// <summary>Gets or sets whether the leader has stored that the claim is long.</summary>
+    public bool IsLong { get; set; }
+
+    /// <summary>Gets or sets the time until which a long claim lasts after the loss of its lease. Null while it belongs to a valid one.</summary>
+    public DateTimeOffset? KeptUntil { get; set; }
+
+    /// <summary>Gets or sets whether the host has lost a lease during this run.</summary>
+    public bool HasSeenOutage { get; set; }
+
+    /// <summary>Gets or sets the request whose handler holds this lock.</summary>
+    public ClaimRun? Caller { get; set; }
+
     /// <summary>Gets or sets why the work must stop. Null if it need not.</summary>
     public StopReason? Stop { get; set; }
 
     /// <summary>Gets or sets the time after which the work has ignored its stop request.</summary>
     public DateTimeOffset OverdueAt { get; set; }
 
-    /// <summary>Gets or sets the time at which a timer has first found this key starting.</summary>
+    /// <summary>Gets or sets the time at which this request has started, or at which a timer has first found this key starting.</summary>
     public DateTimeOffset? StartingSince { get; set; }
 
     public bool IsOverdue { get; set; }

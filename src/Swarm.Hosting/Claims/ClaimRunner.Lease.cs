@@ -10,11 +10,17 @@ internal sealed partial class ClaimRunner
 {
     private const int UnsupportedLimit = 8;
 
+    private static readonly TimeSpan MaxApplicationStartTime = TimeSpan.FromMinutes(1);
+
     private CancellationTokenSource _leaseLost = new();
     private LeaseDeadline _deadline;
+    private LeaseDeadline _longDeadline;
+    private IReadOnlyList<string> _stoppedProcesses = [];
+    private IReadOnlyList<WorkProblem> _clusterProblems = [];
+    private bool _hasSaidStarting;
     private CancellationTokenSource? _stream;
 
-    private string _problem = "the host has not started. Start it first, or wait for ApplicationStarted";
+    private string _problem = "the node has not started";
     private string _rejection = "";
     private bool _isUnsupported;
     private int _unsupportedCount;
@@ -22,7 +28,8 @@ internal sealed partial class ClaimRunner
     // Work cannot end without a thread. After the request to stop, it would then run nowhere, so the host waits much shorter.
     private bool MustGiveUpLease =>
         Load?.Current.Last.PoolDelay >= (_phase == Phase.Running ? LoadMachine.MaxStandstill : LoadMachine.MaxStandstillAtStop)
-        && _phase is Phase.Running or Phase.HandingOver or Phase.Stopping;
+        && _phase is Phase.Running or Phase.HandingOver or Phase.Stopping
+        && !IsAlone(_lease.LeaseId);
 
     /// <summary>Waits until this host has a lease.</summary>
     /// <returns>Its id, and a token that is cancelled in the mailbox when it is lost.</returns>
@@ -51,9 +58,29 @@ internal sealed partial class ClaimRunner
         return hasEnded ? throw ClaimOutbox.Stopped() : result!;
     }
 
+    private (LeaseDeadline Usual, LeaseDeadline Long) CreateDeadlines()
+    {
+        string leaseId = _lease.LeaseId;
+        return (new LeaseDeadline(Mailbox.Time, () => IsAlone(leaseId)), new LeaseDeadline(Mailbox.Time, () => IsAlone(leaseId)));
+    }
+
+    private void SetDeadlines()
+    {
+        _deadline.Set(_lease.RenewedAt + _times.StopAfter, _clock);
+        _longDeadline.Set(_lease.RenewedAt + _times.Long.StopAfter, _clock);
+    }
+
     private void CheckLease()
     {
-        if (!_lease.TryExpire(_clock.Now))
+        // The time is read first, because a second node can join at any moment.
+        DateTimeOffset now = _clock.Now;
+        if (_lease.IsHeld && now - _lease.RenewedAt >= _times.HedgeDelay && IsAlone(_lease.LeaseId))
+        {
+            _lease.RenewAlone(now);
+            SetDeadlines();
+        }
+
+        if (!_lease.TryExpire(now))
         {
             return;
         }
@@ -65,6 +92,10 @@ internal sealed partial class ClaimRunner
         }
 
         OnLeaseLost();
+        if (_runs.NextKeptEnd is { } end)
+        {
+            ClaimLog.LongRequestsContinue(Logger, _runs.Kept, Math.Round((end - now).TotalSeconds));
+        }
     }
 
     private string ExplainLoss()
@@ -93,9 +124,9 @@ internal sealed partial class ClaimRunner
     private void OnLeaseLost()
     {
         _hasLease = false;
-        _deadline = new LeaseDeadline(Mailbox.Time);
+        (_deadline, _longDeadline) = CreateDeadlines();
         CloseStream();
-        _runs.OnLeaseLost(_clock.Now);
+        _runs.OnLeaseLost(_clock.Now, _lease.RenewedAt + _times.Long.StopAfter);
         Owners.Clear();
         _leaseLost.Cancel();
         _leaseLost = new CancellationTokenSource();
@@ -106,18 +137,24 @@ internal sealed partial class ClaimRunner
         var request = new RenewLeaseRequest
         {
             LeaseId = _lease.LeaseId,
-            IsStopping = _phase > Phase.Running,
+            IsStarting = !HostStarted.IsCancellationRequested,
+            IsStopping = IsStopping,
             Release = _phase == Phase.Releasing,
             Web = FindWebEndpoint(),
             IsUnwell = Load is { Current.IsWell: false },
         };
+        _hasSaidStarting = request.IsStarting;
         if (!_lease.IsHeld)
         {
             request.IsFirst = _lease.IsFirst;
             request.MinFencingToken = MinFencingToken;
+            request.StoppedProcessIds.Add(_stoppedProcesses);
             request.Create = new HostLease
             {
                 DurationMs = (uint)Math.Ceiling(_times.Duration.TotalMilliseconds),
+                LongDurationMs = (uint)Math.Ceiling(_times.LongDuration.TotalMilliseconds),
+                ProcessId = ProcessId,
+                Number = (uint)_lease.LostLeases,
                 Offers = { _work.Select(static work => work.Offer) },
             };
         }
@@ -171,11 +208,14 @@ internal sealed partial class ClaimRunner
         _unsupportedCount = 0;
         _problem = response.IsValid ? "no manager has responded in time" : "the leader has ended the lease";
         CheckLease();
-        if (_lease.ValidUntil is { } end)
+        if (_lease.IsHeld)
         {
-            _deadline.Set(end, _clock);
+            SetDeadlines();
             _hasLease = true;
+            _hasHadLease = true;
         }
+
+        _clusterProblems = response.Problems;
 
         if (response.Rejection.Length > 0 && response.Rejection != _rejection)
         {
@@ -215,7 +255,30 @@ internal sealed partial class ClaimRunner
             return $"{Describe(_runs.SlowStarts)} is still in StartAsync after {ClaimRunsMachine.MaxStartTime.TotalSeconds:0} s";
         }
 
-        return _lease.IsHeld ? _rejection : $"this host has no lease, so it runs no keys, requests or leader-only work: {_problem}";
+        if (!_lease.IsHeld)
+        {
+            return $"this host has no lease, so it starts no keys, requests or leader-only work: {_problem}";
+        }
+
+        List<(string Key, string Text)> problems =
+        [
+            .. _clusterProblems.Select(static p => ($"{p.Kind} {p.Work}", ForeignText.Clean(p.Message))),
+        ];
+        problems.AddRange(Waits.FindEndless(_runs.Executing, isStarting: !HostStarted.IsCancellationRequested));
+        if (
+            !HostStarted.IsCancellationRequested
+            && _clock.Now - _startedAt >= MaxApplicationStartTime
+            && _work.Any(static w => w.Kind != WorkKind.Lock)
+        )
+        {
+            const string Text =
+                "the application has not started after a minute, so this host runs no requests, keys or leader-only work yet. "
+                + "A hosted service is still in StartAsync, or the program has not called Run";
+            problems.Add(("start", Text));
+        }
+
+        Problems.Report(problems, _clock.Now);
+        return string.Join("; ", problems.Select(static problem => problem.Text).Prepend(_rejection).Where(static text => text.Length > 0));
     }
 
     private void CloseStream()

@@ -11,14 +11,18 @@ namespace Swarm.Hosting;
 
 /// <summary>
 /// The I/O adapter of <see cref="LeaseMachine"/> and <see cref="ClaimRunsMachine"/>. It renews the lease of this host, receives its claims, and
-/// runs them. It starts after the node, and stops before the node. Members belong to <see cref="Mailbox"/>, unless they are marked as thread-safe.
+/// runs them. <see cref="SwarmNodeHostedService"/> starts and stops it. Members belong to <see cref="Mailbox"/>, unless they are marked as thread-safe.
 /// </summary>
 #pragma warning disable CA1001 // Work can use the tokens after the end of the host. Their sources have no timers.
-internal sealed partial class ClaimRunner : IHostedService
+internal sealed partial class ClaimRunner
 #pragma warning restore CA1001
 {
     // A host that stops must not wait long for a cluster that has stopped, too. Its lease then ends by itself.
     private const int MaxFailuresAtShutdown = 3;
+
+    // The time for the last reports, after the host has given up.
+    private static readonly TimeSpan LastChance = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly IReadOnlyList<ClaimWork> _work;
     private readonly ClaimConnection _connection;
@@ -33,6 +37,8 @@ internal sealed partial class ClaimRunner : IHostedService
     private Phase _phase;
     private bool _isStepPosted;
     private volatile bool _hasLease;
+    private volatile bool _hasHadLease;
+    private DateTimeOffset _startedAt;
 
     /// <summary>Creates a runner.</summary>
     /// <param name="work">The work that this host has.</param>
@@ -41,13 +47,15 @@ internal sealed partial class ClaimRunner : IHostedService
     /// <param name="hostId">Identifies this start of the application: letters and digits.</param>
     /// <param name="times">The times of the lease.</param>
     /// <param name="logger">Receives events of the work.</param>
+    /// <param name="stopTimes">The limits for the stop. Default: none.</param>
     public ClaimRunner(
         IReadOnlyList<ClaimWork> work,
         ClaimConnection connection,
         IMailboxFactory mailboxes,
         string hostId,
         LeaseTimes times,
-        ILogger logger
+        ILogger logger,
+        StopTimes? stopTimes = null
     )
     {
         _work = work;
@@ -56,10 +64,11 @@ internal sealed partial class ClaimRunner : IHostedService
         _times = times;
         Logger = logger;
         Mailbox = mailboxes.CreateVital("claims");
-        _deadline = new LeaseDeadline(Mailbox.Time);
         _clock = new LeaseClock(Mailbox.Time);
         _lease = new LeaseMachine(hostId, times);
-        _runs = new ClaimRunsMachine(work, times);
+        (_deadline, _longDeadline) = CreateDeadlines();
+        _runs = new ClaimRunsMachine(work, times, stopTimes ?? StopTimes.Unlimited);
+        Problems = new WorkProblemLog(logger);
         _timer = new MailboxTimer(Mailbox, () => _clock.Now, OnTimer);
         _calls = new ClaimOutbox($"{hostId}/calls", Mailbox, GetRoute, PostStep);
         Reports = new ClaimOutbox($"{hostId}/reports", Mailbox, GetRoute, PostStep);
@@ -103,8 +112,31 @@ internal sealed partial class ClaimRunner : IHostedService
     /// <summary>Gets the receiver of the text for the health check. The text is empty if all is well.</summary>
     public Action<string> OnProblem { get; init; } = static _ => { };
 
-    /// <summary>Gets a token that is cancelled when the host begins to stop, before its web server.</summary>
-    public CancellationToken HostStopping { get; init; }
+    /// <summary>Gets a token that is cancelled when the application has started. Until then, the host gets only locks.</summary>
+    public CancellationToken HostStarted { get; init; } = new(canceled: true);
+
+    /// <summary>Gets the function that starts the node and this runner, if a call comes first. Its task completes after the start.</summary>
+    public Func<Task> StartNode { get; init; } = static () => Task.CompletedTask;
+
+    /// <summary>Gets how long a call waits for the first lease, while the application starts.</summary>
+    public TimeSpan StartTimeout { get; init; }
+
+    /// <summary>Gets the function that checks whether a lease belongs to a host that is the whole cluster.</summary>
+    public Func<string, bool> IsAlone { get; init; } = static _ => false;
+
+    /// <summary>Gets the calls of the application that have waited for a long time. Thread-safe.</summary>
+    public LongWaits Waits { get; } = new();
+
+    /// <summary>Gets whether this host runs requests. Thread-safe.</summary>
+    public bool HasJobs => _work.Any(static work => work.Kind == WorkKind.Job);
+
+    /// <summary>Gets the id of this start of the application. Thread-safe.</summary>
+    public string ProcessId => _lease.ProcessId;
+
+    /// <summary>Gets whether the host has begun to stop.</summary>
+    public bool IsStopping => _phase > Phase.Running;
+
+    private WorkProblemLog Problems { get; }
 
     /// <summary>Gets whether the leader has confirmed the last renewal. Thread-safe.</summary>
     public bool HasLease => _hasLease;
@@ -113,22 +145,80 @@ internal sealed partial class ClaimRunner : IHostedService
     public int LostLeases => _lease.LostLeases;
 
     /// <summary>Starts to request a lease. Thread-safe.</summary>
-    public Task StartAsync(CancellationToken cancellationToken)
+    /// <param name="stoppedProcesses">The earlier processes of this node that have stopped normally.</param>
+    public void Start(IReadOnlyList<string> stoppedProcesses)
     {
         Mailbox.Post(() =>
         {
-            _phase = _phase == Phase.New ? Phase.Running : _phase;
-            _problem = "the node has not reached a leader yet";
-            Step();
+            if (_phase == Phase.New)
+            {
+                _phase = Phase.Running;
+                _startedAt = _clock.Now;
+                _stoppedProcesses = stoppedProcesses;
+                _problem = "the node has not reached a leader yet";
+                Step();
+            }
+        });
+        HostStarted.Register(() =>
+            Mailbox.Post(() =>
+            {
+                // A first request that is not sent yet needs no second one.
+                if (_hasSaidStarting)
+                {
+                    _lease.Hurry();
+                    Step();
+                }
+            })
+        );
+    }
+
+    /// <summary>Takes no more work, and begins to stop what runs. Calls and locks continue. Thread-safe.</summary>
+    public void BeginStop() => Mailbox.Post(HandOver);
+
+    /// <summary>Waits until requests and keys have ended, ignore their stop request, or have no time left. Thread-safe.</summary>
+    /// <param name="cancellationToken">Ends all grace periods.</param>
+    public Task DrainAsync(CancellationToken cancellationToken) =>
+        Mailbox.RunAsync(async () =>
+        {
+            HandOver();
+            using CancellationTokenRegistration _ = cancellationToken.Register(() => Mailbox.Post(OnOutOfTime));
+            while (_phase == Phase.HandingOver && !_runs.IsDrained(_clock.Now))
+            {
+                await Task.Delay(CheckInterval, Mailbox.Time, CancellationToken.None);
+                _runs.OnTimer(_clock.Now);
+                Step();
+            }
         });
 
-        // A web server that stops waits for its requests, and some of them can wait for a key of this host.
-        HostStopping.Register(() => Mailbox.Post(HandOver));
-        return Task.CompletedTask;
+    /// <summary>Before the application has started, starts the node and waits for the cluster. Call it before each call. Thread-safe.</summary>
+    /// <exception cref="SwarmException">The node cannot start.</exception>
+    public Task WaitForStartAsync(CancellationToken cancellationToken)
+    {
+        if (_hasHadLease)
+        {
+            return Task.CompletedTask;
+        }
+
+        Task start = StartNode();
+        return Mailbox.RunAsync(async () =>
+        {
+            // After a power failure, the other hosts can start much later. An error would end this application before they are there.
+            while (!_hasHadLease && !HostStarted.IsCancellationRequested && !IsStopping && !start.IsFaulted)
+            {
+                if (_phase == Phase.Running && _clock.Now - _startedAt >= StartTimeout)
+                {
+                    return;
+                }
+
+                await Task.Delay(CheckInterval, Mailbox.Time, cancellationToken);
+            }
+
+            await (start.IsFaulted ? start : Task.CompletedTask);
+        });
     }
 
     /// <summary>Stops all work, then releases the lease. Thread-safe.</summary>
-    /// <param name="cancellationToken">Ends the wait for work that ignores its stop request.</param>
+    /// <param name="cancellationToken">Ends all grace periods, and a moment later the wait.</param>
     public Task StopAsync(CancellationToken cancellationToken) => Mailbox.RunAsync(() => StopInMailboxAsync(cancellationToken));
 
     /// <summary>Sends a command of the application. Thread-safe.</summary>
@@ -136,6 +226,7 @@ internal sealed partial class ClaimRunner : IHostedService
     /// <exception cref="SwarmException">The leader has rejected the command, or did not respond.</exception>
     public async Task<Claim?> CallAsync(ClaimCommand command, CancellationToken cancellationToken)
     {
+        await WaitForStartAsync(cancellationToken);
         var response = new TaskCompletionSource<Claim?>(TaskCreationOptions.RunContinuationsAsynchronously);
         using CancellationTokenRegistration cancellation = cancellationToken.Register(() => response.TrySetCanceled(cancellationToken));
         Mailbox.Post(() => _calls.Add(command, response));
@@ -155,8 +246,11 @@ internal sealed partial class ClaimRunner : IHostedService
 
     /// <summary>Lists claims. Thread-safe.</summary>
     /// <exception cref="SwarmException">No leader has responded.</exception>
-    public Task<List<Claim>> ListAsync(ListClaimsRequest request, CancellationToken cancellationToken) =>
-        Mailbox.RunAsync(() => RetryAsync(route => ReadListAsync(route, request, cancellationToken), cancellationToken));
+    public async Task<List<Claim>> ListAsync(ListClaimsRequest request, CancellationToken cancellationToken)
+    {
+        await WaitForStartAsync(cancellationToken);
+        return await Mailbox.RunAsync(() => RetryAsync(route => ReadListAsync(route, request, cancellationToken), cancellationToken));
+    }
 
     /// <summary>Runs code of the application outside of this mailbox, because it can block.</summary>
     /// <exception cref="ClaimLostException">The claim was lost while the code waited for a thread. It has not run.</exception>
@@ -221,7 +315,11 @@ internal sealed partial class ClaimRunner : IHostedService
 
     private void HandOver()
     {
-        if (_phase == Phase.Running)
+        if (_phase == Phase.New)
+        {
+            End();
+        }
+        else if (_phase == Phase.Running)
         {
             _phase = Phase.HandingOver;
             _lease.Hurry();
@@ -230,8 +328,15 @@ internal sealed partial class ClaimRunner : IHostedService
         }
     }
 
+    private void OnOutOfTime()
+    {
+        _runs.OnOutOfTime(_clock.Now);
+        Step();
+    }
+
     private async Task StopInMailboxAsync(CancellationToken cancellationToken)
     {
+        HandOver();
         if (_phase < Phase.Stopping)
         {
             _phase = Phase.Stopping;
@@ -240,12 +345,19 @@ internal sealed partial class ClaimRunner : IHostedService
             Step();
         }
 
-        using (cancellationToken.Register(() => Mailbox.Post(End)))
+        using ITimer limit = Mailbox.Time.CreateTimer(_ => Mailbox.Post(End), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        using (cancellationToken.Register(() => Mailbox.Post(GiveUp)))
         {
             await _ended.Task;
         }
 
         await _connection.CloseAsync();
+
+        void GiveUp()
+        {
+            limit.Change(LastChance, Timeout.InfiniteTimeSpan);
+            OnOutOfTime();
+        }
     }
 
     private void End()
@@ -265,6 +377,7 @@ internal sealed partial class ClaimRunner : IHostedService
         _calls.Close();
         Reports.Close();
         OnLeaseLost();
+        _runs.RemoveAll(_clock.Now);
         ExecuteOutputs();
         _ended.SetResult();
     }
@@ -301,6 +414,7 @@ internal sealed partial class ClaimRunner : IHostedService
         }
 
         CheckLease();
+        _runs.EndKept(_clock.Now);
         _runs.StartDelayed(_clock.Now);
         ExecuteOutputs();
         ContinueShutdown();
@@ -321,12 +435,14 @@ internal sealed partial class ClaimRunner : IHostedService
 
         // This clock can jump forward. So the delay is calculated again, also if the due time has not changed.
         _timer.Set(null);
-        _timer.Set(_runs.NextStart < _lease.NextTimer ? _runs.NextStart : _lease.NextTimer);
+        _timer.Set(Earliest(Earliest(_lease.NextTimer, _runs.NextStart), _runs.NextKeptEnd));
     }
+
+    private static DateTimeOffset Earliest(DateTimeOffset first, DateTimeOffset? second) => second < first ? second.Value : first;
 
     private void ContinueShutdown()
     {
-        // A service that holds a lock can stop after this one.
+        // The other services have stopped, so nothing would dispose a lock that is overdue.
         if (_phase < Phase.Stopping || _runs.Executing.Any(static run => run is not { IsOverdue: true, Work.Kind: WorkKind.Lock }))
         {
             return;
@@ -371,6 +487,12 @@ internal sealed partial class ClaimRunner : IHostedService
                 case RunOutput.Report report:
                     Reports.Report(report.Command, run.Reported);
                     break;
+                case RunOutput.Extend:
+                    Reports.Report(run.CreateReport(ClaimAction.Extend));
+                    break;
+                case RunOutput.Extended:
+                    run.Lease = _longDeadline;
+                    break;
                 case RunOutput.Overdue:
                     overdue.Add(run);
                     break;
@@ -386,7 +508,8 @@ internal sealed partial class ClaimRunner : IHostedService
         ILookup<bool, ClaimRun> byHold = overdue.ToLookup(static run => run.IsHeld);
         if (byHold[false].ToList() is { Count: > 0 } lost)
         {
-            ClaimLog.WorkOverdue(Logger, Describe(lost), (_times.EndAfter - _times.StopAfter).TotalSeconds, ExplainDelay(lost));
+            LeaseTimes times = lost[0].IsLong ? _times.Long : _times;
+            ClaimLog.WorkOverdue(Logger, Describe(lost), (times.EndAfter - times.StopAfter).TotalSeconds, ExplainDelay(lost));
         }
 
         if (byHold[true].ToList() is { Count: > 0 } hanging)

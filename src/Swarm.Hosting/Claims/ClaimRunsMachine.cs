@@ -11,7 +11,7 @@ namespace Swarm.Hosting;
 /// Not thread-safe.
 /// </summary>
 /// <remarks>An ended run stays until the stream has removed its claim. So a claim that is sent again does not run twice with the same token.</remarks>
-internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes times)
+internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes times, StopTimes stopTimes)
 {
     /// <summary>After this time, a key that is starting no longer delays other keys.</summary>
     public static readonly TimeSpan MaxStartTime = TimeSpan.FromSeconds(30);
@@ -24,10 +24,13 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     private readonly HashSet<ClaimRun> _stopping = [];
     private readonly HashSet<ClaimRun> _slowStarts = [];
     private readonly HashSet<ClaimRun> _inHandover = [];
+    private readonly HashSet<ClaimRun> _shortRequests = [];
+    private readonly HashSet<ClaimRun> _kept = [];
     private readonly StartPace _pace = new();
     private Queue<ClaimRun> _keysToHandOver = [];
     private DateTimeOffset? _handoverAt;
     private DateTimeOffset? _shutdownAt;
+    private bool _isOutOfTime;
     private ulong _index;
 
     /// <summary>Gets the actions for the adapter, in order.</summary>
@@ -44,6 +47,27 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
     /// <summary>Gets the time for <see cref="StartDelayed"/>. Null if no key waits for it.</summary>
     public DateTimeOffset? NextStart => _pace.NextTimer;
+
+    /// <summary>Gets the number of long requests that continue, although their lease was lost.</summary>
+    public int Kept => _kept.Count;
+
+    /// <summary>Gets the time for <see cref="EndKept"/>. Null if no request waits for it.</summary>
+    public DateTimeOffset? NextKeptEnd => _kept.Min(static run => run.KeptUntil);
+
+    /// <summary>Gets whether the other services of a host that stops need not wait for its work any more.</summary>
+    public bool IsDrained(DateTimeOffset now) =>
+        now >= _handoverAt + stopTimes.CancelLocks
+        || _isOutOfTime
+        || _executing.All(static run => run.IsOverdue || run.Work.Kind == WorkKind.Lock);
+
+    /// <summary>Stops the long requests for which no new lease has come in time.</summary>
+    public void EndKept(DateTimeOffset now)
+    {
+        if (_kept.Count > 0)
+        {
+            _kept.Where(run => now >= run.KeptUntil).ToList().ForEach(run => Remove(run.Id, now));
+        }
+    }
 
     /// <summary>Starts the keys that have waited for their turn.</summary>
     public void StartDelayed(DateTimeOffset now)
@@ -88,16 +112,33 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
         if (changes.IsComplete)
         {
-            _assigned.Values.Where(static run => !run.IsConfirmed).ToList().ForEach(run => Remove(run.Id, now));
+            _assigned.Values.Where(static run => !run.IsConfirmed && run.KeptUntil is null).ToList().ForEach(run => Remove(run.Id, now));
         }
 
         HandOverKeys(now);
         return true;
     }
 
-    public void OnLeaseLost(DateTimeOffset now)
+    /// <summary>Stops all work, except for long requests.</summary>
+    /// <param name="now">The current time.</param>
+    /// <param name="longEnd">The time until which the long claims of this lease last.</param>
+    public void OnLeaseLost(DateTimeOffset now, DateTimeOffset longEnd)
     {
-        _assigned.Keys.ToList().ForEach(id => Remove(id, now));
+        foreach (ClaimRun run in _assigned.Values.ToList())
+        {
+            if (run.IsLong && _executing.Contains(run))
+            {
+                run.HasSeenOutage = true;
+                run.KeptUntil ??= longEnd;
+                _kept.Add(run);
+            }
+            else
+            {
+                Remove(run.Id, now);
+            }
+        }
+
+        EndKept(now);
 
         _pace.Restart();
 
@@ -126,12 +167,23 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         OnHandover(now);
     }
 
+    /// <summary>Ends all grace periods, because the host gives up.</summary>
+    public void OnOutOfTime(DateTimeOffset now)
+    {
+        _isOutOfTime = true;
+        OnHandover(now);
+        OnTimer(now);
+    }
+
+    /// <summary>Takes all claims from their runs.</summary>
+    public void RemoveAll(DateTimeOffset now) => _assigned.Keys.ToList().ForEach(id => Remove(id, now));
+
     /// <summary>Checks the grace periods. It reads all runs that stop, so call it a few times in each second, and not after each input.</summary>
     public void OnTimer(DateTimeOffset now)
     {
         if (_handoverAt is not null)
         {
-            foreach (ClaimRun run in _assigned.Values.Where(run => now >= GetEndOfGrace(run.Work)))
+            foreach (ClaimRun run in _assigned.Values.Where(run => _isOutOfTime || HasGraceEnded(run.Work, now)))
             {
                 Stop(run, StopReason.Shutdown, now);
             }
@@ -145,6 +197,12 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
                 OnStarted(run, now);
                 _slowStarts.Add(run);
             }
+        }
+
+        foreach (ClaimRun run in _shortRequests.Where(run => now - run.StartingSince >= LeaseTimes.LongRunTime).ToList())
+        {
+            _shortRequests.Remove(run);
+            Outputs.Enqueue(new RunOutput.Extend(run));
         }
 
         foreach (ClaimRun run in _stopping.Where(run => !run.IsOverdue && now >= run.OverdueAt))
@@ -170,6 +228,9 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     {
         OnStarted(run, now);
         _executing.Remove(run);
+        _shortRequests.Remove(run);
+        _kept.Remove(run);
+        run.KeptUntil = null;
         _stopping.Remove(run);
         run.Stage = report.Action == ClaimAction.Returned ? RunStage.Returned : RunStage.Ended;
         if (run.Stage == RunStage.Ended)
@@ -197,13 +258,17 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         else if (run.Stage != RunStage.Ended && run.Stop is null)
         {
             run.Stop = reason;
-            run.OverdueAt = now + (reason == StopReason.Lost ? times.EndAfter - times.StopAfter : SwarmDefaults.StopGracePeriod);
+            LeaseTimes lease = run.IsLong ? times.Long : times;
+            run.OverdueAt = now + (reason == StopReason.Lost ? lease.EndAfter - lease.StopAfter : SwarmDefaults.StopGracePeriod);
             _stopping.Add(run);
             Outputs.Enqueue(new RunOutput.Cancel(run));
         }
     }
 
-    private DateTimeOffset? GetEndOfGrace(ClaimWork work) => (work.Kind == WorkKind.Lock ? _shutdownAt : _handoverAt) + work.ShutdownGrace;
+    private bool HasGraceEnded(ClaimWork work, DateTimeOffset now) =>
+        work.Kind == WorkKind.Lock
+            ? now >= _shutdownAt + work.ShutdownGrace || now >= _handoverAt + stopTimes.CancelLocks
+            : now >= _handoverAt + work.ShutdownGrace || now >= _handoverAt + stopTimes.CancelWork;
 
     // If all keys stopped at once, the last one would have no owner until all others have moved.
     private void HandOverKeys(DateTimeOffset now)
@@ -229,12 +294,24 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         if (!_assigned.TryGetValue(id, out ClaimRun? run) || run.Claim.FencingToken != claim.FencingToken)
         {
             Remove(id, now);
+            if (claim.IsLong)
+            {
+                // This host has stopped the request during an outage, and reports its end.
+                return;
+            }
             run = new ClaimRun(id, claim, queue.Work);
             _assigned.Add(id, run);
             queue.Waiting.Enqueue(run);
         }
 
         run.IsConfirmed = true;
+        if (claim.IsLong)
+        {
+            run.IsLong = true;
+            run.KeptUntil = null;
+            _kept.Remove(run);
+            Outputs.Enqueue(new RunOutput.Extended(run));
+        }
         if (claim.Stop != Claim.Types.Stop.None)
         {
             Stop(run, claim.Stop == Claim.Types.Stop.Move ? StopReason.Moved : StopReason.Cancelled, now);
@@ -264,6 +341,11 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
                 run.Stage = RunStage.Starting;
                 queue.Starting.Add(run);
                 _executing.Add(run);
+                if (run.Work.Kind == WorkKind.Job && times.LongDuration > times.Duration)
+                {
+                    run.StartingSince = now;
+                    _shortRequests.Add(run);
+                }
                 Outputs.Enqueue(new RunOutput.Start(run));
             }
         }
@@ -275,6 +357,8 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         {
             run.SetGone();
             _inHandover.Remove(run);
+            _shortRequests.Remove(run);
+            _kept.Remove(run);
             Stop(run, StopReason.Lost, now);
         }
     }
@@ -307,6 +391,12 @@ internal abstract record RunOutput(ClaimRun Run)
 
     /// <summary>Send a report to the leader, until it has responded.</summary>
     internal sealed record Report(ClaimRun Run, ClaimCommand Command) : RunOutput(Run);
+
+    /// <summary>Ask the leader to make the claim long.</summary>
+    internal sealed record Extend(ClaimRun Run) : RunOutput(Run);
+
+    /// <summary>From now on, the run relies on the long deadline of the current lease.</summary>
+    internal sealed record Extended(ClaimRun Run) : RunOutput(Run);
 
     /// <summary>Log that the work ignores its stop request.</summary>
     internal sealed record Overdue(ClaimRun Run) : RunOutput(Run);

@@ -16,6 +16,7 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
 
     private NodeAddressOptions? _addresses;
     private int _port;
+    private IReadOnlyList<string> _stoppedProcesses = [];
 
     /// <inheritdoc/>
     public NodeCredentials? Load(JoinToken? expected) => _credentials;
@@ -49,6 +50,12 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
 
     /// <inheritdoc/>
     public void SaveAddresses(NodeAddressOptions? addresses) => _addresses = addresses;
+
+    /// <inheritdoc/>
+    public IReadOnlyList<string> LoadStoppedProcesses() => _stoppedProcesses;
+
+    /// <inheritdoc/>
+    public void SaveStoppedProcesses(IReadOnlyList<string> ids) => _stoppedProcesses = [.. ids];
 
     /// <inheritdoc/>
     public void Clear()

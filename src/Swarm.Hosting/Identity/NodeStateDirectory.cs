@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using System.Globalization;
+using Microsoft.Extensions.Logging;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Unix.Internal;
@@ -10,6 +13,7 @@ namespace Swarm.Hosting;
 /// <summary>
 /// The state directory of a node. It contains <c>certificates/</c>, <c>managers</c> (one address on each line), <c>port</c> (if the node
 /// selected its port itself), <c>addresses</c> (if the node entered its cluster with other addresses than those in its options),
+/// <c>stopped</c> (the last processes with jobs that have stopped normally),
 /// <c>tasks.db</c> (the data of the agent), <c>gateway</c> (the last routes and certificates of a gateway) and the data of executors. This
 /// object locks the directory, so only one node can use it at a time. Not thread-safe.
 /// </summary>
@@ -27,6 +31,13 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     private const int MaxAddresses = 4096;
     private const string LockName = "lock";
     private const string ServiceDirectory = "/var/lib/swarmd";
+    private const string InUseReason = "state-directory-in-use";
+
+    private static readonly TimeSpan LockRetryDelay = TimeSpan.FromMilliseconds(100);
+
+    // The paths that this process has locked.
+    private static readonly ConcurrentDictionary<string, NodeStateDirectory> Open = new(StringComparer.Ordinal);
+
     private readonly FileStream _lock;
     private readonly DirectoryLock _directoryLock;
     private readonly bool _isCreated;
@@ -59,6 +70,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 
         _lock = Lock(Path, out _directoryLock);
         _certificates = new CertificateDirectory(File("certificates"), issuer);
+        Open[Path] = this;
     }
 
     /// <summary>Gets the absolute path of the directory.</summary>
@@ -149,6 +161,16 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     }
 
     /// <inheritdoc/>
+    public IReadOnlyList<string> LoadStoppedProcesses()
+    {
+        string file = File("stopped");
+        return Guard<IReadOnlyList<string>>(file, () => System.IO.File.Exists(file) ? System.IO.File.ReadAllLines(file) : []);
+    }
+
+    /// <inheritdoc/>
+    public void SaveStoppedProcesses(IReadOnlyList<string> ids) => Write(File("stopped"), ids);
+
+    /// <inheritdoc/>
     public void Clear()
     {
         _certificates.Clear();
@@ -157,6 +179,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
             System.IO.File.Delete(File("managers"));
             System.IO.File.Delete(File("port"));
             System.IO.File.Delete(File("addresses"));
+            System.IO.File.Delete(File("stopped"));
             System.IO.File.Delete(GatewayFile);
 
             return true;
@@ -171,7 +194,39 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
             RemoveUnused();
         }
 
+        Open.TryRemove(KeyValuePair.Create(Path, this));
         _directoryLock.Dispose();
+    }
+
+    /// <summary>Opens a directory. Blocks while another process has it: IIS and tools start the new process before the old one has ended.</summary>
+    /// <exception cref="SwarmException">As for the constructor, after <see cref="SwarmNodeOptions.StateDirectoryTimeout"/>.</exception>
+    internal static NodeStateDirectory OpenWhenFree(
+        SwarmNodeOptions options,
+        CertificateIssuer issuer,
+        ILogger logger,
+        CancellationToken stop
+    )
+    {
+        for (TimeSpan waited = TimeSpan.Zero; ; waited += LockRetryDelay)
+        {
+            try
+            {
+                return new NodeStateDirectory(options.StateDirectory, issuer);
+            }
+            catch (SwarmException e)
+                when (e.Reason == InUseReason && waited < options.StateDirectoryTimeout && !stop.IsCancellationRequested)
+            {
+                if (waited == TimeSpan.Zero)
+                {
+                    HostingLog.DirectoryInUse(logger, options.StateDirectory, GoDuration.Format(options.StateDirectoryTimeout));
+                }
+            }
+
+            // Dependency injection creates its services synchronously.
+#pragma warning disable RS0030
+            Thread.Sleep(LockRetryDelay);
+#pragma warning restore RS0030
+        }
     }
 
     // Call this while the directory is locked, so that no other node starts to use it.
@@ -243,6 +298,15 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
                 e
             );
         }
+        catch (IOException e) when (Open.ContainsKey(path))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"the state directory {path} is in use by another node of this process. In a test, for example with WebApplicationFactory, "
+                    + "call services.UseSwarmTestNode() of the package Swarm.Testing. Otherwise set another SwarmNodeOptions.StateDirectory.",
+                e
+            );
+        }
         catch (IOException e)
         {
             string example = path == ServiceDirectory ? ", for example with 'systemctl stop swarmd'" : "";
@@ -251,7 +315,10 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
                 $"the state directory {path} is in use by another node. "
                     + $"Stop that node{example}, or set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory).",
                 e
-            );
+            )
+            {
+                Reason = InUseReason,
+            };
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using System.Net;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
@@ -273,6 +274,11 @@ internal sealed class AgentRunner(
         if (context.Options.DataPathAddress.Length > 0)
         {
             options.EngineLabels[DataPath.AddressLabel] = NodeAddresses.FindDataPathAddress(context.Options.DataPathAddress);
+        }
+
+        if (ClaimSpace.Of(context.Dependencies.Mailboxes) is { IsLimitedByMemory: true, Memory: { } memory })
+        {
+            options.EngineLabels[ClaimSpace.Label] = memory.ToString(CultureInfo.InvariantCulture);
         }
 
         options.EngineLabels[NodeVersions.Label] = NodeVersions.Current;

@@ -25,6 +25,7 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
     private ProcessUsage _usage;
     private Probe? _probe;
     private (string Text, long End)? _pause;
+    private Standstill _standstill;
 
     public HostLoad Current => _current;
 
@@ -55,15 +56,30 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
     {
         lock (_gate)
         {
-            // After a pause, the caller can run before the timer.
-            if (IsRunning && Time.GetElapsedTime(_sampled) >= Interval + LoadMachine.MaxDelay)
-            {
-                Sample();
-            }
+            CatchUp();
 
             string text = _pause is { } pause && Time.GetElapsedTime(pause.End) < PauseMemory ? pause.Text : "";
             _pause = null;
             return text;
+        }
+    }
+
+    /// <summary>Gets the time in which the application could not run, since the start of the node.</summary>
+    public Standstill ReadStandstill()
+    {
+        lock (_gate)
+        {
+            CatchUp();
+            return _standstill;
+        }
+    }
+
+    // After a pause, a caller can run before the timer.
+    private void CatchUp()
+    {
+        if (IsRunning && Time.GetElapsedTime(_sampled) >= Interval + LoadMachine.MaxDelay)
+        {
+            Sample();
         }
     }
 
@@ -93,6 +109,11 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
             if (pause > TimeSpan.Zero)
             {
                 _pause = (LoadMachine.DescribePause(pause - (Interval / 2), used), now);
+                _standstill = _standstill with { Paused = _standstill.Paused + pause, LastPause = now };
+            }
+            else if (poolDelay >= LoadMachine.MaxDelay)
+            {
+                _standstill = _standstill with { Blocked = _standstill.Blocked + interval, LastBlock = now };
             }
 
             _machine.Add(new LoadSample(interval, used, poolDelay, pause > TimeSpan.Zero ? TimeSpan.Zero : getWriteAge()));
@@ -149,6 +170,13 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Func<TimeSpan> getW
         public TimeSpan Paused { get; set; }
     }
 }
+
+/// <summary>The time in which the application could not run. It counts in steps of about a second.</summary>
+/// <param name="Paused">The sum of the pauses of the process.</param>
+/// <param name="Blocked">The time for which work has waited for the thread pool.</param>
+/// <param name="LastPause">The timestamp at the end of the last pause. Null if there was none.</param>
+/// <param name="LastBlock">The last timestamp at which the pool was blocked. Null if it never was.</param>
+internal readonly record struct Standstill(TimeSpan Paused, TimeSpan Blocked, long? LastPause, long? LastBlock);
 
 /// <summary>Log messages about the load of a host. Event ids and names are part of the public contract.</summary>
 internal static partial class LoadLog

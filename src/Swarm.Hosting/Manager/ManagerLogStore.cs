@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
@@ -118,7 +119,10 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
 
         using var limit = new CancellationTokenSource(context.Options.StartTimeout, context.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
-        await using var joining = new JoiningManager(context.CreateConnector(), context.Dependencies.Mailboxes.Create("joining"));
+        await using var joining = new JoiningManager(context.CreateConnector(), context.Dependencies.Mailboxes.Create("joining"))
+        {
+            Space = ClaimSpace.Of(context.Dependencies.Mailboxes),
+        };
         var serve = new RpcServerOptions
         {
             RemoteAddress = address.Listen,

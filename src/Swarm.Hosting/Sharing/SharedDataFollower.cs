@@ -44,6 +44,7 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
         _mailbox = _mailboxes.Create("sharing");
         Logger = services.GetRequiredService<ILogger<SwarmNode>>();
         _node.AddToHealth(this);
+        IsInspected = services.GetService<InspectionTool>() is not null;
     }
 
     public string Subject => Config.Length == 0 ? "the Data Protection keys" : $"the config {Config}";
@@ -57,6 +58,9 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
     /// <summary>Gets the text for the health check. Empty if all is well.</summary>
     public string Problem => _problem;
 
+    /// <summary>Gets whether a tool only inspects the application. No data ever arrive then.</summary>
+    public bool IsInspected { get; }
+
     protected string Config { get; }
 
     protected ILogger Logger { get; }
@@ -67,6 +71,12 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
 
     public virtual Task StartAsync(CancellationToken cancellationToken)
     {
+        if (IsInspected)
+        {
+            _startWait = Task.CompletedTask;
+            return _startWait;
+        }
+
         _following = _mailbox.RunAsync(FollowAsync);
         _mailbox.Observe(_following);
 
@@ -91,7 +101,7 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
     public async Task<bool> WaitUntilAsync(Func<bool> condition, CancellationToken cancellationToken)
     {
         long started = Time.GetTimestamp();
-        while (!condition() && Time.GetElapsedTime(started) < Patience && !cancellationToken.IsCancellationRequested)
+        while (!condition() && !IsInspected && Time.GetElapsedTime(started) < Patience && !cancellationToken.IsCancellationRequested)
         {
             await Task.Delay(CheckInterval, Time, CancellationToken.None);
         }

@@ -6,6 +6,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
@@ -59,6 +60,7 @@ internal static class ClusterProblems
                     .Select(static h => new ClusterProblem("host-certificate", "", h!.Services[0]))
             )
             .Concat(state.ResourcesByKind(ClaimIds.WorkResourceKind).SelectMany(OfWork))
+            .Concat(WorkProblems.Find(state).Select(OfQueue))
             .Concat(state.All<ClusterTask>().SelectMany(task => OfTask(task, now)))
             .CountBy(static problem => problem)
             .GroupBy(static problem => problem.Key.Kind)
@@ -90,6 +92,9 @@ internal static class ClusterProblems
             yield return new ClusterProblem("schedule", "", ClaimIds.GetName(work.Work));
         }
     }
+
+    private static ClusterProblem OfQueue(WorkProblem problem) =>
+        new(problem.Kind == WorkProblem.Types.Kind.Full ? "queue-full" : "queue-stuck", "", ClaimIds.GetName(problem.Work));
 
     private static IEnumerable<ClusterProblem> OfTask(ClusterTask task, DateTimeOffset now)
     {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
@@ -10,6 +11,9 @@ internal sealed class BackupFeature : ManagerFeature
     public override void AddTo(FeatureContext manager)
     {
         var options = new BackupOptions { MaxEntryBytes = manager.Options.Store.MaxEntryBytes, Admission = manager.Admission };
+
+        // Full queues and keys fit, and so does their memory.
+        options.MaxRestoreBytes = (int)(ClaimSpace.Of(manager.Mailboxes).Bytes * 3 / 2);
         string program = $"Swarm.Manager {SwarmManager.Version}";
         var service = new BackupService(
             manager.Writer,

@@ -14,8 +14,8 @@ internal sealed class BackupOptions
     /// The maximum size of a backup to restore, in bytes of its objects. The manager loads the complete backup into memory before it
     /// writes.
     /// </summary>
-    /// <value>From 1 KiB to 2 GiB - 1. Default: 256 MiB.</value>
-    public int MaxRestoreBytes { get; set; } = 256 * 1024 * 1024;
+    /// <value>From 1 KiB to 2 GiB - 1. Default: 384 MiB.</value>
+    public int MaxRestoreBytes { get; set; } = 384 * 1024 * 1024;
 
     /// <summary>
     /// The maximum size of one log entry in bytes, as in <see cref="StoreWriterOptions.MaxEntryBytes"/>. A backup that fits into one entry

@@ -5,6 +5,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Action = Swarm.Api.Ext.ClaimCommand.Types.Action;
@@ -17,11 +18,21 @@ namespace Swarm.Manager;
 internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity caller)
 {
     private const int MaxTraceParentLength = 64;
-    private const int Mebibyte = 1024 * 1024;
+    private const int MaxUnreadableBy = 64;
+
+    // The size of the claim of a lock.
+    private const int LockBytes = 300;
 
     private static readonly ClaimResult Success = new();
 
     private readonly SortedDictionary<string, WorkStatus> _work = new(StringComparer.Ordinal);
+
+    // A flood can have thousands of rejections in each second. To describe or throw each one would keep the writer busy.
+    private readonly Dictionary<(string Work, bool IsByCount), SwarmException> _fullErrors = [];
+    private ClaimSpace? _space;
+    private List<HostLease>? _leases;
+
+    private ClaimSpace Space => _space ??= ClaimRecords.GetSpace(claims.Store);
 
     /// <summary>Executes commands, until the transaction is full.</summary>
     public ClaimResults Execute(IEnumerable<ClaimCommand> commands)
@@ -78,14 +89,19 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         switch (command.Action)
         {
             case Action.Get:
-                return new ClaimResult { Claim = stored };
+                return new ClaimResult
+                {
+                    Claim = stored is null
+                        ? null
+                        : ClaimExplanation.AddTo(stored, FindWork(stored.Work), claims.Store.Now.ToDateTimeOffset()),
+                };
             case Action.Add:
                 return Add(command, stored, kind);
             case Action.Cancel:
                 Cancel(sent, stored, kind);
                 break;
             case Action.Delete when kind == WorkKind.Job:
-                Delete(stored);
+                Delete(sent.State == State.Failed && stored?.State != State.Failed ? null : stored);
                 break;
             case Action.Retry when kind != WorkKind.Lock:
                 Retry(Require(stored, sent));
@@ -102,7 +118,10 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
             case Action.Checkpoint when kind == WorkKind.Keyed:
                 SaveCheckpoint(sent, stored);
                 break;
-            case Action.Returned or Action.Succeeded or Action.Failed or Action.Released:
+            case Action.Extend when kind == WorkKind.Job:
+                Extend(sent, stored);
+                break;
+            case Action.Returned or Action.Succeeded or Action.Failed or Action.Released or Action.Unreadable:
                 // A report can arrive twice, or after another host has got the claim.
                 if (IsLastHolder(stored, sent))
                 {
@@ -120,24 +139,23 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         return Success;
     }
 
-    private WorkStatus GetWork(string id)
+    private WorkStatus? FindWork(string id)
     {
-        if (_work.TryGetValue(id, out WorkStatus? known))
+        if (!_work.TryGetValue(id, out WorkStatus? work) && ClaimRecords.FindWork(claims.Store, id) is { IsRemoved: false } stored)
         {
-            return known;
+            work = stored;
+            _work.Add(id, work);
         }
 
-        if (ClaimRecords.FindWork(claims.Store, id) is not { IsRemoved: false } work)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.NotFound,
-                $"no host has {ClaimIds.Describe(id)}. Check its name, and start a host with its code"
-            );
-        }
-
-        _work.Add(id, work);
         return work;
     }
+
+    private WorkStatus GetWork(string id) =>
+        FindWork(id)
+        ?? throw new SwarmException(
+            SwarmErrorCode.NotFound,
+            $"no host has {ClaimIds.Describe(id)}. Check its name, and start a host with its code"
+        );
 
     private WorkStatus GetWorkWithFreeKeys(string id, WorkKind kind)
     {
@@ -172,8 +190,8 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
             return Success;
         }
 
-        // A flood can have thousands of rejections in each second. To throw them would keep the writer busy.
-        if (FindLimit(work, kind, command.Limit) is { } limit)
+        work.Limit = command.Limit > 0 ? command.Limit : work.Limit;
+        if (FindLimit(work, kind) is { } limit)
         {
             return ToResult(limit);
         }
@@ -215,46 +233,53 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         return claim;
     }
 
-    private SwarmException? FindLimit(WorkStatus work, WorkKind kind, uint requested)
+    private SwarmException? FindLimit(WorkStatus work, WorkKind kind)
     {
-        long limit = kind == WorkKind.Lock ? ClaimLimits.MaxLocks : ClaimLimits.MaxClaims;
-        if (requested > 0)
+        long count = WorkProblems.CountOpen(work);
+        if (kind != WorkKind.Lock)
         {
-            limit = Math.Min(limit, requested);
+            return count >= WorkProblems.GetMaxCount(work) ? GetFullError(work, isByCount: true) : FindByteLimit(work, kind);
         }
 
-        if (work.Waiting + work.Running + work.Failed >= limit)
-        {
-            return new SwarmException(
+        // Full queues and keys must not prevent locks.
+        long maxLocks = Math.Min(ClaimLimits.MaxLocks, Space.GetPool(kind) / 2 / LockBytes);
+        return count < maxLocks
+            ? null
+            : new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
-                $"{ClaimIds.Describe(work.Work)} is full: {work.Waiting} waiting, {work.Running} running and {work.Failed} failed. "
-                    + $"The limit is {limit}. Try again later, or remove some of them"
+                $"{ClaimIds.Describe(work.Work)} is full: it has {count} holders and waiters. Dispose each lock, and wait for fewer at a time"
             );
-        }
-
-        // A full queue must not prevent locks.
-        return kind == WorkKind.Lock ? null : FindByteLimit(work);
     }
 
-    private SwarmException? FindByteLimit(WorkStatus work)
+    private SwarmException? FindByteLimit(WorkStatus work, WorkKind kind) =>
+        work.Bytes < Space.GetLimit(kind, work.Bytes, ClaimRecords.GetUsed(claims.Counters, kind))
+            ? null
+            : GetFullError(work, isByCount: false);
+
+    private SwarmException GetFullError(WorkStatus work, bool isByCount)
     {
-        if (work.Bytes < ClaimLimits.MaxWorkBytes && claims.Counters.Bytes < ClaimLimits.MaxClusterBytes)
+        if (!_fullErrors.TryGetValue((work.Work, isByCount), out SwarmException? error))
         {
-            return null;
+            string use = WorkProblems.DescribeUse(claims.Store, work, claims.Counters, isByCount);
+            error = new SwarmException(SwarmErrorCode.ResourceExhausted, $"{ClaimIds.Describe(work.Work)} is full: {use}");
+            _fullErrors.Add((work.Work, isByCount), error);
         }
 
-        return new SwarmException(
-            SwarmErrorCode.ResourceExhausted,
-            $"{ClaimIds.Describe(work.Work)} is full: it uses {work.Bytes / Mebibyte} of {ClaimLimits.MaxWorkBytes / Mebibyte} MiB, and all work "
-                + $"uses {claims.Counters.Bytes / Mebibyte} of {ClaimLimits.MaxClusterBytes / Mebibyte} MiB. Try again later, or store less data"
-        );
+        return error;
     }
 
     // The controller writes the exact numbers, but only after the commands of a turn.
     private void AddBytes(WorkStatus work, int bytes)
     {
         work.Bytes += bytes;
-        claims.Counters.Bytes += bytes;
+        if (ClaimIds.GetKind(work.Work) == WorkKind.Job)
+        {
+            claims.Counters.JobBytes += bytes;
+        }
+        else
+        {
+            claims.Counters.OtherBytes += bytes;
+        }
     }
 
     private void Cancel(Claim sent, Claim? stored, WorkKind kind)
@@ -302,14 +327,22 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
             throw WrongState(stored, "was cancelled, but still runs. Retry it after its end");
         }
 
+        stored.UnreadableBy.Clear();
         if (stored.State == State.Waiting)
         {
+            if (stored.Deaths + stored.LostLeaseIds.Count >= ClaimLimits.MaxDeaths)
+            {
+                // The hosts may never return. The request stays a suspect, and gets one further attempt.
+                stored.LostLeaseIds.Clear();
+                stored.Deaths = ClaimLimits.MaxDeaths - 1;
+            }
+
             claims.Release(stored);
         }
         else if (stored.State != State.Running)
         {
             stored.Failures = 0;
-            stored.LostHosts = 0;
+            stored.Deaths = 0;
             stored.Error = "";
             claims.Enqueue(stored);
         }
@@ -333,7 +366,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         if (kind == WorkKind.Job && stored.Stop != Stop.Cancel)
         {
             stored.Error = "an operator has taken the request from its host";
-            claims.End(stored, State.Failed);
+            claims.Fail(stored);
         }
         else
         {
@@ -344,7 +377,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
     private void RemoveWork(WorkStatus work)
     {
         RequireOperator();
-        if (ClaimRecords.GetAllLeases(claims.Store).Any(lease => lease.Offers.Any(offer => offer.Work == work.Work)))
+        if (ClaimRecords.GetAllLeases(claims.Store).Any(lease => !lease.HasEnded && lease.Offers.Any(offer => offer.Work == work.Work)))
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
@@ -383,7 +416,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
             return;
         }
 
-        if (sent.Data.Length > stored.Data.Length && FindByteLimit(GetWork(sent.Work)) is { } limit)
+        if (sent.Data.Length > stored.Data.Length && FindByteLimit(GetWork(sent.Work), WorkKind.Keyed) is { } limit)
         {
             throw limit;
         }
@@ -392,6 +425,50 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         stored.Data = sent.Data;
         stored.CheckpointNumber = sent.CheckpointNumber;
         claims.Write(stored);
+    }
+
+    private void Extend(Claim sent, Claim? stored)
+    {
+        if (IsLastHolder(stored, sent) && stored is { State: State.Running, IsLong: false })
+        {
+            stored.IsLong = true;
+            claims.Write(stored);
+        }
+    }
+
+    // During a deployment, only the hosts with the new version can read a new request.
+    private bool TryPassOn(Claim stored)
+    {
+        if (stored.UnreadableBy.Count == MaxUnreadableBy || ClaimRecords.FindLease(claims.Store, stored.LeaseId) is not { } holder)
+        {
+            return false;
+        }
+
+        if (!stored.UnreadableBy.Contains(holder.ProcessId))
+        {
+            stored.UnreadableBy.Add(holder.ProcessId);
+            _leases ??= [.. ClaimRecords.GetAllLeases(claims.Store).Where(static lease => !lease.HasEnded)];
+            return _leases.Exists(lease => !stored.UnreadableBy.Contains(lease.ProcessId) && lease.Offers.Any(o => o.Work == stored.Work));
+        }
+
+        return false;
+    }
+
+    private void SetError(Claim stored, string error)
+    {
+        if (error.Length > stored.Error.Length && FindWork(stored.Work) is { } work)
+        {
+            if (ClaimIds.GetKind(work.Work) == WorkKind.Job && Space.IsOverfull(work.Bytes, claims.Counters.JobBytes))
+            {
+                stored.Error = "";
+                stored.FailedNodeId = "";
+                return;
+            }
+
+            AddBytes(work, error.Length - stored.Error.Length);
+        }
+
+        stored.Error = error;
     }
 
     private void Report(ClaimCommand command, Claim stored, WorkKind kind)
@@ -403,17 +480,18 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
             return;
         }
 
-        // The lease has ended, but the host lives. So this request has not ended its process.
-        if (stored.State == State.Waiting && stored.LostHosts > 0)
+        if (command.Action == Action.Unreadable && TryPassOn(stored))
         {
-            stored.LostHosts--;
+            stored.NodeId = "";
+            claims.Release(stored);
+            return;
         }
 
         Claim sent = command.Claim;
-        stored.FailedNodeId = command.Action == Action.Failed ? stored.NodeId : "";
+        stored.FailedNodeId = command.Action is Action.Failed or Action.Unreadable ? stored.NodeId : "";
         stored.NodeId = "";
         stored.Failures = sent.Failures;
-        stored.Error = ForeignText.Clean(sent.Error);
+        SetError(stored, ForeignText.Clean(sent.Error));
         if (kind == WorkKind.Job && command.Action == Action.Succeeded)
         {
             stored.Data = sent.Data;
@@ -421,6 +499,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         }
         else if (kind == WorkKind.Job && command.IsFinal && stored.Stop != Stop.Cancel)
         {
+            stored.IsFailedByLeader = command.Action == Action.Unreadable;
             claims.End(stored, State.Failed);
         }
         else

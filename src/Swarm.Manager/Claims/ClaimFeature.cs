@@ -18,7 +18,8 @@ internal sealed class ClaimFeature : ManagerFeature
 
     public override IReadOnlyList<string> BackupKinds => [ClaimRecords.ClaimKind, ClaimRecords.WorkKind];
 
-    public override IReadOnlyList<Func<IController>> GetControllers(ServiceAdmission admission) => [static () => new ClaimController()];
+    public override IReadOnlyList<Func<IController>> GetControllers(ServiceAdmission admission) =>
+        [() => new ClaimController(admission.Managers)];
 
     // Holders and locks belong to running hosts.
     public override Resource? ToBackup(Resource resource)
@@ -33,7 +34,7 @@ internal sealed class ClaimFeature : ManagerFeature
             return null;
         }
 
-        if (claim.State != State.Running)
+        if (claim.State != State.Running && claim.LostLeaseIds.Count == 0)
         {
             return resource;
         }
@@ -41,6 +42,8 @@ internal sealed class ClaimFeature : ManagerFeature
         claim.State = State.Waiting;
         claim.LeaseId = "";
         claim.Stop = Stop.None;
+        claim.IsLong = false;
+        claim.LostLeaseIds.Clear();
         return resource.WithPayload(Payloads.Pack(claim));
     }
 
@@ -51,6 +54,7 @@ internal sealed class ClaimFeature : ManagerFeature
         // A flood of claims must not delay a renewal, so the leases have their own mailbox.
         var leases = new LeaseRenewals(manager.Writer, manager.CreateVitalMailbox("leases"), manager.Group.ConfirmLeadershipAsync, logger);
         var service = new ClaimService(manager.Writer, leases, manager.CreateVitalMailbox("claims"), manager.Group.ReadAsync, logger);
+        manager.Leases = leases;
         manager.Parts.Add(leases);
         manager.Parts.Add(service);
         manager.LeaderServices.Add(Api.Ext.Claims.BindService(service));

@@ -46,6 +46,12 @@ internal static class ClaimRecords
     public static IEnumerable<HostLease> GetAllLeases(IStoreReader state) =>
         state.ResourcesByKind(LeaseKind).Select(ReadLease).OfType<HostLease>();
 
+    public static ClaimSpace GetSpace(IStoreReader state) => ClaimSpace.Of(state.NodesByRole(NodeRole.Manager));
+
+    /// <summary>Gets the size of all claims in the pool of a kind of work.</summary>
+    public static long GetUsed(ClaimCounters counters, Core.WorkKind kind) =>
+        kind == Core.WorkKind.Job ? counters.JobBytes : counters.OtherBytes;
+
     /// <summary>Gets the approximate size of a resource in the log, in bytes.</summary>
     public static int GetSize(Resource resource) => ResourceBytes + (2 * resource.Id.Length) + resource.Payload.Value.Length;
 

@@ -6,13 +6,14 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
 
 /// <summary>The gRPC service for leases and claims. Only the leader executes it. Thread-safe.</summary>
-internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
+internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
 {
     // A host has two writes in flight. Without a limit, one caller could fill the queue of the writer.
     private const int MaxCallsOfCaller = 16;
@@ -37,7 +38,9 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
         _writer = writer;
         _leases = leases;
         _read = read;
-        _runner = new LeaderMachineRunner(writer, mailbox, _streams, logger);
+        _runner = new LeaderMachineRunner(writer, mailbox, _streams, logger, output =>
+            LogFailure(logger, ((ClaimStreamsMachine.RequestFailed)output).Claim)
+        );
     }
 
     public void Start() => _runner.Start();
@@ -113,7 +116,11 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
     public override async Task<ListWorkResponse> ListWork(ListWorkRequest request, ServerCallContext context)
     {
         StoreView state = await _read(context.CancellationToken);
-        var response = new ListWorkResponse { Work = { ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved) } };
+        var response = new ListWorkResponse
+        {
+            Work = { ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved) },
+            Problems = { WorkProblems.Find(state) },
+        };
         IEnumerable<HostLease> leases = ClaimRecords.GetAllLeases(state).Where(static lease => !lease.HasEnded && !lease.IsReplaced);
         foreach ((string work, int hosts) in leases.SelectMany(static lease => lease.Offers).CountBy(static offer => offer.Work))
         {
@@ -123,6 +130,15 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
         return response;
     }
 
+    private static void LogFailure(ILogger logger, Claim claim) => RequestFailed(logger, ClaimIds.Describe(claim), claim.Error);
+
+    [LoggerMessage(
+        EventId = 250,
+        Level = LogLevel.Error,
+        Message = "{Request} has failed, and does not run again unless you retry it: {Reason}"
+    )]
+    private static partial void RequestFailed(ILogger logger, string request, string reason);
+
     private async Task SendListAsync(
         StoreView state,
         ListClaimsRequest request,
@@ -130,6 +146,8 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
         CancellationToken cancellationToken
     )
     {
+        WorkStatus? work = ClaimRecords.FindWork(state, request.Work);
+        DateTimeOffset now = _runner.Mailbox.Time.GetUtcNow();
         int left = request.Limit == 0 ? int.MaxValue : int.CreateSaturating(request.Limit);
         IEnumerable<Resource> all = state.ResourcesByKind(ClaimRecords.ClaimKind, ClaimIds.Of(request.Work, ""));
         foreach (Resource[] chunk in all.Chunk(ClaimLimits.MaxBatch / 2).TakeWhile(_ => left > 0))
@@ -139,7 +157,7 @@ internal sealed class ClaimService : Api.Ext.Claims.ClaimsBase, IStartable
                 .OfType<Claim>()
                 .Where(claim => claim.Work == request.Work && (request.States.Count == 0 || request.States.Contains(claim.State)))
                 .Take(left)
-                .Select(static claim => claim.WithData(ByteString.Empty));
+                .Select(claim => ClaimExplanation.AddTo(claim.WithData(ByteString.Empty), work, now));
             var response = new ListClaimsResponse { Claims = { selected } };
             left -= response.Claims.Count;
             if (response.Claims.Count > 0)

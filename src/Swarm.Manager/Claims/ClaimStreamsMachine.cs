@@ -99,7 +99,12 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         {
             if (change.Subject is Resource { Kind: ClaimRecords.ClaimKind })
             {
-                OnClaim(change.Subject.Id, ClaimRecords.ReadClaim(change.New as Resource));
+                Claim? claim = ClaimRecords.ReadClaim(change.New as Resource);
+                OnClaim(change.Subject.Id, claim);
+                if (claim is { IsFailedByLeader: true } && ClaimRecords.ReadClaim(change.Old as Resource) is { IsFailedByLeader: false })
+                {
+                    Outputs.Add(new RequestFailed(claim));
+                }
             }
             else if (ClaimRecords.ReadLease(change.Subject as Resource) is { } lease)
             {
@@ -206,7 +211,10 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         }
 
         // The holder need not receive its own checkpoints.
-        if (before?.FencingToken == after?.FencingToken && before?.Stop == after?.Stop)
+        if (
+            (before?.FencingToken, before?.Stop, before?.LeaseId, before?.IsLong)
+            == (after?.FencingToken, after?.Stop, after?.LeaseId, after?.IsLong)
+        )
         {
             return;
         }
@@ -294,6 +302,9 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
             }
         }
     }
+
+    /// <summary>Log that the leader has let a request fail.</summary>
+    public sealed record RequestFailed(Claim Claim) : MachineOutput;
 
     private sealed class HostStream(long number, HostLease lease)
     {

@@ -12,9 +12,6 @@ namespace Swarm.Manager;
 /// <summary>The changes of the state of claims, in one transaction. Commands and the controller both use them. Not thread-safe.</summary>
 internal sealed class ClaimTransaction
 {
-    /// <summary>A request fails after it has run on this number of hosts that were lost.</summary>
-    public const int MaxLostHosts = 3;
-
     private readonly long _nowMs;
     private ClaimCounters? _counters;
     private int _bytes;
@@ -77,6 +74,7 @@ internal sealed class ClaimTransaction
         claim.Position = NextNumber(claim.Position);
         claim.State = State.Waiting;
         claim.SinceMs = _nowMs;
+        claim.IsFailedByLeader = false;
         return Write(claim);
     }
 
@@ -108,21 +106,38 @@ internal sealed class ClaimTransaction
         Write(claim);
     }
 
-    /// <summary>Takes a claim from a host whose lease has expired.</summary>
+    /// <summary>Takes a claim from a lease whose process may have died. A request becomes a suspect.</summary>
     public void ReleaseFromLostHost(Claim claim)
     {
         if (ClaimIds.GetKind(claim.Work) == WorkKind.Job)
         {
-            claim.LostHosts++;
+            claim.LostLeaseIds.Add(claim.LeaseId);
         }
 
-        if (claim.LostHosts < MaxLostHosts || claim.Stop == Stop.Cancel)
+        Release(claim);
+    }
+
+    /// <summary>Tells a suspect what became of the process of a lost lease.</summary>
+    public void Settle(Claim claim, string leaseId, bool hasDied)
+    {
+        claim.LostLeaseIds.Remove(leaseId);
+        claim.Deaths += hasDied ? 1u : 0;
+        if (claim.Deaths < ClaimLimits.MaxDeaths)
         {
-            Release(claim);
+            Write(claim);
             return;
         }
 
-        claim.Error = $"{MaxLostHosts} hosts were lost while they ran this request. Check whether its handler ends the process";
+        claim.Error =
+            $"{ClaimLimits.MaxDeaths} processes have died while they ran this request. Check whether its handler ends the process, "
+            + "or uses up its memory or its stack";
+        Fail(claim);
+    }
+
+    /// <summary>Lets a request fail, although no host has decided and logged this.</summary>
+    public void Fail(Claim claim)
+    {
+        claim.IsFailedByLeader = true;
         End(claim, State.Failed);
     }
 
@@ -138,6 +153,8 @@ internal sealed class ClaimTransaction
         ClearHolder(claim, state);
         claim.NodeId = "";
         claim.DelayMs = 0;
+        claim.LostLeaseIds.Clear();
+        claim.UnreadableBy.Clear();
         Write(claim);
     }
 
@@ -148,6 +165,7 @@ internal sealed class ClaimTransaction
         claim.LeaseId = "";
         claim.Stop = Stop.None;
         claim.HasReturned = false;
+        claim.IsLong = false;
     }
 
     // The time lets the numbers grow after the loss of all state. With milliseconds, a busy queue would be ahead of the clock.

@@ -67,7 +67,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         _mailbox = mailboxes.Create("consensus");
 
         var random = new SeededRandom(seed);
-        RaftNodeOptions node = CreateNodeOptions(random.NextUInt64());
+        RaftNodeOptions node = CreateNodeOptions(random.NextUInt64(), ClaimSpace.Of(mailboxes));
         RaftWorkQueues workQueues = CreateWorkQueues(mailboxes, node.Core.Id);
         _storage = new RaftDiskStorage(disk.Log, workQueues.Snapshots, workQueues.Writing);
         Transport = CreateTransport(mailboxes, loggers);
@@ -292,7 +292,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         Members.Changed += OnMembersChanged;
     }
 
-    private RaftNodeOptions CreateNodeOptions(ulong seed)
+    private RaftNodeOptions CreateNodeOptions(ulong seed, ClaimSpace space)
     {
         RaftNodeOptions node = Options.Node;
         node.Group = "managers";
@@ -300,6 +300,13 @@ public sealed class ManagerConsensus : IAsyncDisposable
         node.Core.Seed = seed;
         node.Core.ForwardProposals = false;
         node.TickInterval = GetTickInterval();
+        if (space.IsLimitedByMemory)
+        {
+            // The log since the last snapshot is in memory, too.
+            node.SnapshotBytes = Math.Min(node.SnapshotBytes, space.Bytes / 2);
+            node.KeepBytes = Math.Min(node.KeepBytes, space.Bytes / 8);
+        }
+
         return node;
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
@@ -7,7 +8,8 @@ internal sealed class WatchFeature : ManagerFeature
 {
     public override void AddTo(FeatureContext manager)
     {
-        var watch = new WatchService(manager.Writer, manager.CreateMailbox("watch"), read: manager.Group.ReadAsync);
+        var options = new WatchOptions { MaxHistoryBytes = ClaimSpace.Of(manager.Mailboxes).Bytes / 4 };
+        var watch = new WatchService(manager.Writer, manager.CreateMailbox("watch"), options, manager.Group.ReadAsync);
         manager.Parts.Add(watch);
         manager.Group.OnFailure(watch.End);
         manager.OwnServices.Add(Api.Watch.BindService(watch));

@@ -1,15 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
 using Swarm.Store;
 
 namespace Swarm.Manager;
 
 /// <summary>The most recent committed changes, without gaps. Thread-safe.</summary>
 /// <param name="maxChanges">The maximum number of changes to keep.</param>
-internal sealed class WatchHistory(int maxChanges)
+/// <param name="maxBytes">The maximum memory that they keep in use, roughly.</param>
+internal sealed class WatchHistory(int maxChanges, long maxBytes = long.MaxValue)
 {
+    // Each item keeps the nodes of the trees that its entry has replaced.
+    private const int ItemBytes = 4 * 1024;
+    private const int ChangeBytes = 1024;
     private readonly Lock _lock = new();
     private readonly Queue<FeedItem> _items = new();
     private int _changes;
+    private long _bytes;
 
     // The history has all changes after the first of these log indexes, up to the second.
     private ulong _startIndex;
@@ -26,16 +32,19 @@ internal sealed class WatchHistory(int maxChanges)
             {
                 _items.Clear();
                 _changes = 0;
+                _bytes = 0;
                 _startIndex = item.Index;
             }
             else if (item.Changes.Count > 0)
             {
                 _items.Enqueue(item);
                 _changes += item.Changes.Count;
-                while (_changes > maxChanges)
+                _bytes += GetBytes(item);
+                while (_changes > maxChanges || _bytes > maxBytes)
                 {
                     FeedItem oldest = _items.Dequeue();
                     _changes -= oldest.Changes.Count;
+                    _bytes -= GetBytes(oldest);
                     _startIndex = oldest.Index;
                 }
             }
@@ -66,5 +75,16 @@ internal sealed class WatchHistory(int maxChanges)
             steps = after < _startIndex ? null : [.. _items.Where(i => i.Index > after && i.Index <= upTo)];
             return isReached;
         }
+    }
+
+    private static long GetBytes(FeedItem item)
+    {
+        long bytes = ItemBytes;
+        foreach (StoreChange change in item.Changes)
+        {
+            bytes += ChangeBytes + ((change.Subject as Resource)?.Payload?.Value.Length ?? 0);
+        }
+
+        return bytes;
     }
 }

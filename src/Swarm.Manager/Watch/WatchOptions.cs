@@ -12,6 +12,10 @@ internal sealed class WatchOptions
     /// <value>From 0 to 10,000,000. Default: 10,000.</value>
     public int MaxHistory { get; set; } = 10_000;
 
+    /// <summary>The memory that these changes can keep in use, roughly.</summary>
+    /// <value>Default: 64 MiB.</value>
+    public long MaxHistoryBytes { get; set; } = 64 * 1024 * 1024;
+
     /// <summary>The maximum number of changes that can wait for a slow watcher. Above this limit, the watch ends.</summary>
     /// <value>From 1 to 10,000,000. Default: 10,000.</value>
     public int MaxWaiting { get; set; } = 10_000;

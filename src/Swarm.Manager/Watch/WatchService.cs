@@ -46,7 +46,7 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
         _mailbox = mailbox;
         _options = options ?? new WatchOptions();
         _options.Validate();
-        _history = new WatchHistory(_options.MaxHistory);
+        _history = new WatchHistory(_options.MaxHistory, _options.MaxHistoryBytes);
         _read = read ?? (_ => Task.FromResult(writer.Committed));
     }
 

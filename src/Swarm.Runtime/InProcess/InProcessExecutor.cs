@@ -138,6 +138,14 @@ public sealed class InProcessExecutor : ExecutorBase
     }
 
     /// <summary>Runs the work in a new scope of the application's services.</summary>
+    internal async Task WaitForApplicationAsync(CancellationToken cancellationToken)
+    {
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using CancellationTokenRegistration onStart = _options.ApplicationStarted.Register(() => started.TrySetResult());
+        using CancellationTokenRegistration onCancellation = cancellationToken.Register(() => started.TrySetCanceled(cancellationToken));
+        await started.Task;
+    }
+
     internal async Task RunAsync(InProcessWork work, InProcessTaskContext context, CancellationToken stop)
     {
         // The value is set in this async method. So it applies only to code that the work awaits or starts.

@@ -33,6 +33,12 @@ public sealed class InProcessExecutorOptions
     /// </summary>
     public string ConfigurationSection { get; set; } = "Swarm:Work";
 
+    /// <summary>
+    /// Tasks start after this token is cancelled. <c>AddSwarmNode</c> sets it to the token of the host with this name. Default: a cancelled
+    /// token.
+    /// </summary>
+    public CancellationToken ApplicationStarted { get; set; } = new(canceled: true);
+
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
     internal void Validate()

@@ -40,6 +40,7 @@ internal sealed class InProcessTaskController(
 
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
+        await executor.WaitForApplicationAsync(cancellationToken);
         ThrowIfClosed();
         InProcessSpec spec = InProcessPayload.Read(_task);
         InProcessWork work = Find(spec);

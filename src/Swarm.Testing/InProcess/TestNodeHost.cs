@@ -3,6 +3,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Internal;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Runtime;
 
@@ -78,10 +80,10 @@ internal sealed class TestNodeHost : IAsyncDisposable
     /// <summary>Starts the program, and releases nothing after an error. The release would leave the thread of a simulation.</summary>
     public async Task StartServicesAsync(CancellationToken cancellationToken = default)
     {
-        foreach (IHostedService service in _services.GetServices<IHostedService>())
-        {
-            await service.StartAsync(cancellationToken);
-        }
+        IHostedService[] all = [.. _services.GetServices<IHostedService>()];
+        await CallAsync(all.OfType<IHostedLifecycleService>(), service => service.StartingAsync(cancellationToken));
+        await CallAsync(all, service => service.StartAsync(cancellationToken));
+        await CallAsync(all.OfType<IHostedLifecycleService>(), service => service.StartedAsync(cancellationToken));
 
         _lifetime.NotifyStarted();
     }
@@ -93,10 +95,12 @@ internal sealed class TestNodeHost : IAsyncDisposable
     public async Task StopAsync()
     {
         _lifetime.StopApplication();
-        foreach (IHostedService service in _services.GetServices<IHostedService>().Reverse())
-        {
-            await service.StopAsync(CancellationToken.None);
-        }
+        IHostedService[] all = [.. _services.GetServices<IHostedService>().Reverse()];
+        TimeSpan timeout = _services.GetRequiredService<IOptions<HostOptions>>().Value.ShutdownTimeout;
+        using var limit = new CancellationTokenSource(timeout, _services.GetRequiredService<IMailboxFactory>().Time);
+        await CallAsync(all.OfType<IHostedLifecycleService>(), service => service.StoppingAsync(limit.Token));
+        await CallAsync(all, service => service.StopAsync(limit.Token));
+        await CallAsync(all.OfType<IHostedLifecycleService>(), service => service.StoppedAsync(limit.Token));
 
         _lifetime.NotifyStopped();
     }
@@ -106,6 +110,14 @@ internal sealed class TestNodeHost : IAsyncDisposable
     {
         await StopAsync();
         await _services.DisposeAsync();
+    }
+
+    private static async Task CallAsync<T>(IEnumerable<T> services, Func<T, Task> call)
+    {
+        foreach (T service in services)
+        {
+            await call(service);
+        }
     }
 
     /// <summary>Sends log messages to the loggers of the test.</summary>

@@ -32,7 +32,11 @@ internal sealed class SimulatedLoad(SimulatedHost host)
     /// <summary>Gets the last time at which work or timers wait for the thread pool.</summary>
     public DateTimeOffset LastPoolWait { get; private set; }
 
-    public ProcessUsage Usage => new(_cpuTime, TimeSpan.Zero, Cpus is { } cpus ? (long)(_cpuTime / cpus / CpuPeriod) : 0);
+    /// <summary>Gets or sets the bytes that the process can use. Set it before the start. Null: no limit.</summary>
+    public long? MemoryLimit { get; set; }
+
+    public ProcessUsage Usage =>
+        new(_cpuTime, TimeSpan.Zero, Cpus is { } cpus ? (long)(_cpuTime / cpus / CpuPeriod) : 0) { MemoryLimit = MemoryLimit };
 
     private DateTimeOffset Now => host.Loop.Now;
 

@@ -129,6 +129,7 @@ public sealed class WorkCommandTests
     [InlineData("work ps billing", "Use key/billing or leader/billing")]
     [InlineData("work retry mail x", "has no request 'x'")]
     [InlineData("work retry mail b --failed", "not both")]
+    [InlineData("work delete mail b --failed", "not both")]
     [InlineData("work cancel key/billing x", "has no key 'x'")]
     [InlineData("work cancel mail b", "has already ended")]
     [InlineData("work delete mail x", "has no request 'x'")]
@@ -162,8 +163,10 @@ public sealed class WorkCommandTests
         Assert.Equal(expected, (await manager.CtlAsync("work", "ps", work, "--format", "{{.Key}}:{{.State}}")).Succeeded().Output);
     }
 
-    [Fact]
-    public async Task WorkRetry_MoreFailedRequestsThanOneTransaction_RetriesAll()
+    [Theory]
+    [InlineData("retry", "Retried")]
+    [InlineData("delete", "Deleted")]
+    public async Task WorkRetryAndDelete_MoreFailedRequestsThanOneTransaction_ChangeAll(string command, string done)
     {
         await using TestManager manager = await StartAsync();
         ByteString data = ByteString.CopyFrom(new byte[30_000]);
@@ -179,7 +182,7 @@ public sealed class WorkCommandTests
             await manager.WriteAsync(tx => ClaimRecords.Write(tx, claim));
         }
 
-        Assert.Equal("Retried 22 requests.\n", (await manager.CtlAsync("work", "retry", "mail", "--failed")).Succeeded().Output);
+        Assert.Equal($"{done} 22 requests.\n", (await manager.CtlAsync("work", command, "mail", "--failed")).Succeeded().Output);
         Assert.Equal("", (await manager.CtlAsync("work", "ps", "mail", "--state", "failed", "-q")).Succeeded().Output);
     }
 

@@ -13,6 +13,7 @@ internal sealed class LabCluster : IAsyncDisposable
 {
     private const int Managers = 3;
 
+    private const int EndlessRequests = 6;
     private const int NoHost = -1;
 
     // A blocked pool adds up to six threads per second. These requests keep all new threads for more than a minute.
@@ -40,8 +41,8 @@ internal sealed class LabCluster : IAsyncDisposable
 
     public int Keys { get; init; } = 1000;
 
-    /// <summary>Gets the number of requests that never end. A test that kills a host needs 1, because its requests run again one at a time.</summary>
-    public int EndlessRequests { get; init; } = 6;
+    /// <summary>Gets the memory that .NET can use on each host. 0 means no limit.</summary>
+    public long HeapBytes { get; init; }
 
     /// <summary>Gets whether <see cref="DelayDisks"/> works. It needs gcc.</summary>
     public bool CanDelayDisks { get; init; }
@@ -102,10 +103,11 @@ internal sealed class LabCluster : IAsyncDisposable
         );
     }
 
-    public async Task PostAsync(string path)
+    public async Task<string> PostAsync(string path)
     {
         using HttpResponseMessage response = await _http.PostAsync(UrlOf(_running.Keys.First(), path), content: null);
         Assert.True(response.IsSuccessStatusCode, $"{path} failed with {response.StatusCode}.\n{Describe()}");
+        return await response.Content.ReadAsStringAsync();
     }
 
     /// <summary>Sends many HTTP requests that keep their threads until <see cref="ReleasePoolsAsync"/>.</summary>
@@ -306,6 +308,7 @@ internal sealed class LabCluster : IAsyncDisposable
         {
             // The size of the thread pool must not depend on the machine.
             ["DOTNET_PROCESSOR_COUNT"] = "2",
+            ["DOTNET_GCHeapHardLimit"] = $"{HeapBytes:x}",
             ["ASPNETCORE_URLS"] = $"http://127.0.0.1:{_webPorts[host]}",
             ["ASPNETCORE_CONTENTROOT"] = Directory.CreateDirectory(PathOf("content")).FullName,
             ["Swarm__Peers"] = string.Join(',', _peerPorts.Select(static port => $"127.0.0.1:{port}")),

@@ -25,7 +25,7 @@ public sealed class OverloadTests
     [Fact]
     public async Task Leader_Killed_LosesNothing()
     {
-        await using var lab = new LabCluster { EndlessRequests = 1 };
+        await using var lab = new LabCluster();
         await lab.StartAsync();
         int leader = lab.Leader;
 
@@ -79,7 +79,7 @@ public sealed class OverloadTests
     [Fact]
     public async Task Leader_KilledWhileAllPoolsAreBlocked_IsReplacedAndTheOthersKeepTheirLeases()
     {
-        await using var lab = new LabCluster(hosts: 5) { EndlessRequests = 1 };
+        await using var lab = new LabCluster(hosts: 5);
         await lab.StartAsync();
         await lab.BlockPoolsAsync(BlockMode.Sleep, lab.Hosts);
         await lab.UntilPoolsWereBlockedAsync(seconds: 5, lab.Hosts);
@@ -204,6 +204,44 @@ public sealed class OverloadTests
         // Hosts that lose lease after lease never recover. The test does not wait for them.
         lab.AssertNone(Checker.SecondLostLeases);
         await lab.FinishAsync(Checker.SecondLostLeases);
+    }
+
+    [Fact]
+    public async Task Quorum_LostForTenSeconds_RestartsNoLongRequest()
+    {
+        await using var lab = new LabCluster();
+        await lab.StartAsync();
+        await LabCluster.LastAsync(seconds: 12);
+
+        await lab.PauseAsync(seconds: 10, lab.Leader, lab.Follower);
+
+        await lab.FinishAsync();
+        await lab.UntilAsync("no long request has started twice", static history =>
+            history.Holds.Count(static hold => hold.Kind == "endless") == 6
+        );
+    }
+
+    [Theory]
+    [InlineData(16_000)]
+    [InlineData(0)]
+    public async Task Backlog_WithTheHeapOf256MiB_EndsWithAnError_AndHostsStillRestartAndGetSnapshots(int bytes)
+    {
+        await using var lab = new LabCluster { HeapBytes = 192 << 20, Keys = 200 };
+        await lab.StartAsync();
+        int follower = lab.Follower;
+
+        string first = await lab.PostAsync($"/trial?count=1000000&bytes={bytes}&delay=1:00:00");
+        await lab.StopAsync(follower);
+
+        // The follower then needs a snapshot, while it has the old state in memory.
+        await lab.PostAsync("/trial/rewrite");
+        await lab.StartHostsAsync(follower);
+        int leader = lab.Leader;
+        await lab.KillAsync(leader);
+        await lab.StartHostsAsync(leader);
+
+        Assert.Contains("the job 'trialrequest' is full", first, StringComparison.Ordinal);
+        await lab.FinishAsync();
     }
 
     private static async Task BlockPoolsAsync(LabCluster lab, BlockMode mode, int seconds, params IReadOnlyList<int> hosts)

@@ -165,15 +165,8 @@ public sealed class CertificateRecoveryTests : IAsyncDisposable
             static spec => spec.CaConfig.ForceRotate++,
             cancellationToken: cancellationToken
         );
-        var progress = new List<RootRotationProgress>();
-        Cluster changed = await manager.Client.Clusters.WaitForRootAsync(cluster.Id, new Progress(progress.Add), cancellationToken);
-        Assert.NotEmpty(progress);
+        Cluster changed = await manager.Client.Clusters.WaitForRootAsync(cluster.Id, progress: null, cancellationToken);
         Assert.NotEqual(cluster.RootCa.CaCert, changed.RootCa.CaCert);
         return changed.RootCa.CaCert;
-    }
-
-    private sealed class Progress(Action<RootRotationProgress> report) : IProgress<RootRotationProgress>
-    {
-        public void Report(RootRotationProgress value) => report(value);
     }
 }

@@ -95,7 +95,7 @@ public sealed class ClaimSimulationTests
 
         private string? Run(ClaimWorld world, Dictionary<string, int> effects)
         {
-            var shop = new SimulatedShop(world.Loop);
+            var shop = new SimulatedShop(world.Loop) { NodesStay = true };
             world.Application = shop.AddTo;
             world.Start(hosts: 4);
             shop.Open();

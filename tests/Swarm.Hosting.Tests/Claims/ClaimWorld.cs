@@ -50,6 +50,9 @@ internal sealed class ClaimWorld : IDisposable
     public Action<ISwarmBuilder> Application { get; set; } =
         static node => node.AddJob<Mail, MailHandler>().AddKeyedWork<Tenant>("tenant").AddLocks();
 
+    /// <summary>Gets or sets the memory of the hosts that start from now on. Null: no limit.</summary>
+    public long? MemoryLimit { get; set; }
+
     public Func<MailRun, Task> OnMail { get; set; } = static _ => Task.CompletedTask;
 
     public Func<TenantRun, Task> OnTenant { get; set; } = static run => Task.Delay(Timeout.InfiniteTimeSpan, run.Host.Host.Time, run.Stop);
@@ -75,7 +78,7 @@ internal sealed class ClaimWorld : IDisposable
         return this;
     }
 
-    public SimulatedMachine AddHost()
+    public SimulatedMachine AddHost(bool waits = true)
     {
         if (Hosts.Count > 0)
         {
@@ -86,7 +89,7 @@ internal sealed class ClaimWorld : IDisposable
         var host = new SimulatedMachine(Hosts.Count + 1);
         Start(host, Hosts.Count == 0 ? "" : $"{Leader.Address}:4242");
         Hosts.Add(host);
-        Await(host.Started);
+        Await(waits ? host.Started : Task.CompletedTask);
         return host;
     }
 
@@ -95,6 +98,7 @@ internal sealed class ClaimWorld : IDisposable
         SimulatedHost host = Loop.AddHost(machine.Name, machine.ClockOffset);
         machine.Host = host;
         host.IsMeasured = true;
+        host.Load.MemoryLimit = machine.MemoryLimit ?? MemoryLimit;
         machine.Meters ??= new SimulatedMeters();
         var dependencies = new SwarmNodeDependencies
         {
@@ -179,6 +183,26 @@ internal sealed class ClaimWorld : IDisposable
         task.GetAwaiter().GetResult();
     }
 
+    public string Enqueue(string id, string? group = null, int host = 0) =>
+        Call(host, c => c.Jobs.EnqueueAsync(new Mail(id), new() { Id = id, Group = group }));
+
+    public JobRequestStatus Find(string id) => Call(Hosts.IndexOf(Leader), c => c.Jobs.FindAsync<Mail>(id))!;
+
+    public int Starts(string id) => Mails.Count(run => run.To == id);
+
+    public int Logged(string text) => Log.Count(line => line.Contains(text, StringComparison.Ordinal));
+
+    /// <summary>Lets the next hosts run the job of mails with other options, and locks.</summary>
+    public ClaimWorld With(Action<JobOptions> job, Action<IServiceCollection>? services = null)
+    {
+        Application = node =>
+        {
+            node.AddJob<Mail, MailHandler>(job).AddKeyedWork<Tenant>("tenant").AddLocks();
+            services?.Invoke(node.Services);
+        };
+        return this;
+    }
+
     public Claim[] Claims(string work) =>
         [.. State.ResourcesByKind(ClaimRecords.ClaimKind).Select(ClaimRecords.ReadClaim).OfType<Claim>().Where(c => c.Work == work)];
 
@@ -203,6 +227,8 @@ internal sealed record Mail(string To);
 internal sealed record MailRun(string To, JobAttempt Attempt, SimulatedMachine Host, DateTimeOffset Started, CancellationToken Stop)
 {
     public Task WorkAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), Host.Host.Time, Stop);
+
+    public Caller Caller { get; } = new(Host.Program.Services);
 
     public Task HangAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), Host.Host.Time, CancellationToken.None);
 }

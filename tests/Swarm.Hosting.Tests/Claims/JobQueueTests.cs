@@ -37,7 +37,7 @@ public sealed class JobQueueTests : IDisposable
         Assert.Equal((2_000, 2_000), (_world.Mails.Count, _world.Mails.DistinctBy(static m => m.To).Count()));
         Assert.Equal(3, _world.Mails.DistinctBy(static m => m.Host).Count());
         Assert.Empty(_world.Claims(Job));
-        Assert.Equal(0, ClaimRecords.GetCounters(_world.State).Bytes);
+        Assert.Equal(0, ClaimRecords.GetCounters(_world.State).JobBytes);
         Assert.InRange(_world.State.Index - before, 1ul, 1_000ul);
     }
 
@@ -204,32 +204,7 @@ public sealed class JobQueueTests : IDisposable
 
         Assert.InRange(_world.Until(() => _world.Mails.Count == 2), 0, 0.1);
         Assert.InRange((_world.Mails[1].Started - first.Started).TotalSeconds, 5, 6);
-        Assert.True(_world.Claims(Job) is [{ Failures: 0, LostHosts: 0 }]);
-    }
-
-    [Fact]
-    public void RequestThatEndsItsProcess_FailsAlone()
-    {
-        _world.Start();
-        _world.OnMail = static run => run.WorkAsync(3);
-        Enumerable.Range(0, 12).ToList().ForEach(i => Enqueue($"{i}"));
-        Enqueue("poison");
-
-        for (int crashes = 1; crashes <= ClaimTransaction.MaxLostHosts; crashes++)
-        {
-            _world.Until(() => Started.Count(static to => to == "poison") == crashes);
-            SimulatedMachine host = _world.Mails.FindLast(static m => m.To == "poison")!.Host;
-            _world.Kill(host);
-            _world.RunFor(crashes == 2 ? 60 : 1);
-
-            // The third attempt waits until the cluster can lose another host.
-            Assert.Equal(crashes, Started.Count(static to => to == "poison"));
-            _world.Start(host);
-        }
-
-        _world.RunFor(30);
-        Assert.StartsWith("3 hosts were lost", Find("poison").Error, StringComparison.Ordinal);
-        Assert.Equal(12, _world.Call(0, static c => c.Jobs.ListAsync<Mail>(JobRequestState.Succeeded)).Count);
+        Assert.True(_world.Claims(Job) is [{ Failures: 0, Deaths: 0, LostLeaseIds: [] }]);
     }
 
     [Fact]
@@ -241,7 +216,13 @@ public sealed class JobQueueTests : IDisposable
         Enqueue("slow");
         _world.RunFor(3);
 
-        Assert.Equal(new("slow", JobRequestState.Waiting, 1, "TimeoutException: the attempt has exceeded its timeout of 2s"), Find("slow"));
+        Assert.Equal(
+            new("slow", JobRequestState.Waiting, 1, "TimeoutException: the attempt has exceeded its timeout of 2s")
+            {
+                WaitReason = JobWaitReason.RetryDelay,
+            },
+            Find("slow")
+        );
     }
 
     [Fact]

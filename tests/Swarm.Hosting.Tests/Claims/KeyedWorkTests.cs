@@ -82,14 +82,14 @@ public sealed class KeyedWorkTests : IDisposable
 
     // wolverine#1116: after the lid of a laptop was closed, the cluster had no node.
     [Fact]
-    public void OnlyHost_IsSuspended_ItsKeysRunAgain()
+    public void OnlyHost_IsSuspended_ItsKeysContinue()
     {
         Start(keys: 3, hosts: 1);
 
         _world.Hosts[0].Host.Pause(TimeSpan.FromHours(1));
         _world.RunFor(3_610);
 
-        Assert.Equal(("3", 6), (Loads, _world.Tenants.Count));
+        Assert.Equal(("3", 3), (Loads, _world.Tenants.Count));
         Assert.DoesNotContain(_world.Log, static line => line.Contains("ignores", StringComparison.Ordinal));
     }
 

@@ -26,6 +26,6 @@ internal static class LeaderOnlyRunner
 
         string id = string.Concat(hostId.Where(char.IsAsciiLetterOrDigit));
         var connection = new ClaimConnection(connect, static _ => false);
-        _ = new ClaimRunner([.. names.Select(Create)], connection, mailboxes, id, times ?? LeaseTimes.Default, logger).StartAsync(default);
+        new ClaimRunner([.. names.Select(Create)], connection, mailboxes, id, times ?? LeaseTimes.Default, logger).Start([]);
     }
 }

@@ -33,6 +33,9 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     private readonly HashSet<string> _accepted = [];
     private readonly HashSet<string> _completed = [];
     private readonly List<(SimulatedHost Host, ClaimRunner Runner)> _runners = [];
+    private readonly Dictionary<SimulatedHost, CancellationToken> _stops = [];
+    private readonly Dictionary<string, HashSet<SimulatedHost>> _hostsOfRequest = [];
+    private readonly List<(SimulatedHost Host, ClaimRun Run)> _suspects = [];
     private DateTimeOffset _openUntil;
     private int _lastNumber;
 
@@ -54,6 +57,15 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     /// <summary>Gets or sets the function that checks whether the platform sends requests to a host.</summary>
     public Func<SimulatedHost, bool> IsInService { get; set; } = static _ => true;
 
+    /// <summary>Gets or sets whether no node is removed while its process lives. A removal counts as a death.</summary>
+    public bool NodesStay { get; set; }
+
+    /// <summary>Gets or sets the action that ends the process of a host, for a request that does this.</summary>
+    public Action<SimulatedHost> Crash { get; set; } = static _ => { };
+
+    /// <summary>Gets the number of starts of reports.</summary>
+    public int Reports { get; private set; }
+
     private bool IsOpen => loop.Now < _openUntil;
 
     /// <summary>Lets customers come for some time.</summary>
@@ -65,6 +77,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     {
         node.Services.AddSingleton(services => new Branch(this, (SimulatedHost)services.GetRequiredService<IMailboxFactory>()));
         node.AddJob<Order, OrderHandler>(static job => job.RetryDelay = TimeSpan.FromSeconds(1))
+            .AddJob<Report, ReportHandler>(static job => job.Retention = TimeSpan.FromSeconds(1))
             .AddKeyedWork<Shard>("shard", static work => work.Shards = Shards)
             .AddKeyedWork<Tenant>("tenant")
             .AddKeyedWork<Device>("device")
@@ -76,18 +89,40 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     public static Task SetDevicesAsync(IServiceProvider host, int count) =>
         host.GetRequiredService<IKeySet<Device>>().SetAsync(Enumerable.Range(0, count).Select(static number => $"{number}"));
 
+    /// <summary>Enqueues a request that works for some time, and then perhaps ends its process.</summary>
+    public static Task<string> EnqueueReportAsync(
+        IServiceProvider host,
+        string id,
+        TimeSpan time,
+        bool crashes,
+        TimeSpan delay = default,
+        int bytes = 0
+    ) =>
+        host.GetRequiredService<IJobQueue>()
+            .EnqueueAsync(new Report(time, crashes, new string('x', bytes)), new() { Id = id, Delay = delay });
+
+    public static Task DeleteReportAsync(IServiceProvider host, string id) => host.GetRequiredService<IJobQueue>().DeleteAsync<Report>(id);
+
     /// <summary>Finds a rule that does not hold yet, although the faults have ended.</summary>
     public string? FindProblem(StoreView state)
     {
         Claim[] claims = [.. state.ResourcesByKind(ClaimRecords.ClaimKind).Select(ClaimRecords.ReadClaim).OfType<Claim>()];
-        IEnumerable<string> givenUp = claims.Where(static c => c.LostHosts == ClaimTransaction.MaxLostHosts).Select(static c => c.Key);
+        Claim[] failed = Array.FindAll(claims, static c => c is { Work: "job/order", State: Claim.Types.State.Failed });
+        if (Array.Find(failed, c => _hostsOfRequest.GetValueOrDefault(c.Key, []).Count(HasDied) < ClaimLimits.MaxDeaths) is { } innocent)
+        {
+            return $"this healthy request has failed, although fewer than three processes died while it ran: {innocent}";
+        }
+
+        IEnumerable<string> givenUp = failed.Select(static c => c.Key);
         if (_accepted.Except(_completed).Except(givenUp).FirstOrDefault() is { } lost)
         {
             return $"the accepted request {lost} has not run: {Array.Find(claims, c => c.Key == lost)}";
         }
 
         if (
-            Array.Find(claims, static c => c is { Work: ClaimIds.Locks } or { Work: "job/order", State: <= Claim.Types.State.Running }) is
+            Array.Find(claims, static c =>
+                c is { Work: ClaimIds.Locks } or { Work: "job/order" or "job/report", State: <= Claim.Types.State.Running }
+            ) is
             { } open
         )
         {
@@ -116,6 +151,23 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         _runners.RemoveAll(static r => r.Host.Crashed);
         return _runners.TrueForAll(r => r.Runner.Owners.Find(id)?.NodeId == key.NodeId)
             && _runners.Count(r => r.Runner.LocalKeys.Find(id) is not null) == 1;
+    }
+
+    private bool HasDied(SimulatedHost host) => host.Crashed && !_stops.GetValueOrDefault(host).IsCancellationRequested;
+
+    private void OnAttempt(SimulatedHost host, JobAttempt attempt)
+    {
+        ClaimRun run = attempt.Run!;
+        _hostsOfRequest.TryAdd(attempt.Id, []);
+        _hostsOfRequest[attempt.Id].Add(host);
+        Require(!NodesStay || run.Claim.Deaths <= _stops.Keys.Count(HasDied), $"{run.Id} is blamed for more deaths than there were");
+        if (run.Claim.Deaths > 0)
+        {
+            _suspects.RemoveAll(static other => other.Host.Crashed || !other.Run.IsHeld);
+            bool isAlone = !_suspects.Exists(other => other.Host == host && Math.Max(other.Run.Claim.Deaths, run.Claim.Deaths) > 1);
+            Require(isAlone || !run.IsHeld, $"{run.Id} shares {host.Name} with another suspect after two deaths");
+            _suspects.Add((host, run));
+        }
     }
 
     private bool WasPaused(SimulatedHost host) => loop.Now - host.PausedUntil <= StopTime;
@@ -169,6 +221,8 @@ internal sealed class SimulatedShop(SimulationLoop loop)
 
     private sealed record Order(string Group, int Number);
 
+    private sealed record Report(TimeSpan Time, bool Crashes, string Text);
+
     private sealed record Holder(
         SimulatedShop Shop,
         string Name,
@@ -210,19 +264,36 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         {
             SimulatedShop shop = branch.Shop;
             using Holder holder = branch.Enter(request.Group, attempt.FencingToken, () => attempt.IsHeld, cancellationToken);
+            shop.OnAttempt(branch.Host, attempt);
             if (holder.IsNewest)
             {
                 shop.Require(request.Number >= shop._lastOfGroup.GetValueOrDefault(request.Group), $"{request} runs after a later request");
                 shop._lastOfGroup[request.Group] = request.Number;
             }
 
-            await branch.WorkAsync(branch.OneIn(10) ? 15 : 2, cancellationToken);
+            await branch.WorkAsync(branch.OneIn(10) ? 30 : 2, cancellationToken);
             if (attempt.Number < 3 && branch.OneIn(5))
             {
                 throw new IOException("the mail server is busy");
             }
 
             shop._completed.Add(attempt.Id);
+        }
+    }
+
+    private sealed class ReportHandler(Branch branch) : IJobHandler<Report>
+    {
+        public async Task HandleAsync(Report request, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            using Holder holder = branch.Enter(attempt.Id, attempt.FencingToken, () => attempt.IsHeld, cancellationToken);
+            branch.Shop.OnAttempt(branch.Host, attempt);
+            branch.Shop.Reports++;
+            await Task.Delay(request.Time, branch.Host.Time, cancellationToken);
+            if (request.Crashes)
+            {
+                branch.Shop.Crash(branch.Host);
+                await Task.Delay(Timeout.InfiniteTimeSpan, branch.Host.Time, CancellationToken.None);
+            }
         }
     }
 
@@ -290,6 +361,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
             _shop._runners.Add((branch.Host, runner));
+            _shop._stops.Add(branch.Host, lifetime.ApplicationStopping);
             Func<Task>[] actions = [OrderAsync, OrderAsync, ChangeTenantAsync, ImportAsync];
             while (true)
             {

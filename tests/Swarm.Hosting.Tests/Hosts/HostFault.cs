@@ -58,6 +58,22 @@ internal enum HostFaultKind
 
     /// <summary>All hosts lose their leases, and have little CPU for the start of many keys. Nobody loses a second lease.</summary>
     OutageWithLittleCpu,
+
+    /// <summary>A request ends each process that runs it. It fails, and the quorum returns. With volumes, the next faults happen meanwhile.</summary>
+    PoisonJob,
+
+    /// <summary>The network fails or all hosts pause, while a long request runs. It does not start again.</summary>
+    OutageBesideLongJob,
+
+    /// <summary>One job fills its queue. The callers get an error, the hosts warn, and the other work continues.</summary>
+    FillQueue,
+}
+
+internal enum HostFaultGroup
+{
+    Machines,
+    Load,
+    Jobs,
 }
 
 /// <summary>A fault of <see cref="SimulatedHosts"/>.</summary>
@@ -87,12 +103,20 @@ internal sealed record HostFault(
 
     private static readonly HostFaultKind[] LoadKinds =
     [
-        .. Enum.GetValues<HostFaultKind>().Where(static kind => kind > HostFaultKind.Heal),
+        .. Enum.GetValues<HostFaultKind>().Where(static kind => kind is > HostFaultKind.Heal and < HostFaultKind.PoisonJob),
         HostFaultKind.BlockPool,
         HostFaultKind.BlockPool,
         HostFaultKind.SlowPool,
         HostFaultKind.SlowDisk,
         HostFaultKind.SlowDisk,
+    ];
+
+    private static readonly HostFaultKind[] JobKinds =
+    [
+        HostFaultKind.PoisonJob,
+        HostFaultKind.PoisonJob,
+        HostFaultKind.OutageBesideLongJob,
+        HostFaultKind.FillQueue,
     ];
 
     private static readonly TimeSpan[] ClockOffsets =
@@ -106,9 +130,14 @@ internal sealed record HostFault(
     ];
 
     // Draws all numbers for each fault. So a change of one kind does not change the other faults.
-    public static HostFault Create(SeededRandom random, int hosts, bool isLoad)
+    public static HostFault Create(SeededRandom random, int hosts, HostFaultGroup group)
     {
-        HostFaultKind[] kinds = isLoad ? LoadKinds : Kinds;
+        HostFaultKind[] kinds = group switch
+        {
+            HostFaultGroup.Load => LoadKinds,
+            HostFaultGroup.Jobs => JobKinds,
+            _ => Kinds,
+        };
         HostFaultKind kind = kinds[random.Next(kinds.Length)];
         int host = random.Next(hosts);
         int other = (host + 1 + random.Next(hosts - 1)) % hosts;
@@ -131,6 +160,7 @@ internal sealed record HostFault(
         Kind switch
         {
             HostFaultKind.SlowLeaderDisk => $"{Kind} by {Length}",
+            HostFaultKind.PoisonJob => $"{Kind} after {Length / 4}",
             HostFaultKind.Heal or >= HostFaultKind.BlockAllPools => $"{Kind}",
             HostFaultKind.Pause or HostFaultKind.BlockPool or HostFaultKind.SlowPool or HostFaultKind.SlowDisk =>
                 $"{Kind} host-{Host + 1} for {Length}",

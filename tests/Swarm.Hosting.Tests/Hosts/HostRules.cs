@@ -48,6 +48,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             ?? FindRepeatedToken()
             ?? ObserveSchedule()
             ?? FindStorageViolation()
+            ?? FindLackOfMemory()
             ?? hosts.Shop.Violation
             ?? hosts.Sharing.Violation;
         if (problem is not null)
@@ -91,7 +92,19 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             ? $"the start of {failed.Name} has thrown: {failed.Started.Exception}"
             : null;
 
-    private string? FindStorageViolation() => hosts.Storage.Violations is [var first, ..] ? first : null;
+    private string? FindLackOfMemory() =>
+        hosts.Machines.FirstOrDefault(static m =>
+            !m.IsOff
+            && m.Node.Manager?.Writer.Committed is { } state
+            && ClaimRecords.GetCounters(state) is var used
+            && !new ClaimSpace(m.MemoryLimit).CanHold(used.JobBytes + used.OtherBytes)
+        )
+            is { } small
+            ? $"the claims do not fit into the memory of {small.Name}"
+            : null;
+
+    // The leader removes a node without a volume after a short silence, and then detaches its cluster volumes.
+    private string? FindStorageViolation() => hosts is { HasVolumes: true, Storage.Violations: [var first, ..] } ? first : null;
 
     private string? FindRepeatedToken() =>
         hosts.Application.Terms.Distinct().Count() < hosts.Application.Terms.Count

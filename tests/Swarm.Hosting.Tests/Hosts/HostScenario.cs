@@ -9,11 +9,12 @@ internal sealed record HostScenario(ulong Seed, IReadOnlyList<int> Kept) : Scena
 {
     private const int Faults = 8;
     private const int LoadFaults = 3;
+    private const int JobFaults = 2;
     private const ulong FaultStream = 1;
 
-    // The faults of the load have the last numbers, and happen between the others.
+    // The faults of the load and of jobs have the last numbers, and happen between the others.
     public HostScenario(ulong seed)
-        : this(seed, [0, 8, 1, 2, 3, 9, 4, 5, 10, 6, 7]) { }
+        : this(seed, [0, 8, 1, 11, 2, 3, 9, 4, 5, 10, 12, 6, 7]) { }
 
     public override string Name => "hosts";
 
@@ -23,8 +24,8 @@ internal sealed record HostScenario(ulong Seed, IReadOnlyList<int> Kept) : Scena
             HostFault[] faults =
             [
                 .. Enumerable
-                    .Range(0, Faults + LoadFaults)
-                    .Select(i => HostFault.Create(random, hosts.Machines.Count, isLoad: i >= Faults)),
+                    .Range(0, Faults + LoadFaults + JobFaults)
+                    .Select(i => HostFault.Create(random, hosts.Machines.Count, GetGroup(i))),
             ];
             foreach (int index in Kept)
             {
@@ -50,4 +51,12 @@ internal sealed record HostScenario(ulong Seed, IReadOnlyList<int> Kept) : Scena
 
         return new SimulatedResult(error, hosts.History, hosts.Effects);
     }
+
+    private static HostFaultGroup GetGroup(int index) =>
+        index switch
+        {
+            < Faults => HostFaultGroup.Machines,
+            < Faults + LoadFaults => HostFaultGroup.Load,
+            _ => HostFaultGroup.Jobs,
+        };
 }

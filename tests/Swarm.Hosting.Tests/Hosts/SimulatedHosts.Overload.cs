@@ -32,10 +32,7 @@ internal sealed partial class SimulatedHosts
                 return;
         }
 
-        // An earlier fault can still end a lease, or let the leader replace a manager.
-        Settle(withSchedule: false);
-        RunFor(Outage);
-        Settle(withSchedule: false);
+        SettleCompletely();
         Shop.Open();
         switch (fault.Kind)
         {
@@ -134,8 +131,7 @@ internal sealed partial class SimulatedHosts
 
     private void SetDevices(int count)
     {
-        SimulatedMachine machine = Machines[0];
-        Loop.Run(machine.Host.Create("operator"), () => SimulatedShop.SetDevicesAsync(machine.Program.Services, count), Limit);
+        Call(Machines[0], services => SimulatedShop.SetDevicesAsync(services, count));
         Settle(withSchedule: false);
     }
 

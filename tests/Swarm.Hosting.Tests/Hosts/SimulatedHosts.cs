@@ -69,11 +69,22 @@ internal sealed partial class SimulatedHosts : IDisposable
         Shop = new Claims.SimulatedShop(Loop);
         Sharing = new SimulatedSharing(this);
         _rules = new HostRules(this, _managers);
+        HasVolumes = seed % 4 != 2;
+        _longLease = TimeSpan.FromSeconds(seed % 3 == 0 ? 45 : (seed % 3 == 1 ? 15 : 90));
+        _supervisor = Loop.AddHost("supervisor");
+        Shop.Crash = CrashAndRestart;
+        foreach (SimulatedMachine machine in Machines)
+        {
+            machine.MemoryLimit = SmallMemory + ((long)((seed + (ulong)machine.Name[^1]) % 3) * 1024 * 1024);
+        }
     }
 
     public SimulationLoop Loop { get; }
 
     public IReadOnlyList<SimulatedMachine> Machines { get; }
+
+    /// <summary>Gets whether the directories outlive their processes. If not, only one machine fails at a time.</summary>
+    public bool HasVolumes { get; }
 
     public SimulatedApplication Application { get; } = new();
 
@@ -136,6 +147,12 @@ internal sealed partial class SimulatedHosts : IDisposable
         Application.Load += _random.Next(SimulatedApplication.LoadPerReplica / 2);
         switch (fault.Kind)
         {
+            case >= HostFaultKind.PoisonJob:
+                BurdenWithJobs(machine, fault);
+                break;
+            case < HostFaultKind.Heal and not HostFaultKind.SetClock when !HasVolumes:
+                FailWithoutVolume(machine, fault);
+                break;
             case HostFaultKind.Restart:
                 Stop(machine);
                 Start(machine);
@@ -337,6 +354,7 @@ internal sealed partial class SimulatedHosts : IDisposable
         Note($"{machine.Name} starts at {machine.Address}");
         SimulatedHost host = Loop.AddHost(machine.Name, machine.ClockOffset);
         host.IsMeasured = true;
+        host.Load.MemoryLimit = machine.MemoryLimit;
         machine.Meters?.Dispose();
         machine.Host = host;
         machine.Meters = new SimulatedMeters();
@@ -378,6 +396,8 @@ internal sealed partial class SimulatedHosts : IDisposable
             options.Secret = "0123456789abcdef0123456789abcdef";
             options.Managers = _managers;
             options.LeaseDuration = lease;
+            options.LongJobLeaseDuration = _longLease;
+            options.IsEphemeral = !HasVolumes;
         });
         node.Services.AddSingleton(
             new MachineNetwork

@@ -7,6 +7,7 @@ namespace Swarm.Hosting.Tests.Hosts;
 public sealed class SimulatedHostsTests
 {
     private const ulong ThreeHosts = 5;
+    private const ulong ThreeHostsWithoutVolumes = 10;
 
     [Fact]
     public void RandomFaults_DoNoLastingHarm() =>
@@ -113,6 +114,16 @@ public sealed class SimulatedHostsTests
     [InlineData(nameof(HostFaultKind.OutageWithLittleCpu), "this process did not run for")]
     public void Overload_KeepsItsRules_AndTheLogNamesTheCause(string kind, string cause) =>
         Run(ThreeHosts, cause, new HostFault(Enum.Parse<HostFaultKind>(kind), 0));
+
+    [Theory]
+    [InlineData(nameof(HostFaultKind.OutageBesideLongJob), "long requests continue")]
+    [InlineData(nameof(HostFaultKind.FillQueue), "More memory raises the limit")]
+    public void Jobs_KeepTheirRules_AndTheLogSaysWhatHappens(string kind, string line) =>
+        Run(ThreeHosts, line, new HostFault(Enum.Parse<HostFaultKind>(kind), 0));
+
+    [Fact]
+    public void RequestEndsItsProcess_OnHostsWithoutVolumes_ItFails_AndTheClusterStays() =>
+        Run(ThreeHostsWithoutVolumes, "3 processes have died", new HostFault(HostFaultKind.PoisonJob, 0, Length: TimeSpan.FromSeconds(2)));
 
     [Fact]
     public void HostWithABlockedPoolIsCutOff_ItsTokensAreCancelledInTime() =>

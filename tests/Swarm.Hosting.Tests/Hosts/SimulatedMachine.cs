@@ -22,6 +22,9 @@ internal sealed class SimulatedMachine(int number)
 
     public bool IsIsolated { get; set; }
 
+    /// <summary>Gets or sets the bytes that the next program can use. Null: no limit.</summary>
+    public long? MemoryLimit { get; set; }
+
     /// <summary>Gets or sets whether the operating system fails when the program requests the addresses of the machine.</summary>
     public bool HidesAddresses { get; set; }
 

@@ -43,7 +43,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
 
         SwarmException e = Assert.Throws<SwarmException>(() => new NodeStateDirectory(_temporary.At("state"), Issuer));
         Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
-        Assert.Contains("is in use by another node. Stop that node", e.Message, StringComparison.Ordinal);
+        Assert.Contains("is in use by another node of this process", e.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("systemctl", e.Message, StringComparison.Ordinal);
 
         first.Dispose();

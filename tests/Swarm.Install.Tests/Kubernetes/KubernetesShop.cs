@@ -14,7 +14,7 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
     private const string Image = """
         image: localhost/shop:lab
                   command: [/usr/share/dotnet/dotnet, Shop.dll]
-                  args: [--urls, "http://*:8080", --Swarm:StateDirectory, /home/app/swarm, --Logging:Console:FormatterName, simple, --Logging:Console:FormatterOptions:SingleLine, "true"]
+                  args: [--urls, "http://*:8080", --Swarm:StateDirectory, /home/app/swarm, --Lab:Events, /dev/null, --Lab:Knobs, /none, --Logging:Console:FormatterName, simple, --Logging:Console:FormatterOptions:SingleLine, "true"]
         """;
 
     // Each call of kubectl needs much CPU, which the pods then lack.
@@ -84,7 +84,7 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
     }
 
     /// <summary>Starts a lab, and applies a manifest.</summary>
-    public static async Task<KubernetesShop> StartAsync(string manifest, int tenants = 1_000)
+    public static async Task<KubernetesShop> StartAsync(string manifest, int tenants = 1_000, string program = "Shop")
     {
         var shop = new KubernetesShop(await KubernetesLab.StartAsync(), tenants);
         try
@@ -93,12 +93,13 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
                 await shop.Lab.ControlAsync(
                     "image",
                     "shop",
-                    Path.GetDirectoryName(Tool.Path("Shop"))!,
+                    Path.GetDirectoryName(Tool.Path(program))!,
                     Path.GetDirectoryName(Tool.Path("swarmctl"))!
                 )
             ).Succeeded();
             manifest = manifest
                 .Replace("image: dns-name:1.0.0", Image, StringComparison.Ordinal)
+                .Replace("Shop.dll", $"{program}.dll", StringComparison.Ordinal)
                 .Replace("dns-name", "shop", StringComparison.Ordinal);
             await shop.Lab.RunAsync(
                 $"kubectl create secret generic shop --from-literal Swarm__Secret=$(openssl rand -hex 32)\nkubectl apply --filename - <<'END'\n{manifest}END"
@@ -185,6 +186,22 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
     public async Task<string> GetFromPodAsync(string pod, string path) =>
         await GetAsync($"http://{await Lab.RunAsync($"kubectl get pod {pod} -o jsonpath={{.status.podIP}}")}:8080/{path}");
 
+    /// <summary>Gets the response of the service, also with an error status. Empty if it does not respond.</summary>
+    public async Task<string> GetAsync(string path)
+    {
+        try
+        {
+            using HttpResponseMessage response = await Lab.Http.GetAsync(new Uri(_service, path));
+            return await response.Content.ReadAsStringAsync();
+        }
+        catch (Exception e) when (e is HttpRequestException or SocketException)
+        {
+            return "";
+        }
+    }
+
+    public async Task PostAsync(string path) => Assert.True(await SendAsync(HttpMethod.Post, path));
+
     public Task UntilAsync(string what, Func<Task<bool>> condition) =>
         Eventually.TrueAsync(what, condition, async () => $"{await Lab.RunAsync("kubectl get pods -o wide")}\n{LastLog}");
 
@@ -239,19 +256,6 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
         while (await _reading.WaitForNextTickAsync())
         {
             WithOutput(static output => output.Log.Count);
-        }
-    }
-
-    private async Task<string> GetAsync(string path)
-    {
-        try
-        {
-            using HttpResponseMessage response = await Lab.Http.GetAsync(new Uri(_service, path));
-            return await response.Content.ReadAsStringAsync();
-        }
-        catch (Exception e) when (e is HttpRequestException or SocketException)
-        {
-            return "";
         }
     }
 

@@ -58,6 +58,25 @@ public sealed class KubernetesTests
     }
 
     [Fact]
+    public async Task Deployment_ARequestEndsItsProcess_ItFails_AndAThousandOthersRun()
+    {
+        await using KubernetesShop shop = await KubernetesShop.StartAsync(KubernetesShop.Deployment, program: "Swarm.Overload.Host");
+        await shop.WaitForPodsAsync(3);
+        string[] pods = await shop.GetPodsAsync();
+        await shop.UntilAsync("the service responds", async () => await shop.GetAsync("trial?state=Failed") == "0");
+
+        await shop.PostAsync("trial?count=1&crashes=true&delay=0:00:05");
+        await shop.PostAsync("trial?count=1000&milliseconds=1000");
+
+        await shop.UntilAsync("the request has failed", async () => await shop.GetAsync("trial?state=Failed") == "1");
+        await shop.UntilAsync("all others have run", async () => await shop.GetAsync("trial?state=Succeeded") == "1000");
+        await shop.WaitForPodsAsync(3);
+        string restarts = await shop.Lab.RunAsync("kubectl get pods -o jsonpath={..restartCount}");
+        Assert.Equal(pods, await shop.GetPodsAsync());
+        Assert.Equal(3, restarts.Split(' ').Sum(int.Parse));
+    }
+
+    [Fact]
     public async Task Deployment_UnusualRolloutsAndDeletedPods_LoseNothing()
     {
         await using KubernetesShop shop = await KubernetesShop.StartAsync(KubernetesShop.Deployment);

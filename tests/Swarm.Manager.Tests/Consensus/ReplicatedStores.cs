@@ -203,7 +203,7 @@ internal sealed class ReplicatedStores
             Writer = new StoreWriter(
                 new StoreWriterOptions(),
                 Proposer,
-                [static () => new ClaimController()],
+                [static () => new ClaimController(new())],
                 Host.Create("store"),
                 group.Loop.Seed
             );

@@ -40,8 +40,11 @@ internal sealed class HandlerJob<TRequest>(string id, JobOptions options, JsonTy
         return UnsafeByteOperations.UnsafeWrap(data);
     }
 
-    protected override Task InvokeAsync(IServiceProvider scope, Claim request, JobAttempt attempt, CancellationToken stop) =>
-        scope.GetRequiredService<IJobHandler<TRequest>>().HandleAsync(Deserialize(request.Data), attempt, stop);
+    protected override Task InvokeAsync(IServiceProvider scope, Claim request, JobAttempt attempt, CancellationToken stop)
+    {
+        TRequest read = Deserialize(request.Data);
+        return scope.GetRequiredService<IJobHandler<TRequest>>().HandleAsync(read, attempt, stop);
+    }
 
     private TRequest Deserialize(ByteString data)
     {
@@ -49,12 +52,11 @@ internal sealed class HandlerJob<TRequest>(string id, JobOptions options, JsonTy
         {
             return JsonSerializer.Deserialize(data.Span, json) ?? throw new JsonException("The JSON is null.");
         }
-        catch (JsonException e)
+        catch (Exception e) when (e is JsonException or NotSupportedException)
         {
-            throw new JsonException(
-                $"This version cannot read the request as {typeof(TRequest).Name}. Deploy one that can, then retry it. {e.Message}",
-                e
-            );
+            string message =
+                $"This version cannot read the request as {typeof(TRequest).Name}. Deploy one that can, then retry it. {e.Message}";
+            throw new UnreadableRequestException(new JsonException(message, e));
         }
     }
 }

@@ -7,7 +7,8 @@ namespace Swarm.Hosting;
 /// <remarks>
 /// All methods throw an <see cref="InvalidOperationException"/> if this host has not added the job, and an <see cref="ArgumentException"/> for an
 /// argument out of its range. They throw a <see cref="Core.SwarmException"/> (Unavailable) if no leader responds for 10 s. The change may then be
-/// stored or not: repeat the call with the same id.
+/// stored or not: repeat the call with the same id. Before the application has started, the first call starts the node, and calls
+/// wait for the cluster.
 /// </remarks>
 public interface IJobQueue
 {
@@ -86,6 +87,12 @@ public interface IJobQueue
     /// <returns>Completes when a quorum has stored the change.</returns>
     /// <exception cref="Core.SwarmException">FailedPrecondition: the request is running.</exception>
     Task DeleteAsync<TRequest>(string id, CancellationToken cancellationToken = default);
+
+    /// <summary>Deletes all failed requests of a job.</summary>
+    /// <typeparam name="TRequest">The type that selects the job.</typeparam>
+    /// <param name="cancellationToken">Ends the wait. Some requests can already be deleted.</param>
+    /// <returns>The number of requests that were failed at the time of the call. One that is retried meanwhile stays.</returns>
+    Task<int> DeleteFailedAsync<TRequest>(CancellationToken cancellationToken = default);
 
     /// <summary>Pauses a job on all hosts. Running requests continue, and new requests wait.</summary>
     /// <typeparam name="TRequest">The type that selects the job.</typeparam>

@@ -24,17 +24,24 @@ public sealed class JobOptions
     /// <value>Default: 1 hour. At most 366 days.</value>
     public TimeSpan MaxRetryDelay { get; set; } = TimeSpan.FromHours(1);
 
-    /// <summary>Gets or sets the time after which the token of an attempt is cancelled.</summary>
+    /// <summary>Gets or sets the time after which the token of an attempt is cancelled. A pause of the process does not count.</summary>
     /// <value>Default: null, which means no timeout. From 1 ms to 30 days.</value>
     public TimeSpan? Timeout { get; set; }
 
     /// <summary>Gets or sets the time that running requests get when the host stops. Then their tokens are cancelled.</summary>
-    /// <value>Default: 5 s. From 0 to 30 days. The <c>ShutdownTimeout</c> of the host also limits it.</value>
+    /// <value>
+    /// Default: 5 s. From 0 to 30 days. It ends at the latest 10 s before the <c>ShutdownTimeout</c> of the host, or after half of a timeout
+    /// below 20 s.
+    /// </value>
     public TimeSpan ShutdownGrace { get; set; } = DefaultShutdownGrace;
 
     /// <summary>Gets or sets how long a request with an id stays after its success or cancellation. Meanwhile, this id is ignored.</summary>
     /// <value>Default: 1 hour. From 1 s to 366 days.</value>
     public TimeSpan Retention { get; set; } = TimeSpan.FromHours(1);
+
+    /// <summary>Gets or sets how long a failed request stays. The value of the newest host applies to all failed requests of the job.</summary>
+    /// <value>Default: null, which means until you retry or delete it. From 1 s to 366 days.</value>
+    public TimeSpan? FailedRetention { get; set; }
 
     /// <summary>Gets or sets the number of waiting, running and failed requests at which the queue is full.</summary>
     /// <value>Default and maximum: 1,000,000. At least 1.</value>
@@ -49,6 +56,11 @@ public sealed class JobOptions
         ClaimArguments.CheckOption(this, job, ShutdownGrace, TimeSpan.Zero, ClaimArguments.MaxTimeout);
         ClaimArguments.CheckOption(this, job, Retention, TimeSpan.FromSeconds(1), ClaimLimits.MaxDelay);
         ClaimArguments.CheckOption(this, job, MaxRequests, 1, ClaimLimits.MaxClaims);
+        if (FailedRetention is { } failed)
+        {
+            ClaimArguments.CheckOption(this, job, failed, TimeSpan.FromSeconds(1), ClaimLimits.MaxDelay, nameof(FailedRetention));
+        }
+
         if (Timeout is { } timeout)
         {
             ClaimArguments.CheckOption(this, job, timeout, TimeSpan.FromMilliseconds(1), ClaimArguments.MaxTimeout, nameof(Timeout));

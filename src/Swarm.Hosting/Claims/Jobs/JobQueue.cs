@@ -56,26 +56,31 @@ internal sealed class JobQueue(ClaimRunner runner, IEnumerable<ClaimWork> work, 
     // The checks of all callers share calls. A stream for each caller could use all streams of the connection.
     public async Task<string> WaitAsync<TRequest>(string id, CancellationToken cancellationToken = default)
     {
-        for (TimeSpan delay = FirstPollDelay; ; delay = ExponentialBackoff.GetNext(delay, MaxPollDelay))
+        long started = runner.ApplicationTime.GetTimestamp();
+        object? longWait = null;
+        try
         {
-            Claim? claim = await CallAsync<TRequest>(ClaimAction.Get, id, cancellationToken);
-            switch (claim?.State)
+            for (TimeSpan delay = FirstPollDelay; ; delay = ExponentialBackoff.GetNext(delay, MaxPollDelay))
             {
-                case null:
-                    throw new SwarmException(
-                        SwarmErrorCode.NotFound,
-                        $"{ClaimIds.Describe(GetJob<TRequest>().Offer.Work)} has no request '{id}'. Only a request with EnqueueOptions.Id "
-                            + "stays after its end, for JobOptions.Retention. Set an id, or use RunAsync. A planned run exists from its time on"
-                    );
-                case State.Succeeded:
-                    return claim.Data.ToStringUtf8();
-                case State.Failed:
-                    throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{ClaimIds.Describe(claim)} has failed: {claim.Error}");
-                case State.Cancelled:
-                    throw new SwarmException(SwarmErrorCode.Aborted, $"{ClaimIds.Describe(claim)} was cancelled");
-                default:
-                    await Task.Delay(delay, runner.ApplicationTime, cancellationToken);
-                    break;
+                Claim? claim = await CallAsync<TRequest>(ClaimAction.Get, id, cancellationToken);
+                if (claim is not { State: State.Waiting or State.Running })
+                {
+                    return GetResult(claim, GetJob<TRequest>(), id);
+                }
+
+                if (runner.ApplicationTime.GetElapsedTime(started) >= LongWaits.MinTime)
+                {
+                    runner.Waits.Set(longWait ??= new object(), ClaimRun.Current, claim);
+                }
+
+                await Task.Delay(delay, runner.ApplicationTime, cancellationToken);
+            }
+        }
+        finally
+        {
+            if (longWait is not null)
+            {
+                runner.Waits.Remove(longWait);
             }
         }
     }
@@ -109,13 +114,60 @@ internal sealed class JobQueue(ClaimRunner runner, IEnumerable<ClaimWork> work, 
     public Task DeleteAsync<TRequest>(string id, CancellationToken cancellationToken = default) =>
         CallAsync<TRequest>(ClaimAction.Delete, id, cancellationToken);
 
+    public async Task<int> DeleteFailedAsync<TRequest>(CancellationToken cancellationToken = default)
+    {
+        var request = new ListClaimsRequest { Work = GetJob<TRequest>().Offer.Work, States = { State.Failed } };
+        List<Claim> failed = await runner.ListAsync(request, cancellationToken);
+        foreach (Claim[] batch in failed.Chunk(ClaimLimits.MaxBatch))
+        {
+            foreach (Task call in Array.ConvertAll(batch, DeleteIfFailedAsync))
+            {
+                await call;
+            }
+        }
+
+        return failed.Count;
+
+        Task DeleteIfFailedAsync(Claim claim) =>
+            runner.CallAsync(
+                new ClaimCommand
+                {
+                    Action = ClaimAction.Delete,
+                    Claim = new Claim
+                    {
+                        Work = claim.Work,
+                        Key = claim.Key,
+                        State = State.Failed,
+                    },
+                },
+                cancellationToken
+            );
+    }
+
     public Task PauseAsync<TRequest>(CancellationToken cancellationToken = default) =>
         runner.CallAsync(ClaimAction.Pause, GetJob<TRequest>().Offer.Work, "", cancellationToken);
 
     public Task ResumeAsync<TRequest>(CancellationToken cancellationToken = default) =>
         runner.CallAsync(ClaimAction.Resume, GetJob<TRequest>().Offer.Work, "", cancellationToken);
 
-    private static JobRequestStatus ToStatus(Claim claim) => new(claim.Key, (JobRequestState)claim.State, (int)claim.Failures, claim.Error);
+    private static JobRequestStatus ToStatus(Claim claim) =>
+        new(claim.Key, (JobRequestState)claim.State, (int)claim.Failures, claim.Error) { WaitReason = (JobWaitReason)claim.WaitReason };
+
+    private static string GetResult(Claim? ended, JobWork job, string id) =>
+        ended?.State switch
+        {
+            null => throw new SwarmException(
+                SwarmErrorCode.NotFound,
+                $"{ClaimIds.Describe(job.Offer.Work)} has no request '{id}'. Only a request with EnqueueOptions.Id "
+                    + "stays after its end, for JobOptions.Retention. Set an id, or use RunAsync. A planned run exists from its time on"
+            ),
+            State.Succeeded => ended.Data.ToStringUtf8(),
+            State.Failed => throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"{ClaimIds.Describe(ended)} has failed: {ended.Error}"
+            ),
+            _ => throw new SwarmException(SwarmErrorCode.Aborted, $"{ClaimIds.Describe(ended)} was cancelled"),
+        };
 
     private JobWork GetJob<TRequest>() =>
         _jobs.GetValueOrDefault(typeof(TRequest))

@@ -4,7 +4,7 @@ namespace Swarm.Hosting;
 /// <summary>The states of a request of a job.</summary>
 public enum JobRequestState
 {
-    /// <summary>It waits for a host, for its group, or for the end of a delay.</summary>
+    /// <summary>It has not started, or waits for its next attempt. <see cref="JobRequestStatus.WaitReason"/> says why.</summary>
     Waiting,
 
     /// <summary>A host runs an attempt.</summary>

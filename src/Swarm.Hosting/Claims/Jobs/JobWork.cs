@@ -16,9 +16,13 @@ internal abstract class JobWork(string id, JobOptions options, IServiceScopeFact
             Work = id,
             Concurrency = (uint)options.Concurrency,
             Cron = cron,
+            KeepFailedMs = (long)(options.FailedRetention?.TotalMilliseconds ?? 0),
         }
     )
 {
+    // The timeouts of the handler's own calls fire right after a pause.
+    private static readonly TimeSpan AfterPause = TimeSpan.FromSeconds(2);
+
     /// <summary>Gets the type with which callers select the job.</summary>
     public abstract Type Type { get; }
 
@@ -28,7 +32,7 @@ internal abstract class JobWork(string id, JobOptions options, IServiceScopeFact
 
     public override async Task<ClaimCommand> RunAsync(ClaimRun run, ClaimRunner runner)
     {
-        TimeProvider time = runner.Mailbox.Time;
+        long started = runner.Mailbox.Time.GetTimestamp();
         var attempt = new JobAttempt
         {
             Id = run.Claim.Key,
@@ -37,9 +41,7 @@ internal abstract class JobWork(string id, JobOptions options, IServiceScopeFact
             Run = run,
             PlannedTime = Offer.Cron is null ? null : ClaimIds.ParsePlannedTime(run.Claim.Key),
         };
-        using ITimer? timer = options.Timeout is { } timeout
-            ? time.CreateTimer(_ => runner.OnTimeout(run), null, timeout, Timeout.InfiniteTimeSpan)
-            : null;
+        using AttemptTimer? timer = options.Timeout is { } timeout ? new AttemptTimer(run, runner, timeout) : null;
         try
         {
             await runner.RunApplicationCodeAsync(run, () => HandleAsync(run, attempt, runner));
@@ -56,20 +58,99 @@ internal abstract class JobWork(string id, JobOptions options, IServiceScopeFact
             );
             return await runner.ReportFailureAsync(run, () => Fail(run, error, runner.Logger, canRetry: true));
         }
+        catch (UnreadableRequestException e) when (run.Stop is null)
+        {
+            return await runner.ReportFailureAsync(run, () =>
+            {
+                ClaimLog.RequestUnreadable(runner.Logger, ClaimIds.Describe(run.Claim), e.InnerException!);
+                ClaimCommand report = CreateFailure(run, e.InnerException!, canRetry: true);
+                report.Action = ClaimAction.Unreadable;
+                return report;
+            });
+        }
         catch (Exception e) when (e is not ClaimLostException)
         {
             // Some libraries report a cancellation with an exception of their own. A deployment must not use up the retries.
-            return run.Stop is null
-                ? await runner.ReportFailureAsync(run, () => Fail(run, e, runner.Logger, canRetry: e != attempt.ResultError))
-                : run.CreateReport(ClaimAction.Released);
+            if (run.Stop is not null || !run.IsHeld)
+            {
+                return run.CreateReport(ClaimAction.Released);
+            }
+
+            string? circumstance = FindCircumstance(run, runner, e, started);
+            bool isStopping = runner.IsStopping;
+            return await runner.ReportFailureAsync(run, () =>
+                circumstance is null
+                    ? Fail(run, e, runner.Logger, canRetry: e != attempt.ResultError)
+                    : Repeat(run, e, runner.Logger, circumstance, isStopping)
+            );
         }
     }
 
     /// <summary>Calls the code of the application.</summary>
     protected abstract Task InvokeAsync(IServiceProvider scope, Claim request, JobAttempt attempt, CancellationToken stop);
 
+    private ClaimCommand Repeat(ClaimRun run, Exception error, ILogger logger, string circumstance, bool isStopping)
+    {
+        ClaimLog.AttemptInterrupted(logger, ClaimIds.Describe(run.Claim), circumstance, error);
+        ClaimCommand report = run.CreateReport(ClaimAction.Released);
+
+        // An overloaded host must not get the request back at once.
+        report.Claim.DelayMs = isStopping ? 0 : (long)options.RetryDelay.TotalMilliseconds;
+        return report;
+    }
+
+    // Finds the event of the host that can have caused an exception of a handler.
+    private string? FindCircumstance(ClaimRun run, ClaimRunner runner, Exception error, long started)
+    {
+        if (error is ObjectDisposedException && IsHostDisposed())
+        {
+            runner.BeginStop();
+            return "after the host was disposed";
+        }
+
+        if (runner.IsStopping)
+        {
+            return "during the stop of the host";
+        }
+
+        // A long request outlives its locks and its calls.
+        bool isOfCluster = error is OperationCanceledException or SwarmException { Code: SwarmErrorCode.Unavailable };
+        if (run.KeptUntil is not null || (run.HasSeenOutage && isOfCluster))
+        {
+            return "during an outage of the cluster";
+        }
+
+        Standstill standstill = runner.Load?.ReadStandstill() ?? default;
+        if (HasJustEnded(standstill.LastPause))
+        {
+            return "after a pause of the process";
+        }
+
+        // A handler that blocks the pool itself must still be able to fail.
+        return HasJustEnded(standstill.LastBlock) && IsTimeout(error) ? "while the thread pool was blocked" : null;
+
+        bool HasJustEnded(long? timestamp) => timestamp is { } end && end > started && runner.Mailbox.Time.GetElapsedTime(end) < AfterPause;
+    }
+
+    private static bool IsTimeout(Exception? error) =>
+        error is TimeoutException or OperationCanceledException || (error is not null && IsTimeout(error.InnerException));
+
+    private bool IsHostDisposed()
+    {
+        try
+        {
+            scopes.CreateScope().Dispose();
+            return false;
+        }
+        catch (ObjectDisposedException)
+        {
+            return true;
+        }
+    }
+
     private async Task HandleAsync(ClaimRun run, JobAttempt attempt, ClaimRunner runner)
     {
+        ClaimRun.Current = run;
         using JobTelemetry operation = JobTelemetry.StartProcess(run.Claim, runner);
         try
         {
@@ -83,21 +164,35 @@ internal abstract class JobWork(string id, JobOptions options, IServiceScopeFact
         }
     }
 
-    private ClaimCommand Fail(ClaimRun run, Exception error, ILogger logger, bool canRetry)
+    private ClaimCommand CreateFailure(ClaimRun run, Exception error, bool canRetry)
     {
         uint failures = run.Claim.Failures + 1;
-        TimeSpan delay = ExponentialBackoff.GetDelay(options.RetryDelay, options.MaxRetryDelay, (int)failures);
-        ClaimCommand report = run.CreateFailure(error, failures, delay);
+        ClaimCommand report = run.CreateFailure(
+            error,
+            failures,
+            ExponentialBackoff.GetDelay(options.RetryDelay, options.MaxRetryDelay, (int)failures)
+        );
         report.IsFinal = !canRetry || failures > options.Retries;
+        return report;
+    }
+
+    private ClaimCommand Fail(ClaimRun run, Exception error, ILogger logger, bool canRetry)
+    {
+        ClaimCommand report = CreateFailure(run, error, canRetry);
         if (report.IsFinal)
         {
-            ClaimLog.RequestFailed(logger, ClaimIds.Describe(run.Claim), failures, error);
+            ClaimLog.RequestFailed(logger, ClaimIds.Describe(run.Claim), report.Claim.Failures, error);
         }
         else
         {
-            ClaimLog.AttemptFailed(logger, failures, ClaimIds.Describe(run.Claim), GoDuration.Format(delay), error);
+            string delay = GoDuration.Format(TimeSpan.FromMilliseconds(report.Claim.DelayMs));
+            ClaimLog.AttemptFailed(logger, report.Claim.Failures, ClaimIds.Describe(run.Claim), delay, error);
         }
 
         return report;
     }
 }
+
+/// <summary>This version of the application cannot read a request. Its handler has not run.</summary>
+#pragma warning disable CA1032, CA1064 // Only the jobs throw and catch it.
+internal sealed class UnreadableRequestException(Exception cause) : Exception(cause.Message, cause);

@@ -5,11 +5,14 @@ namespace Swarm.Hosting;
 /// The time until which one lease is valid. Any thread can compare it with the clock, so the result is also right after a pause of the process.
 /// Like <see cref="LeaseClock"/>, it counts the time for which the machine was suspended. Thread-safe.
 /// </summary>
-internal sealed class LeaseDeadline(TimeProvider time)
+/// <param name="time">The clock.</param>
+/// <param name="isAlone">Checks whether no other host could get the claims of the lease. It is then valid at any time.</param>
+internal sealed class LeaseDeadline(TimeProvider time, Func<bool>? isAlone = null)
 {
     private volatile Period? _period;
 
-    public bool IsValid => _period is { } period && !HasRunOut && time.GetUtcNow() - period.SystemTime < period.Length;
+    public bool IsValid =>
+        _period is { } period && ((!HasRunOut && time.GetUtcNow() - period.SystemTime < period.Length) || isAlone?.Invoke() == true);
 
     /// <summary>Gets whether the monotonic clock has reached the deadline. The system time can reach it earlier.</summary>
     public bool HasRunOut => _period is not { } period || time.GetElapsedTime(period.Timestamp) >= period.Length;

@@ -26,12 +26,17 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
     private DateTimeOffset _nextCall;
     private bool _isUrgent;
 
+    public string ProcessId => hostId;
+
     public string LeaseId => $"{hostId}x{_number}";
 
     public bool IsHeld => _validUntil is not null;
 
     /// <summary>Gets the time at which the work must stop. Null if the host has no lease.</summary>
     public DateTimeOffset? ValidUntil => _validUntil;
+
+    /// <summary>Gets the time from which the last renewal counts.</summary>
+    public DateTimeOffset RenewedAt { get; private set; }
 
     public int LostLeases => _number;
 
@@ -61,6 +66,13 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
         _validUntil = null;
         _number++;
         return true;
+    }
+
+    /// <summary>Renews a lease that is held, without a request. Only a host that is the whole cluster may do this.</summary>
+    public void RenewAlone(DateTimeOffset now)
+    {
+        RenewedAt = now;
+        _validUntil = now + times.StopAfter;
     }
 
     /// <summary>Sends no request for a while, so that the lease ends.</summary>
@@ -108,9 +120,14 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
 
         // The creation of a lease waits for the disks. If that took too long, the next request renews it.
         DateTimeOffset end = call.Sent + times.StopAfter;
-        if (call.LeaseId == LeaseId && (!isValid || end > now))
+        if (call.LeaseId == LeaseId && !isValid)
         {
-            _validUntil = isValid ? end : now;
+            _validUntil = now;
+        }
+        else if (call.LeaseId == LeaseId && end > now && !(end < _validUntil))
+        {
+            RenewedAt = call.Sent;
+            _validUntil = end;
         }
 
         return true;

@@ -19,7 +19,7 @@ internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : ICluster
     public async Task<IClusterLock> AcquireAsync(string name, CancellationToken cancellationToken = default)
     {
         ClaimArguments.CheckKey(name);
-        return (await runner.Mailbox.RunAsync(() => WaitAsync(name, timeout: null, cancellationToken)))!;
+        return (await StartWaitAsync(name, timeout: null, cancellationToken))!;
     }
 
     public async Task<IClusterLock?> TryAcquireAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default)
@@ -36,11 +36,18 @@ internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : ICluster
             return free;
         }
 
-        return await runner.Mailbox.RunAsync(() => WaitAsync(name, timeout, cancellationToken));
+        return await StartWaitAsync(name, timeout, cancellationToken);
+    }
+
+    private async Task<IClusterLock?> StartWaitAsync(string name, TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        ClaimRun? caller = ClaimRun.Current;
+        await runner.WaitForStartAsync(cancellationToken);
+        return await runner.Mailbox.RunAsync(() => WaitAsync(name, timeout, caller, cancellationToken));
     }
 
     // A place in the queue belongs to a lease. After its loss, the caller waits again with the next lease.
-    private async Task<IClusterLock?> WaitAsync(string name, TimeSpan? timeout, CancellationToken cancellationToken)
+    private async Task<IClusterLock?> WaitAsync(string name, TimeSpan? timeout, ClaimRun? caller, CancellationToken cancellationToken)
     {
         long started = Time.GetTimestamp();
         TimeSpan? left = timeout;
@@ -57,7 +64,7 @@ internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : ICluster
                 LeaseId = leaseId,
                 OnlyIfFree = left <= TimeSpan.Zero,
             };
-            IClusterLock? held = await WaitInQueueAsync(claim, new LockWaiter(lost), left, cancellationToken);
+            IClusterLock? held = await WaitInQueueAsync(claim, new LockWaiter(caller, lost), left, cancellationToken);
             if (held is not null || (timeout is not null && !lost.IsCancellationRequested))
             {
                 return held;
@@ -91,6 +98,10 @@ internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : ICluster
 
         using ITimer? timer =
             timeout > TimeSpan.Zero ? Time.CreateTimer(_ => GiveUp(), null, timeout.Value, Timeout.InfiniteTimeSpan) : null;
+        using ITimer? longWait =
+            waiter.Caller is null || timeout is not null
+                ? null
+                : Time.CreateTimer(_ => runner.Mailbox.Post(NoteWait), null, LongWaits.MinTime, Timeout.InfiniteTimeSpan);
         try
         {
             IClusterLock? held = await waiter.Result.Task;
@@ -103,9 +114,18 @@ internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : ICluster
         }
         finally
         {
+            runner.Waits.Remove(waiter.Result);
             if (work.Waiters.Remove(claim.Key))
             {
                 runner.Reports.Report(new ClaimCommand { Action = ClaimAction.Cancel, Claim = claim });
+            }
+        }
+
+        void NoteWait()
+        {
+            if (!waiter.Result.Task.IsCompleted)
+            {
+                runner.Waits.Set(waiter.Result, waiter.Caller, claim);
             }
         }
 

@@ -13,7 +13,7 @@ internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Loc
     /// <summary>Gets the callers, by the keys of their claims.</summary>
     public Dictionary<string, LockWaiter> Waiters { get; } = new(StringComparer.Ordinal);
 
-    // A request that holds a lock can use its own grace period.
+    // It counts from the stop of the last service. Code outside of the services can still hold a lock.
     public override TimeSpan ShutdownGrace => JobOptions.DefaultShutdownGrace;
 
     public override async Task<ClaimCommand> RunAsync(ClaimRun run, ClaimRunner runner)
@@ -24,6 +24,7 @@ internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Loc
             if (waiter.Result.TrySetResult(held) && held is not null)
             {
                 run.Reported = held.Released;
+                run.Caller = waiter.Caller;
                 await held.Disposed.Task;
             }
         }
@@ -55,8 +56,9 @@ internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Loc
 }
 
 /// <summary>A caller that waits for a lock.</summary>
+/// <param name="Caller">The request whose handler waits. Null for other code.</param>
 /// <param name="LeaseLost">Cancelled when the lease of the wait is lost.</param>
-internal sealed record LockWaiter(CancellationToken LeaseLost)
+internal sealed record LockWaiter(ClaimRun? Caller, CancellationToken LeaseLost)
 {
     /// <summary>Gets the lock. Null if it was not free in time, or if the lease was lost.</summary>
     public TaskCompletionSource<IClusterLock?> Result { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -5,6 +5,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
+using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Manager;
@@ -21,10 +22,21 @@ internal sealed class ClaimController : IController
     // So many ended requests are deleted in one log entry.
     private static readonly TimeSpan DeletionDelay = TimeSpan.FromSeconds(1);
 
+    // The status of the managers and the space of other work are no inputs of a work.
+    private static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(1);
+
+    // A deployment or the replacement of a manager is shorter.
+    private static readonly TimeSpan StuckTime = TimeSpan.FromMinutes(5);
+
     private readonly KeySpreading _spreading = new();
     private readonly ClaimIndex _index;
+    private readonly ManagerStatusList _managers;
 
-    public ClaimController() => _index = new ClaimIndex(_spreading);
+    public ClaimController(ManagerStatusList managers)
+    {
+        _index = new ClaimIndex(_spreading);
+        _managers = managers;
+    }
 
     public string Name => "claims";
 
@@ -41,7 +53,7 @@ internal sealed class ClaimController : IController
 
         bool isDone =
             _index.TryLoadClaims(context.Head, context.Time)
-            && _index.EndedLeases.TryProcessAll(context, TryEndLease)
+            && _index.GivenUpLeases.TryProcessAll(context, TryEndLease)
             && TrySpread(context)
             && TryCheckAllWork(context);
         return !isDone;
@@ -110,21 +122,46 @@ internal sealed class ClaimController : IController
         }
     }
 
-    private static bool TryDeleteEnded(IControllerContext context, WorkIndex work)
+    private static bool TryDeleteOld(IControllerContext context, SortedSet<ClaimEntry> ended, TimeSpan? delay)
     {
-        bool isDue = work.Ended.Min?.Due <= context.Now - DeletionDelay;
+        bool isDue = ended.Min?.Due + delay <= context.Now - DeletionDelay;
         return !isDue
-            || TryChangeAll(context, work.Ended.TakeWhile(entry => entry.Due <= context.Now), static (claims, claim) =>
+            || TryChangeAll(context, ended.TakeWhile(entry => entry.Due + delay <= context.Now), static (claims, claim) =>
                 claims.Remove(claim)
             );
     }
 
     private bool TryEndLease(IControllerContext context, string leaseId)
     {
-        HostIndex host = _index.Hosts[leaseId];
-        if (!TryChangeAll(context, host.Claims, TakeBack))
+        if (!_index.Hosts.TryGetValue(leaseId, out HostIndex? host))
+        {
+            return true;
+        }
+
+        if (!TryMoveLongClaims(context, host))
         {
             return false;
+        }
+
+        if (!host.Lease.HasEnded)
+        {
+            return true;
+        }
+
+        LogEnd(context, host);
+        if (!TryChangeAll(context, host.Claims.Where(claim => !claim.IsLong || host.Lease.HasLongEnded), TakeBack))
+        {
+            return false;
+        }
+
+        if (host.Fate != Fate.Unknown && !TryChangeAll(context, host.Lost, Settle))
+        {
+            return false;
+        }
+
+        if (host.Claims.Count + host.Lost.Count > 0)
+        {
+            return true;
         }
 
         if (ClaimRecords.FindLease(context.Head, leaseId) is not null && !context.TryUpdate(tx => ClaimRecords.RemoveLease(tx, leaseId)))
@@ -133,17 +170,11 @@ internal sealed class ClaimController : IController
         }
 
         _index.Hosts.Remove(leaseId);
-        if (!host.Lease.IsReleased)
-        {
-            string node = ForeignText.Clean(context.Head.Get<Node>(host.Lease.NodeId)?.Description?.Hostname ?? host.Lease.NodeId);
-            context.Log($"a lease of the host {node} has expired. Its keys, requests and locks get new holders");
-        }
-
         return true;
 
         void TakeBack(ClaimTransaction claims, Claim claim)
         {
-            if (host.Lease.IsReleased)
+            if (host.Fate == Fate.Survived)
             {
                 claims.Release(claim);
             }
@@ -152,6 +183,35 @@ internal sealed class ClaimController : IController
                 claims.ReleaseFromLostHost(claim);
             }
         }
+
+        void Settle(ClaimTransaction claims, Claim claim) => claims.Settle(claim, leaseId, hasDied: host.Fate == Fate.Died);
+    }
+
+    // The process has returned. It still runs these requests, or reports their end.
+    private bool TryMoveLongClaims(IControllerContext context, HostIndex host)
+    {
+        HostLease lost = host.Lease;
+        HostLease? next = _index
+            .Hosts.Values.Select(static other => other.Lease)
+            .Where(lease =>
+                !lease.HasEnded && lease.NodeId == lost.NodeId && lease.ProcessId == lost.ProcessId && lease.Number > lost.Number
+            )
+            .MaxBy(static lease => lease.Number);
+        return next is null
+            || TryChangeAll(context, host.Claims.Where(static claim => claim.IsLong), (claims, claim) =>
+                claims.Write(claim.WithLeaseId(next.Id))
+            );
+    }
+
+    private static void LogEnd(IControllerContext context, HostIndex host)
+    {
+        if (!host.IsEndKnown && !host.Lease.IsReleased && host.Lost.Count == 0 && !(host.Lease.IsStopping && host.Claims.Count == 0))
+        {
+            string node = ForeignText.Clean(context.Head.Get<Node>(host.Lease.NodeId)?.Description?.Hostname ?? host.Lease.NodeId);
+            context.Log($"a lease of the host {node} has expired. Its keys, requests and locks get new holders");
+        }
+
+        host.IsEndKnown = true;
     }
 
     private bool TrySpread(IControllerContext context)
@@ -210,7 +270,8 @@ internal sealed class ClaimController : IController
             return false;
         }
 
-        if (!TryDeleteEnded(context, work))
+        TimeSpan? keepFailed = FindFailedRetention(work);
+        if (!TryDeleteOld(context, work.Ended, TimeSpan.Zero) || !TryDeleteOld(context, work.Failed, keepFailed))
         {
             return false;
         }
@@ -223,11 +284,77 @@ internal sealed class ClaimController : IController
 
         work.EndDelays(context.Now);
         DateTimeOffset? start = work.Kind == WorkKind.LeaderOnly ? PreviousVersionLeases.GetEnd(context.Head, id, context.Time) : null;
-        SetTimer(context, id, start, planned, work.NextDelayEnd, work.Ended.Min?.Due + DeletionDelay, work.UnusedSince + UnusedWorkTime);
         bool mustWait = status.IsPaused || start > context.Now;
-        return TryCreateFixedKeys(context, work, status)
-            && (mustWait || TryGrant(context, work))
-            && TryWriteCounts(context, work, work.Status);
+        if (!TryCreateFixedKeys(context, work, status) || !(mustWait || TryGrant(context, work)))
+        {
+            return false;
+        }
+
+        WorkStatus next = work.Status.Clone();
+        SetWaitReasons(context, work, next);
+        bool needsRecheck = work.Suspects.Count > 0 || next.WaitReason == WaitReason.NoSpace;
+        SetTimer(
+            context,
+            id,
+            start,
+            planned,
+            work.NextDelayEnd,
+            work.Ended.Min?.Due + DeletionDelay,
+            work.Failed.Min?.Due + keepFailed + DeletionDelay,
+            work.UnusedSince + UnusedWorkTime,
+            work.BlockedSince + StuckTime,
+            needsRecheck ? context.Now + RecheckInterval : null
+        );
+        return TryWriteStatus(context, work, next);
+    }
+
+    private TimeSpan? FindFailedRetention(WorkIndex work)
+    {
+        HostIndex? newest =
+            work.Failed.Count == 0 ? null : _index.Hosts.Values.Where(host => host.Offers(work)).MaxBy(static host => host.Lease.Position);
+        return newest?.GetOffer(work).KeepFailedMs is > 0 and var keep ? TimeSpan.FromMilliseconds(keep) : null;
+    }
+
+    // Only the end of a retention makes room again. Without retained requests, those that end make room.
+    private bool LacksSpace(IControllerContext context, WorkIndex work) =>
+        work.Ended.Count > 0 && ClaimRecords.GetSpace(context.Head).IsOverfull(work.Bytes, _index.JobBytes);
+
+    private SuspectPlacement? CreateSuspectPlacement(IControllerContext context, WorkIndex work) =>
+        work.Suspects.Count == 0 ? null : new SuspectPlacement(work, _index.Hosts.Values, context.Head, _managers.Members);
+
+    private void SetWaitReasons(IControllerContext context, WorkIndex work, WorkStatus status)
+    {
+        status.WaitReason = Explain(work.Ready.Min);
+        status.SuspectWaitReason = Explain(work.Suspects.Min);
+        WaitReason[] reasons = [status.WaitReason, status.SuspectWaitReason, work.Undecided.Count > 0 ? WaitReason.LostHosts : default];
+        WaitReason lasting = work.Kind == WorkKind.Job ? Array.Find(reasons, MayNeverEnd) : WaitReason.None;
+        work.BlockedSince = lasting == WaitReason.None ? null : work.BlockedSince ?? context.Now;
+        bool isStuck = status.StuckReason != WaitReason.None || work.BlockedSince + StuckTime <= context.Now;
+        status.StuckReason = isStuck ? lasting : WaitReason.None;
+
+        WaitReason Explain(ClaimEntry? first)
+        {
+            if (first is null)
+            {
+                return WaitReason.None;
+            }
+
+            if (status.IsPaused)
+            {
+                return WaitReason.Paused;
+            }
+
+            return LacksSpace(context, work)
+                ? WaitReason.NoSpace
+                : ClaimPlacement.FindWaitReason(
+                    first,
+                    _index.Hosts.Values,
+                    first.Suspicions > 0 ? CreateSuspectPlacement(context, work) : null
+                );
+        }
+
+        static bool MayNeverEnd(WaitReason reason) =>
+            reason is WaitReason.NoHost or WaitReason.NoReadyHost or WaitReason.Quorum or WaitReason.LostHosts;
     }
 
     private bool TryGrant(IControllerContext context, WorkIndex work)
@@ -238,7 +365,11 @@ internal sealed class ClaimController : IController
                 && TryChangeAll(context, work.OnlyIfFree, static (claims, claim) => claims.Write(claim.WithState(State.Failed)));
         }
 
-        while (work.Ready.Count + work.Suspects.Count > 0 && ClaimPlacement.Plan(work, _index.Hosts.Values, context) is { Count: > 0 } plan)
+        while (
+            work.Ready.Count + work.Suspects.Count > 0
+            && !LacksSpace(context, work)
+            && ClaimPlacement.Plan(work, _index.Hosts.Values, CreateSuspectPlacement(context, work), context.Random) is { Count: > 0 } plan
+        )
         {
             if (!TryUpdate(context, claims => Grant(claims, plan)))
             {
@@ -265,14 +396,15 @@ internal sealed class ClaimController : IController
         }
     }
 
-    private bool TryWriteCounts(IControllerContext context, WorkIndex work, WorkStatus stored)
+    private bool TryWriteStatus(IControllerContext context, WorkIndex work, WorkStatus status)
     {
-        WorkStatus status = stored.Clone();
         status.Waiting = work.Count(State.Waiting);
         status.Running = work.Count(State.Running);
         status.Failed = work.Count(State.Failed);
+        status.Retained = (uint)work.Ended.Count;
         status.Bytes = work.Bytes;
-        if (status.Equals(stored) && ClaimRecords.GetCounters(context.Head).Bytes == _index.Bytes)
+        ClaimCounters counters = ClaimRecords.GetCounters(context.Head);
+        if (status.Equals(work.Status) && counters.JobBytes == _index.JobBytes && counters.OtherBytes == _index.OtherBytes)
         {
             return true;
         }
@@ -280,8 +412,14 @@ internal sealed class ClaimController : IController
         return TryUpdate(context, claims =>
         {
             ClaimRecords.Write(claims.Store, status);
-            claims.Counters.Bytes = _index.Bytes;
+            SetBytes(claims.Counters);
         });
+    }
+
+    private void SetBytes(ClaimCounters counters)
+    {
+        counters.JobBytes = _index.JobBytes;
+        counters.OtherBytes = _index.OtherBytes;
     }
 
     private bool TryRemove(IControllerContext context, WorkIndex work)
@@ -299,7 +437,7 @@ internal sealed class ClaimController : IController
         void RemoveRecords(ClaimTransaction claims)
         {
             ClaimRecords.RemoveWork(claims.Store, work.Id);
-            claims.Counters.Bytes = _index.Bytes;
+            SetBytes(claims.Counters);
             if (work.Kind == WorkKind.LeaderOnly)
             {
                 PreviousVersionLeases.Remove(claims.Store, work.Id);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
+using Swarm.Core.Internal;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Manager;
@@ -40,7 +41,17 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public string FailedNodeId { get; } = claim.FailedNodeId;
 
-    public uint LostHosts { get; } = claim.LostHosts;
+    /// <summary>Gets the number of processes that have died with this request, or may have.</summary>
+    public int Suspicions { get; } = (int)claim.Deaths + claim.LostLeaseIds.Count;
+
+    public string[] LostLeaseIds { get; } = claim.LostLeaseIds.Count == 0 ? [] : [.. claim.LostLeaseIds];
+
+    public string[] UnreadableBy { get; } = claim.UnreadableBy.Count == 0 ? [] : [.. claim.UnreadableBy];
+
+    public bool IsLong { get; } = claim.IsLong;
+
+    /// <summary>Gets whether the request runs as the only suspect of its host. So a further death shows that it is the cause.</summary>
+    public bool NeedsIsolation => Suspicions >= ClaimLimits.MaxDeaths - 1;
 
     public bool IsStopping { get; } = claim.Stop != Claim.Types.Stop.None;
 
@@ -48,12 +59,13 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public bool OnlyIfFree { get; } = claim.OnlyIfFree;
 
-    /// <summary>Gets the end of the delay of a waiting claim, or the time at which an ended request is deleted.</summary>
+    /// <summary>Gets the end of the delay of a waiting claim, the time at which an ended request is deleted, or the time of its failure.</summary>
     public DateTimeOffset? Due { get; } =
         claim.State switch
         {
             State.Waiting when claim.DelayMs > 0 => since.After(TimeSpan.FromMilliseconds(claim.DelayMs)),
             State.Succeeded or State.Cancelled => since.After(TimeSpan.FromMilliseconds(claim.KeepMs)),
+            State.Failed => since,
             _ => null,
         };
 

@@ -25,10 +25,12 @@ internal sealed class ClaimIndex(KeySpreading spreading)
     /// <summary>Gets the work that the controller must check.</summary>
     public WorkQueue<string> ChangedWork { get; } = new();
 
-    /// <summary>Gets the leases whose claims the controller must take back.</summary>
-    public WorkQueue<string> EndedLeases { get; } = new();
+    /// <summary>Gets the leases that their hosts no longer use, and that the controller must check.</summary>
+    public WorkQueue<string> GivenUpLeases { get; } = new();
 
-    public long Bytes { get; private set; }
+    public long JobBytes { get; private set; }
+
+    public long OtherBytes { get; private set; }
 
     /// <summary>Reads the leases and the work. <see cref="TryLoadClaims"/> reads the claims.</summary>
     public void Initialize(IStoreReader head)
@@ -78,6 +80,9 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         }
     }
 
+    // A manager of another kind lets users remove a lease.
+    private static HostLease Forget(HostLease lease) => lease.WithHasEnded(true).WithHasLongEnded(true).WithIsReleased(true);
+
     private void OnResource(Resource resource, ChangeAction action, IStoreReader head)
     {
         bool isRemoved = action == ChangeAction.Remove;
@@ -92,10 +97,14 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         }
         else if (ClaimRecords.ReadLease(resource) is { } lease)
         {
-            SetLease(lease.WithHasEnded(lease.HasEnded || isRemoved), head);
+            SetLease(isRemoved ? Forget(lease) : lease, head);
             if (action == ChangeAction.Create)
             {
                 spreading.OnHostAdded(lease.NodeId);
+                foreach (HostIndex earlier in Hosts.Values.Where(host => host.Lease.NodeId == lease.NodeId))
+                {
+                    Check(earlier);
+                }
             }
         }
     }
@@ -118,7 +127,12 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         {
             old.Work.Remove(old);
             FindHolder(old)?.Remove(old);
-            Bytes -= old.Bytes;
+            foreach (string leaseId in old.LostLeaseIds)
+            {
+                GetChangedHost(leaseId).Lost.Remove(old);
+            }
+
+            AddBytes(old, -1);
             ChangedWork.Add(old.Work.Id);
         }
 
@@ -130,7 +144,12 @@ internal sealed class ClaimIndex(KeySpreading spreading)
             Claims.Add(id, entry);
             entry.Work.Add(entry);
             FindHolder(entry)?.Add(entry);
-            Bytes += entry.Bytes;
+            foreach (string leaseId in entry.LostLeaseIds)
+            {
+                GetChangedHost(leaseId).Lost.Add(entry);
+            }
+
+            AddBytes(entry, 1);
         }
 
         if (old?.Work.Kind is WorkKind.Keyed or WorkKind.LeaderOnly)
@@ -139,22 +158,38 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         }
     }
 
-    private HostIndex? FindHolder(ClaimEntry entry)
+    private void AddBytes(ClaimEntry entry, int sign)
     {
-        if (entry.LeaseId.Length == 0)
+        if (entry.Work.Kind == WorkKind.Job)
         {
-            return null;
+            JobBytes += sign * entry.Bytes;
+        }
+        else
+        {
+            OtherBytes += sign * entry.Bytes;
+        }
+    }
+
+    private HostIndex? FindHolder(ClaimEntry entry) => entry.LeaseId.Length == 0 ? null : GetChangedHost(entry.LeaseId);
+
+    private HostIndex GetChangedHost(string leaseId)
+    {
+        if (!Hosts.TryGetValue(leaseId, out HostIndex? host))
+        {
+            host = new HostIndex(Forget(new HostLease { Id = leaseId }));
+            Hosts.Add(leaseId, host);
         }
 
-        if (!Hosts.TryGetValue(entry.LeaseId, out HostIndex? host))
-        {
-            // A manager of another kind lets users remove the lease.
-            host = new HostIndex(new HostLease { Id = entry.LeaseId, HasEnded = true });
-            Hosts.Add(entry.LeaseId, host);
-            EndedLeases.Add(entry.LeaseId);
-        }
-
+        Check(host);
         return host;
+    }
+
+    private void Check(HostIndex host)
+    {
+        if (host.IsGivenUp)
+        {
+            GivenUpLeases.Add(host.Lease.Id);
+        }
     }
 
     private void SetLease(HostLease lease, IStoreReader head)
@@ -167,11 +202,6 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         }
 
         host.Lease = lease;
-        if (lease.HasEnded)
-        {
-            EndedLeases.Add(lease.Id);
-        }
-
         OnHostChanged(host);
     }
 
@@ -191,19 +221,11 @@ internal sealed class ClaimIndex(KeySpreading spreading)
             _nodesOfHosts.Remove(nodeId);
             spreading.OnNodeRemoved(nodeId);
         }
-
-        // Suspects can wait for the return of a manager.
-        if (before?.Role == NodeRole.Manager || after?.Role == NodeRole.Manager)
-        {
-            foreach (WorkIndex work in Work.Values.Where(static work => work.Suspects.Count > 0))
-            {
-                ChangedWork.Add(work.Id);
-            }
-        }
     }
 
     private void OnHostChanged(HostIndex host)
     {
+        Check(host);
         foreach (WorkOffer offer in host.Lease.Offers)
         {
             if (GetChangedWork(offer.Work).Kind is WorkKind.Keyed or WorkKind.LeaderOnly)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -28,38 +29,61 @@ internal static class ClaimPlacement
     }
 
     /// <summary>Gives the first claims of the queue to the hosts with the lowest load.</summary>
-    public static List<(ClaimEntry Claim, HostIndex Host)> Plan(WorkIndex work, IEnumerable<HostIndex> hosts, IControllerContext context)
+    /// <param name="work">The work.</param>
+    /// <param name="hosts">All hosts.</param>
+    /// <param name="suspects">The rules for suspects. Null if the work has none.</param>
+    /// <param name="random">Selects between equal hosts.</param>
+    public static List<(ClaimEntry Claim, HostIndex Host)> Plan(
+        WorkIndex work,
+        IEnumerable<HostIndex> hosts,
+        SuspectPlacement? suspects,
+        SeededRandom random
+    )
     {
         List<HostIndex> candidates = GetCandidates(work, hosts);
         int[] loads = [.. candidates.Select(host => host.GetLoad(work.Pool))];
         int[] capacities = [.. candidates.Select(host => host.GetCapacity(work))];
-        IEnumerable<ClaimEntry> queue = FindSuspect(work, context.Head) is { } suspect ? work.Ready.Prepend(suspect) : work.Ready;
+        long free = loads.Zip(capacities, static (load, capacity) => (long)Math.Max(0, capacity - load)).Sum();
+        IEnumerable<ClaimEntry> queue = work.Ready.Take(ClaimLimits.MaxBatch);
+        if (suspects is not null)
+        {
+            queue = work.Suspects.Take(ClaimLimits.MaxBatch).Concat(queue);
+        }
 
         // Otherwise the first host would run all requests of a quiet job.
-        int first = candidates.Count == 0 ? 0 : context.Random.Next(candidates.Count);
+        int first = candidates.Count == 0 ? 0 : random.Next(candidates.Count);
         var plan = new List<(ClaimEntry, HostIndex)>();
-        foreach (ClaimEntry claim in queue.Take(ClaimLimits.MaxBatch))
+        foreach (ClaimEntry claim in queue.TakeWhile(_ => plan.Count < Math.Min(free, ClaimLimits.MaxBatch)))
         {
-            if (FindHost(claim) is not { } selected)
+            if (FindHost(claim) is { } selected)
             {
-                break;
+                loads[selected]++;
+                plan.Add((claim, candidates[selected]));
+                if (claim.Suspicions > 0)
+                {
+                    suspects!.Add(claim, candidates[selected]);
+                }
             }
-
-            loads[selected]++;
-            plan.Add((claim, candidates[selected]));
         }
 
         return plan;
 
         int? FindHost(ClaimEntry claim)
         {
+            // If no host can read the request, it uses up its retries.
+            bool needsReader = claim.UnreadableBy.Length > 0 && hosts.Any(host => host.Offers(work) && CanRead(host, claim));
             int? best = null;
             long bestCost = long.MaxValue;
             for (int step = 0; step < candidates.Count; step++)
             {
                 int i = (first + step) % candidates.Count;
                 long cost = candidates[i].Lease.NodeId == claim.FailedNodeId ? int.MaxValue : loads[i];
-                if (loads[i] < capacities[i] && cost < bestCost)
+                if (
+                    loads[i] < capacities[i]
+                    && cost < bestCost
+                    && (!needsReader || CanRead(candidates[i], claim))
+                    && (claim.Suspicions == 0 || suspects!.FindObstacle(claim, candidates[i]) == WaitReason.None)
+                )
                 {
                     best = i;
                     bestCost = cost;
@@ -70,27 +94,19 @@ internal static class ClaimPlacement
         }
     }
 
-    // A request that ends its process would otherwise end all hosts in turn, and take other requests with it each time.
-    private static ClaimEntry? FindSuspect(WorkIndex work, IStoreReader state)
+    /// <summary>Explains why a claim that could start is not in a plan.</summary>
+    public static WaitReason FindWaitReason(ClaimEntry claim, IEnumerable<HostIndex> hosts, SuspectPlacement? suspects)
     {
-        if (work.RunningSuspects > 0 || work.Suspects.Count == 0)
+        WorkIndex work = claim.Work;
+        List<HostIndex> candidates = GetCandidates(work, hosts);
+        if (candidates.Count == 0)
         {
-            return null;
+            return hosts.Any(host => host.Offers(work)) ? WaitReason.NoReadyHost : WaitReason.NoHost;
         }
 
-        if (work.Suspects.FirstOrDefault(static claim => claim.LostHosts == 1) is { } lostOnce)
-        {
-            return lostOnce;
-        }
-
-        return CanLoseAHost(state) ? work.Suspects.Min : null;
+        WaitReason[] obstacles = claim.Suspicions > 0 ? [.. candidates.Select(host => suspects!.FindObstacle(claim, host))] : [];
+        return obstacles.Length == 0 || obstacles.Contains(WaitReason.None) ? WaitReason.NoFreePlace : obstacles.Max();
     }
 
-    // With fewer than three managers, a complete cluster is the best that can be.
-    private static bool CanLoseAHost(IStoreReader state)
-    {
-        Node[] managers = [.. state.NodesByRole(NodeRole.Manager)];
-        int ready = managers.Count(static node => node.Status?.State == NodeStatus.Types.State.Ready);
-        return ready == managers.Length || ready - 1 > managers.Length / 2;
-    }
+    private static bool CanRead(HostIndex host, ClaimEntry claim) => !claim.UnreadableBy.Contains(host.Lease.ProcessId);
 }

@@ -4,6 +4,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
 
 namespace Swarm.Manager;
 
@@ -20,10 +21,34 @@ internal sealed class HostIndex(HostLease lease)
 
     public SortedSet<ClaimEntry> Claims { get; } = new(ClaimEntry.InQueueOrder);
 
-    /// <summary>Gets whether the host wants new claims.</summary>
-    public bool IsAccepting => Lease is { HasEnded: false, IsStopping: false, IsReplaced: false };
+    /// <summary>Gets the requests that this lease has lost, until its fate is known.</summary>
+    public SortedSet<ClaimEntry> Lost { get; } = new(ClaimEntry.InQueueOrder);
 
-    public bool Offers(WorkIndex work) => _offers.ContainsKey(work.Id);
+    public int RunningSuspects { get; private set; }
+
+    public int IsolatedSuspects { get; private set; }
+
+    /// <summary>Gets or sets whether the controller has seen the end of the lease.</summary>
+    public bool IsEndKnown { get; set; }
+
+    /// <summary>Gets whether the host wants new claims.</summary>
+    public bool IsAccepting => Lease is { HasEnded: false, IsStarting: false, IsStopping: false, IsReplaced: false };
+
+    /// <summary>Gets what became of the process. A removed node can no longer tell.</summary>
+    public Fate Fate =>
+        Lease switch
+        {
+            { IsStopping: true } or { IsReleased: true } => Fate.Survived,
+            { Fate: Fate.Unknown } when Node.IsRemoved => Fate.Died,
+            _ => Lease.Fate,
+        };
+
+    /// <summary>Gets whether the controller can have something to do for this lease.</summary>
+    public bool IsGivenUp => Lease.HasEnded || Lease.Fate == Fate.Survived;
+
+    public bool Offers(WorkIndex work) => !Lease.HasEnded && HasCode(work);
+
+    public bool HasCode(WorkIndex work) => _offers.ContainsKey(work.Id);
 
     public WorkOffer GetOffer(WorkIndex work) => _offers[work.Id];
 
@@ -46,6 +71,8 @@ internal sealed class HostIndex(HostLease lease)
     // A cancelled request keeps its place until its handler has ended. A key that stops already counts as gone.
     private void AddLoad(ClaimEntry entry, int sign)
     {
+        RunningSuspects += entry.Suspicions > 0 ? sign : 0;
+        IsolatedSuspects += entry.NeedsIsolation ? sign : 0;
         if (!entry.IsStopping || entry.Work.Kind == WorkKind.Job)
         {
             _loads[entry.Work.Pool] = GetLoad(entry.Work.Pool) + sign;
@@ -59,6 +86,8 @@ internal sealed class HostIndex(HostLease lease)
 /// <param name="AllowsMoves">Whether its work spreads by itself.</param>
 internal readonly record struct HostNode(NodeSpec.Types.Availability Availability, bool SeemsLost, bool AllowsMoves)
 {
+    public bool IsRemoved { get; private init; }
+
     public bool IsActive => Availability == NodeSpec.Types.Availability.Active;
 
     public bool IsDrained => Availability == NodeSpec.Types.Availability.Drain;
@@ -67,7 +96,7 @@ internal readonly record struct HostNode(NodeSpec.Types.Availability Availabilit
     {
         if (node is null)
         {
-            return new HostNode(default, SeemsLost: true, AllowsMoves: true);
+            return new HostNode(default, SeemsLost: true, AllowsMoves: true) { IsRemoved = true };
         }
 
         bool seemsLost = node.Status?.State == NodeStatus.Types.State.Down || node.HasEnded();

@@ -32,13 +32,20 @@ internal sealed class WorkIndex(string id)
     /// <summary>Gets the requests that could start, but have run on a host that was lost. One of them may have ended its process.</summary>
     public SortedSet<ClaimEntry> Suspects { get; } = new(ClaimEntry.InQueueOrder);
 
+    /// <summary>Gets the suspects that fail if all their lost hosts have died. They wait until this is known.</summary>
+    public SortedSet<ClaimEntry> Undecided { get; } = new(ClaimEntry.InQueueOrder);
+
     /// <summary>Gets the waiting claims of callers that want a lock only if it is free.</summary>
     public SortedSet<ClaimEntry> OnlyIfFree { get; } = new(ClaimEntry.InQueueOrder);
 
     /// <summary>Gets the ended requests, in the order in which they are deleted.</summary>
     public SortedSet<ClaimEntry> Ended { get; } = new(ClaimEntry.ByDue);
 
-    public int RunningSuspects { get; private set; }
+    /// <summary>Gets the failed requests, the oldest first.</summary>
+    public SortedSet<ClaimEntry> Failed { get; } = new(ClaimEntry.ByDue);
+
+    /// <summary>Gets or sets the time since which requests wait for a reason that may never end.</summary>
+    public DateTimeOffset? BlockedSince { get; set; }
 
     public int Total { get; private set; }
 
@@ -110,10 +117,17 @@ internal sealed class WorkIndex(string id)
         {
             State.Waiting when entry.OnlyIfFree => OnlyIfFree,
             State.Succeeded or State.Cancelled => Ended,
+            State.Failed when Kind == WorkKind.Job => Failed,
             _ => null,
         };
 
-    private SortedSet<ClaimEntry> GetQueue(ClaimEntry entry) => entry.LostHosts > 0 ? Suspects : Ready;
+    private SortedSet<ClaimEntry> GetQueue(ClaimEntry entry) =>
+        entry.Suspicions switch
+        {
+            0 => Ready,
+            < ClaimLimits.MaxDeaths => Suspects,
+            _ => Undecided,
+        };
 
     private void Unblock(ClaimEntry entry)
     {
@@ -137,9 +151,5 @@ internal sealed class WorkIndex(string id)
         _counts[(int)entry.State] += sign;
         Total += sign;
         Bytes += sign * entry.Bytes;
-        if (entry is { State: State.Running, LostHosts: > 0 })
-        {
-            RunningSuspects += sign;
-        }
     }
 }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 
@@ -11,6 +13,9 @@ namespace Swarm.Manager;
 internal sealed class LeaseRenewals : IStartable
 {
     private const string WriteName = "leases";
+    private const int MaxProblems = 3;
+
+    private static readonly TimeSpan MaxProblemAge = TimeSpan.FromSeconds(1);
 
     private readonly LeaseExpiryMachine _machine = new();
     private readonly LeaderMachineRunner _runner;
@@ -19,6 +24,8 @@ internal sealed class LeaseRenewals : IStartable
 
     // The last change of each lease that is not committed yet.
     private readonly Dictionary<string, HostLease> _changing = new(StringComparer.Ordinal);
+    private (WorkProblem[] All, ulong Index, long Time) _problems = ([], 0, 0);
+    private volatile string _ownLeaseId = "";
 
     /// <summary>Creates the adapter.</summary>
     /// <param name="writer">The writer of the store.</param>
@@ -42,6 +49,16 @@ internal sealed class LeaseRenewals : IStartable
         return _runner.Mailbox.RunAsync(() => RenewInMailboxAsync(request, caller, cancellationToken));
     }
 
+    /// <summary>
+    /// Gets whether a lease belongs to this process, and this node is the whole cluster. Nobody else could get its claims, so the lease lasts
+    /// as if it was renewed now.
+    /// </summary>
+    public bool IsOfOnlyNode(string leaseId)
+    {
+        StoreView state = _writer.Committed;
+        return leaseId == _ownLeaseId && state.Count<Node>() == 1 && ClaimRecords.FindLease(state, leaseId) is { HasEnded: false };
+    }
+
     /// <summary>Waits until a quorum has confirmed that this manager still leads in a term. It waits for no disk.</summary>
     /// <exception cref="SwarmException">It does not.</exception>
     public async Task ConfirmLeadershipAsync(ulong term)
@@ -55,11 +72,14 @@ internal sealed class LeaseRenewals : IStartable
     {
         lease.IsStopping |= request.IsStopping;
         lease.IsUnwell = request.IsUnwell;
+        lease.IsStarting &= request.IsStarting;
         lease.IsReplaced = false;
+        lease.Fate = lease.Fate == HostLease.Types.Fate.Died ? HostLease.Types.Fate.Unknown : lease.Fate;
 
         // The copy has no unknown fields, so a host cannot store more than this.
         lease.Web = request.Web is { } sent ? new WebEndpoint { Port = sent.Port, IsHttps = sent.IsHttps } : lease.Web;
         lease.HasEnded = request.Release;
+        lease.HasLongEnded = request.Release;
         lease.IsReleased = request.Release;
     }
 
@@ -76,7 +96,8 @@ internal sealed class LeaseRenewals : IStartable
             await _writer.SubmitAsync(WriteName, tx => LeaseWrites.Create(tx, request, caller), cancellationToken);
         }
 
-        HostLease? lease = _runner.Step(now => _machine.Renew(request.LeaseId, caller.NodeId, now));
+        HostLease? lease = _runner.Step(now => _machine.Renew(request.LeaseId, caller.NodeId, caller.IsLocal, now));
+        _ownLeaseId = _machine.OwnLeaseId;
         if (lease is not null && request.Release)
         {
             await _writer.SubmitAsync(
@@ -97,7 +118,20 @@ internal sealed class LeaseRenewals : IStartable
             IsValid = lease is not null && !request.Release,
             Rejection = lease?.Rejection ?? "",
             Term = term,
+            Problems = { GetProblems() },
         };
+    }
+
+    private WorkProblem[] GetProblems()
+    {
+        StoreView state = _writer.Committed;
+        TimeProvider time = _runner.Mailbox.Time;
+        if (state.Index != _problems.Index && (_problems.Index == 0 || time.GetElapsedTime(_problems.Time) >= MaxProblemAge))
+        {
+            _problems = ([.. WorkProblems.Find(state).Take(MaxProblems)], state.Index, time.GetTimestamp());
+        }
+
+        return _problems.All;
     }
 
     // The response does not wait for the disk. If the write fails, the next renewal repeats it.
@@ -127,7 +161,7 @@ internal sealed class LeaseRenewals : IStartable
         {
             // Between two terms of this manager, another leader may have renewed the lease.
             RequireTerm(term);
-            LeaseWrites.Change(tx, expired.Id, static lease => lease.HasEnded = true);
+            LeaseWrites.End(tx, expired.Id, expired.IsLong);
         }
     }
 

@@ -5,6 +5,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
+using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
 
 namespace Swarm.Manager;
 
@@ -27,6 +28,14 @@ internal static class LeaseWrites
         bool isValidDuration = lease.DurationMs > 0 && lease.DurationMs <= ClaimLimits.MaxLeaseDuration.TotalMilliseconds;
         LabelValues.Require(isValidDuration, $"a lease can last at most {ClaimLimits.MaxLeaseDuration.TotalSeconds:0} s");
         LabelValues.Require(
+            lease.LongDurationMs <= ClaimLimits.MaxLongLeaseDuration.TotalMilliseconds,
+            "the lease for long claims is too long"
+        );
+        LabelValues.Require(
+            lease.ProcessId.Length <= MaxIdLength && request.StoppedProcessIds.Count <= ClaimLimits.MaxStoppedProcesses,
+            "the ids of the processes are not valid"
+        );
+        LabelValues.Require(
             request.MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken,
             "the lowest fencing token is out of range"
         );
@@ -36,7 +45,10 @@ internal static class LeaseWrites
             int maxShards = ClaimIds.GetKind(offer.Work) == WorkKind.Keyed ? ClaimLimits.MaxShards : 0;
             LabelValues.Require(ClaimIds.IsValidWork(offer.Work), "the name of the work is not valid");
             LabelValues.Require(
-                offer.Concurrency <= ClaimLimits.MaxConcurrency && offer.Shards <= maxShards,
+                offer.Concurrency <= ClaimLimits.MaxConcurrency
+                    && offer.Shards <= maxShards
+                    && offer.KeepFailedMs >= 0
+                    && offer.KeepFailedMs <= ClaimLimits.MaxDelay.TotalMilliseconds,
                 "a number of the work is too large"
             );
             LabelValues.Require(
@@ -57,22 +69,22 @@ internal static class LeaseWrites
         }
 
         List<HostLease> earlier = [.. ClaimRecords.GetAllLeases(tx).Where(lease => lease.NodeId == nodeId)];
-        if (request.IsFirst && caller.IsLocal && !tx.All<Node>().Skip(1).Any())
-        {
-            // This process has the lock of the only log, so the earlier process has ended. With other nodes, a copy of it could have a leader.
-            earlier.ForEach(lease => Change(tx, lease.Id, static stored => stored.HasEnded = true));
-            earlier.Clear();
-        }
-
-        if (earlier.Count >= ClaimLimits.MaxLeasesOfNode)
+        // This process has the lock of the only log, so the earlier process has ended. With other nodes, a copy of it could have a leader.
+        bool endsEarlier = request.IsFirst && caller.IsLocal && !tx.All<Node>().Skip(1).Any();
+        if (!endsEarlier && earlier.Count(static lease => !lease.HasEnded) >= ClaimLimits.MaxLeasesOfNode)
         {
             throw new SwarmException(SwarmErrorCode.ResourceExhausted, "this node has too many leases. Wait until some of them have ended");
         }
 
-        // Their work can still run, so they do not end.
-        foreach (HostLease replaced in earlier.Where(static lease => !lease.IsReplaced))
+        foreach (HostLease lease in earlier)
         {
-            ClaimRecords.Write(tx, replaced.WithIsReplaced(true));
+            HostLease replaced = lease.WithIsReplaced(true).WithFate(FindFate(lease, request));
+            replaced.HasEnded |= endsEarlier;
+            replaced.HasLongEnded |= endsEarlier;
+            if (!replaced.Equals(lease))
+            {
+                ClaimRecords.Write(tx, replaced);
+            }
         }
 
         var created = new HostLease
@@ -80,6 +92,10 @@ internal static class LeaseWrites
             Id = request.LeaseId,
             NodeId = nodeId,
             DurationMs = request.Create.DurationMs,
+            LongDurationMs = request.Create.LongDurationMs,
+            ProcessId = request.Create.ProcessId,
+            Number = request.Create.Number,
+            IsStarting = request.IsStarting,
             IsStopping = request.IsStopping,
         };
         Dictionary<string, WorkStatus> known = ClaimRecords.GetAllWork(tx).ToDictionary(static work => work.Work, StringComparer.Ordinal);
@@ -100,6 +116,26 @@ internal static class LeaseWrites
             change(lease);
             ClaimRecords.Write(tx, lease);
         }
+    }
+
+    /// <summary>Ends a lease, perhaps also for its long claims.</summary>
+    public static void End(IStoreTransaction tx, string leaseId, bool isLong)
+    {
+        if (ClaimRecords.FindLease(tx, leaseId) is { HasLongEnded: false } lease && (isLong || !lease.HasEnded))
+        {
+            ClaimRecords.Write(tx, lease.WithHasEnded(true).WithHasLongEnded(isLong));
+        }
+    }
+
+    private static Fate FindFate(HostLease earlier, RenewLeaseRequest request)
+    {
+        if (earlier.ProcessId == request.Create.ProcessId)
+        {
+            // The request for a lease that the process has given up can arrive late.
+            return earlier.Number < request.Create.Number ? Fate.Survived : earlier.Fate;
+        }
+
+        return earlier.Fate == Fate.Survived || request.StoppedProcessIds.Contains(earlier.ProcessId) ? Fate.Survived : Fate.Died;
     }
 
     private static void AddOffer(IStoreTransaction tx, HostLease lease, WorkOffer offer, Dictionary<string, WorkStatus> known)
@@ -123,6 +159,7 @@ internal static class LeaseWrites
                 Concurrency = offer.Concurrency,
                 Cron = offer.Cron is { } cron ? new CronSchedule { Expression = cron.Expression, TimeZone = cron.TimeZone } : null,
                 Shards = offer.Shards,
+                KeepFailedMs = offer.KeepFailedMs,
             }
         );
         if (!known.ContainsKey(offer.Work))

@@ -4,6 +4,7 @@ using System.Reflection;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Manager.Internal;
@@ -43,6 +44,9 @@ public sealed class JoiningManager : IAsyncDisposable
         ];
     }
 
+    /// <summary>Gets the space of this manager. It does not join a cluster whose claims would use up its memory.</summary>
+    public ClaimSpace Space { get; init; }
+
     /// <summary>The gRPC services that other managers call during the join.</summary>
     public IReadOnlyList<ServerServiceDefinition> Services { get; }
 
@@ -80,6 +84,7 @@ public sealed class JoiningManager : IAsyncDisposable
                 new GetUnlockKeyRequest(),
                 CreateCallOptions(timeout, cancellationToken)
             );
+            await RequireMemoryAsync(connection, CreateCallOptions(timeout, cancellationToken));
             isJoining = true;
             JoinResponse joined = await new RaftMembership.RaftMembershipClient(connection.Invoker).JoinAsync(
                 new JoinRequest { Addr = ownAddress },
@@ -114,6 +119,36 @@ public sealed class JoiningManager : IAsyncDisposable
                         or StatusCode.NotFound
                         or StatusCode.Unimplemented
         );
+
+    private async Task RequireMemoryAsync(IRpcConnection connection, CallOptions options)
+    {
+        if (Space is not { IsLimitedByMemory: true, Memory: { } memory })
+        {
+            return;
+        }
+
+        long bytes;
+        try
+        {
+            Api.Ext.ListWorkResponse all = await new Api.Ext.Claims.ClaimsClient(connection.Invoker).ListWorkAsync(new(), options);
+            bytes = all.Work.Sum(static work => work.Bytes);
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            // SwarmKit's managers have no claims.
+            return;
+        }
+
+        if (!Space.CanHold(bytes))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"this host has too little memory to become a manager. The cluster stores {ClaimSpace.Format(bytes)} of requests and keys, "
+                    + $"but the {ClaimSpace.Format(memory)} that .NET can use here hold only {ClaimSpace.Format(Space.Bytes)}. "
+                    + "Give this host as much memory as the other managers, or empty the queues"
+            );
+        }
+    }
 
     private CallOptions CreateCallOptions(TimeSpan timeout, CancellationToken cancellationToken) =>
         new(deadline: _time.GetUtcNow().UtcDateTime + timeout, cancellationToken: cancellationToken);

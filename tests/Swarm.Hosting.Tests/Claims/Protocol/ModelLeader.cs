@@ -37,7 +37,7 @@ internal sealed class ModelLeader : IProposer
         Writer = new StoreWriter(
             new(),
             this,
-            [static () => new ClaimController()],
+            [static () => new ClaimController(new())],
             Host.Create("writer"),
             world.Loop.Seed + _term,
             logger,

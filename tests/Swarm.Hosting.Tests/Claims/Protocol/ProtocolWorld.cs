@@ -85,9 +85,12 @@ internal sealed class ProtocolWorld
             .AddSingleton<IIdGenerator>(ids)
             .AddSingleton<IHostApplicationLifetime>(lifetime)
             .AddSingleton<SwarmNode>(new AbsentNode())
-            .AddSingleton(provider => CreateRunner(host, [.. provider.GetServices<ClaimWork>()], ids.NewId()));
+            .AddSingleton(built => CreateRunner(host, [.. built.GetServices<ClaimWork>()], ids.NewId()));
         Shop.AddTo(new Builder(services));
-        List<IHostedService> hosted = [.. services.BuildServiceProvider().GetServices<IHostedService>()];
+        ServiceProvider provider = services.BuildServiceProvider();
+        ClaimRunner runner = provider.GetRequiredService<ClaimRunner>();
+        runner.Start([]);
+        List<IHostedService> hosted = [.. provider.GetServices<IHostedService>()];
         Mailbox main = host.Create("main");
         hosted.ForEach(service => main.Post(() => service.StartAsync(default)));
         return new Application(host, () => main.Post(StopAsync));
@@ -95,7 +98,8 @@ internal sealed class ProtocolWorld
         async Task StopAsync()
         {
             lifetime.StopApplication();
-            await hosted.OfType<ClaimRunner>().Single().StopAsync(default);
+            await runner.DrainAsync(default);
+            await runner.StopAsync(default);
             After(TimeSpan.Zero, host.Crash);
         }
     }
@@ -104,7 +108,17 @@ internal sealed class ProtocolWorld
     {
         var mailboxes = new DriftingMailboxes(host, 0.9 + (0.2 * Random.NextDouble()));
         var connection = new ClaimConnection(_ => Connect(), static current => ((ModelConnection)current).HasFailed);
-        return new ClaimRunner(work, connection, mailboxes, hostId, LeaseTimes.Default, CreateLogger(host));
+        return new ClaimRunner(
+            work,
+            connection,
+            mailboxes,
+            hostId,
+            LeaseTimes.Default with
+            {
+                LongDuration = TimeSpan.FromSeconds(15),
+            },
+            CreateLogger(host)
+        );
 
         ModelConnection Connect()
         {

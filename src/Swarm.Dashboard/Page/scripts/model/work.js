@@ -4,10 +4,10 @@
 import { count } from '../format.js';
 
 /** Describes work. The kinds `bad` and `busy` need attention. */
-export function workState({ kind, hosts, waiting, running, failed, isPaused, schedule }) {
+export function workState({ kind, hosts, waiting, running, failed, isPaused, schedule, problem }) {
   const noHost = !hosts && kind !== 'lock' && 'no host has this work';
-  const problems = [failed && count(failed, 'failed request'), noHost, schedule?.problem].filter(Boolean);
-  if (problems.length > 0) return { kind: failed || (noHost && (waiting || schedule)) ? 'bad' : 'busy', text: problems.join('; ') };
+  const problems = [failed && count(failed, 'failed request'), noHost, problem, schedule?.problem].filter(Boolean);
+  if (problems.length > 0) return { kind: failed || problem || (noHost && (waiting || schedule)) ? 'bad' : 'busy', text: problems.join('; ') };
   if (isPaused) return { kind: 'idle', text: 'paused' };
   // A key that fails waits for its restart.
   if (waiting && kind === 'keyed') return { kind: 'busy', text: `${count(waiting, 'key')} without an owner` };

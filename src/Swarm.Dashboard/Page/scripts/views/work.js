@@ -75,6 +75,7 @@ export function workView([id, key = '']) {
 const jobActions = ({ id, schedule, failed, isPaused }) => [
   schedule && button('Run now', { kind: 'runJob', id }),
   failed && button('Retry all failed', { kind: 'retryFailed', id }),
+  failed && button('Delete all failed', { kind: 'deleteFailed', id }),
   isPaused ? button('Resume', { kind: 'resumeJob', id }) : button('Pause', { kind: 'pauseJob', id }),
 ];
 
@@ -106,6 +107,7 @@ function claimPanel(work, state, claims, total) {
       has('key') && { title: kinds[work.kind].key, cell: (claim) => h('span', { class: 'mono long' }, claim.key) },
       has('node') && { title: 'Host', cell: ({ node }) => node && h('a', { href: to('nodes', node) }, app.cluster.nodes.get(node)?.name ?? node) },
       { title: 'Since', cell: (claim) => [when(claim.since), claim.isStopping && [' ', badge('stopping')]] },
+      has('waitsFor') && { title: 'Waits for', cell: ({ waitsFor }) => waitsFor && h('span', { class: 'long' }, waitsFor) },
       has('notBefore') && { title: 'Delay ends', cell: (claim) => future(claim.notBefore) },
       has('failures') && amount('Failures', 'failures'),
       has('error') && { title: 'Error', cell: ({ error }) => error && h('span', { class: 'long' }, error) },

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Swarm.Api.Ext;
+
+namespace Swarm.Core.Internal;
+
+/// <summary>Explains why a claim waits.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class WaitReasons
+{
+    /// <summary>Gets the words after "waits for". Empty if there is no reason.</summary>
+    public static string Describe(WaitReason reason) =>
+        reason switch
+        {
+            WaitReason.Delay => "the end of its delay",
+            WaitReason.RetryDelay => "its next attempt",
+            WaitReason.Paused => "the end of the pause",
+            WaitReason.Group => "the earlier ones of its group",
+            WaitReason.NoHost => "a host that has its code",
+            WaitReason.NoReadyHost => "a host that has started, and is active",
+            WaitReason.NoFreePlace => "a free place (Concurrency)",
+            WaitReason.NoSpace => "space, which the results of ended requests use (Retention)",
+            WaitReason.Quorum => "a cluster that can lose a manager, because it may have ended its last host",
+            WaitReason.OtherSuspect => "a host without other suspects, because it may have ended its last host",
+            WaitReason.LostHosts => "the return or removal of its three lost hosts, or for a retry",
+            _ => "",
+        };
+}

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>The calls of this host that have waited for a request or a lock for a long time. Finds those that wait for themselves.</summary>
+internal sealed class LongWaits
+{
+    /// <summary>Shorter waits are usual, and are not noted.</summary>
+    public static readonly TimeSpan MinTime = TimeSpan.FromSeconds(10);
+
+    private readonly ConcurrentDictionary<object, (ClaimRun? Caller, Claim Wanted)> _waits = new();
+
+    /// <summary>Notes the last state of a wait. Thread-safe.</summary>
+    /// <param name="call">Identifies the call.</param>
+    /// <param name="caller">The request whose handler waits. Null for other code.</param>
+    /// <param name="wanted">The claim for which it waits.</param>
+    public void Set(object call, ClaimRun? caller, Claim wanted) => _waits[call] = (caller, wanted);
+
+    /// <summary>Notes the end of a wait. Thread-safe.</summary>
+    public void Remove(object call) => _waits.TryRemove(call, out _);
+
+    /// <summary>Describes the waits that cannot end on this host. Call it in the mailbox of the runs.</summary>
+    public IEnumerable<(string Key, string Text)> FindEndless(IReadOnlyCollection<ClaimRun> executing, bool isStarting)
+    {
+        if (_waits.IsEmpty)
+        {
+            yield break;
+        }
+
+        (ClaimRun? Caller, Claim Wanted)[] all = [.. _waits.Values];
+        if (
+            isStarting
+            && all.Select(static w => w.Wanted).Where(static c => c.WaitReason == WaitReason.NoReadyHost).MinBy(ClaimIds.Of) is { } early
+        )
+        {
+            yield return (
+                "early",
+                $"the application waits for {ClaimIds.Describe(early)} before it has started, but requests run only after the start. "
+                    + "Use EnqueueAsync in StartAsync, or wait in a BackgroundService"
+            );
+        }
+
+        List<(ClaimRun Caller, Claim Wanted)> waits =
+        [
+            .. all.Where(static w => w.Caller is { Stage: not RunStage.Ended })
+                .Select(static w => (w.Caller!, w.Wanted))
+                .OrderBy(static w => w.Item1.Id, StringComparer.Ordinal),
+        ];
+        if (waits.Find(wait => WaitsForItself(wait.Caller, wait.Wanted, executing)) is ({ } caller, { } wanted))
+        {
+            string cause =
+                wanted.Work == ClaimIds.Locks ? "which it holds itself. Locks are not reentrant" : "which cannot end before it does";
+            yield return ($"self {caller.Claim.Work}", $"{ClaimIds.Describe(caller.Claim)} waits for {ClaimIds.Describe(wanted)}, {cause}");
+        }
+
+        foreach (ClaimWork job in FindBlockedJobs(waits.FindAll(static wait => wait.Wanted.WaitReason == WaitReason.NoFreePlace)))
+        {
+            yield return (
+                $"places {job.Offer.Work}",
+                $"all {job.Offer.Concurrency} handlers of {ClaimIds.Describe(job.Offer.Work)} on this host wait for requests that need their "
+                    + "places. If the other hosts do the same, none can continue. Do not wait in a handler, or give the awaited requests "
+                    + "a job of their own"
+            );
+        }
+    }
+
+    private static bool WaitsForItself(ClaimRun caller, Claim wanted, IReadOnlyCollection<ClaimRun> executing)
+    {
+        if (wanted.Work == ClaimIds.Locks)
+        {
+            return executing.Any(run => run.Work.Kind == WorkKind.Lock && run.Caller == caller && run.Claim.Group == wanted.Group);
+        }
+
+        Claim own = caller.Claim;
+        return wanted.Work == own.Work && (wanted.Key == own.Key || (own.Group.Length > 0 && wanted.Group == own.Group));
+    }
+
+    // The largest set of jobs whose places are all used by handlers that wait for a place of this set.
+    private static List<ClaimWork> FindBlockedJobs(List<(ClaimRun Caller, Claim Wanted)> waits)
+    {
+        List<ClaimWork> blocked = [.. waits.Select(static wait => wait.Caller.Work).Distinct()];
+        while (blocked.Find(job => CountBlockedPlaces(job) < job.Offer.Concurrency) is { } free)
+        {
+            blocked.Remove(free);
+        }
+
+        return blocked;
+
+        int CountBlockedPlaces(ClaimWork job) =>
+            waits
+                .Where(wait => wait.Caller.Work == job && blocked.Exists(other => other.Offer.Work == wait.Wanted.Work))
+                .DistinctBy(static wait => wait.Caller)
+                .Count();
+    }
+}

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using System.Globalization;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager.Internal;
+
+/// <summary>Finds work that is almost full, or cannot continue. Pure. Only for other Swarm packages.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class WorkProblems
+{
+    private const double WarningShare = 0.8;
+
+    /// <summary>Gets the problems, in the order of the ids of the work.</summary>
+    public static IEnumerable<WorkProblem> Find(IStoreReader state)
+    {
+        ClaimSpace space = ClaimRecords.GetSpace(state);
+        ClaimCounters counters = ClaimRecords.GetCounters(state);
+        foreach (WorkStatus work in ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved))
+        {
+            WorkKind kind = ClaimIds.GetKind(work.Work).GetValueOrDefault();
+            long maxBytes = space.GetLimit(kind, work.Bytes, ClaimRecords.GetUsed(counters, kind));
+            bool hasLimits = kind == WorkKind.Job || (kind == WorkKind.Keyed && work.Bytes > 0);
+
+            // A limit of a few requests is meant to be reached by those that run.
+            bool isCrowded = work.Waiting + work.Failed > 0 && CountOpen(work) >= WarningShare * GetMaxCount(work);
+            if (hasLimits && (isCrowded || work.Bytes >= WarningShare * maxBytes))
+            {
+                bool isFull = CountOpen(work) >= GetMaxCount(work) || work.Bytes >= maxBytes;
+                string message = $"is {(isFull ? "full" : "almost full")}: {DescribeUse(state, work, counters, isCrowded)}";
+                yield return Create(work, WorkProblem.Types.Kind.Full, message);
+            }
+
+            if (work.StuckReason != WaitReason.None)
+            {
+                string message =
+                    $"cannot continue: a request has waited for minutes for {WaitReasons.Describe(work.StuckReason)}. "
+                    + $"See 'swarmctl work ps {work.Work}'";
+                yield return Create(work, WorkProblem.Types.Kind.Stuck, message);
+            }
+        }
+    }
+
+    internal static long CountOpen(WorkStatus work) => (long)work.Waiting + work.Running + work.Failed;
+
+    internal static long GetMaxCount(WorkStatus work) =>
+        work.Limit > 0 ? Math.Min(work.Limit, ClaimLimits.MaxClaims) : ClaimLimits.MaxClaims;
+
+    /// <summary>Says what uses the space of a work, and what to do.</summary>
+    internal static string DescribeUse(IStoreReader state, WorkStatus work, ClaimCounters counters, bool isByCount)
+    {
+        WorkKind kind = ClaimIds.GetKind(work.Work).GetValueOrDefault();
+        string counts = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{work.Waiting} waiting, {work.Running} running and {work.Failed} failed"
+        );
+        string advice = GetAdvice(work, kind, isByCount);
+        if (isByCount)
+        {
+            return $"{counts}. The limit is {GetMaxCount(work)}. {advice}";
+        }
+
+        ClaimSpace space = ClaimRecords.GetSpace(state);
+        long used = ClaimRecords.GetUsed(counters, kind);
+        string text =
+            $"{(work.Retained > 0 ? $"{work.Retained} retained, " : "")}{counts} use {ClaimSpace.Format(work.Bytes)} "
+            + $"of {ClaimSpace.Format(space.GetLimit(kind, work.Bytes, used))}";
+        WorkStatus? other = ClaimRecords
+            .GetAllWork(state)
+            .Where(other => other.Work != work.Work && ClaimIds.GetKind(other.Work) == kind)
+            .MaxBy(static other => other.Bytes);
+        if (other?.Bytes > space.GetPool(kind) / 10)
+        {
+            text += $", and {ClaimIds.Describe(other.Work)} uses {ClaimSpace.Format(other.Bytes)}";
+        }
+
+        return space is { IsLimitedByMemory: true, Memory: { } memory }
+            ? $"{text}. {advice}. More memory raises the limit: the smallest manager can use {ClaimSpace.Format(memory)}"
+            : $"{text}. {advice}";
+    }
+
+    private static string GetAdvice(WorkStatus work, WorkKind kind, bool isByCount)
+    {
+        if (kind != WorkKind.Job)
+        {
+            return "Remove keys, or store less data";
+        }
+
+        if (!isByCount && work.Retained > CountOpen(work))
+        {
+            return "Shorten JobOptions.Retention, or store smaller results";
+        }
+
+        return work.Failed > work.Waiting
+            ? $"Retry the failed requests, or delete them with 'swarmctl work delete {work.Work} --failed'"
+            : "Enqueue more slowly, or run more requests at the same time";
+    }
+
+    private static WorkProblem Create(WorkStatus work, WorkProblem.Types.Kind kind, string message) =>
+        new()
+        {
+            Work = work.Work,
+            Kind = kind,
+            Message = $"{ClaimIds.Describe(work.Work)} {message}",
+        };
+}

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Hosting.Tests.Hosts;
+using Swarm.Manager;
+
+namespace Swarm.Hosting.Tests.Claims;
+
+/// <summary>Tests the limits of queues, on hosts whose memory leaves 1 MiB for claims. All times are simulated.</summary>
+public sealed class FullQueueTests : IDisposable
+{
+    private const long Memory = 56L * 1024 * 1024;
+
+    private static readonly ClaimSpace Space = new(Memory);
+
+    private readonly ClaimWorld _world = new() { MemoryLimit = Memory };
+    private int _number;
+
+    private long Used => ClaimRecords.GetCounters(_world.State).JobBytes;
+
+    public void Dispose() => _world.Dispose();
+
+    [Fact]
+    public void SmallestManager_SetsTheLimit_HealthWarnsFirst_AndTheErrorSaysWhatUsesTheSpace()
+    {
+        _world.MemoryLimit = null;
+        Start(static _ => { }, hosts: 2);
+        _world.MemoryLimit = Memory;
+        _world.Start().Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        while (_world.Hosts[1].Health.Status == HealthStatus.Healthy)
+        {
+            Assert.Null(TryEnqueue(count: 1, bytes: 20_000));
+            _world.RunFor(2);
+        }
+
+        Assert.Contains("the job 'mail' is almost full", _world.Hosts[1].Health.Description, StringComparison.Ordinal);
+        Assert.Contains(ClusterProblems.Find(_world.State, [], _world.Loop.Now), static problem =>
+            problem.Key == new ClusterProblem("queue-full", "", "mail")
+        );
+        Assert.Equal(
+            "the job 'mail' is full: 33 waiting, 0 running and 0 failed use 0.6 MiB of 0.6 MiB. Enqueue more slowly, or run more requests "
+                + "at the same time. More memory raises the limit: the smallest manager can use 56 MiB",
+            Fill(bytes: 20_000).Message
+        );
+        RequireOtherWork();
+    }
+
+    [Fact]
+    public void Results_CountForTheirQueue_WhichContinuesAfterTheirRetention()
+    {
+        _world.OnMail = static run => Task.FromResult(run.Attempt.Result = new string('x', 4_000));
+        Start(static job => job.Retention = TimeSpan.FromMinutes(1)).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Assert.Null(TryEnqueue(count: 400, bytes: 1));
+
+        _world.Call(0, static c => c.Jobs.ResumeAsync<Mail>());
+        _world.RunFor(30);
+
+        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Job) * 1.1);
+        Assert.Equal(JobWaitReason.NoSpace, _world.Find("400").WaitReason);
+        Assert.Contains("retained", Fill(bytes: 1).Message, StringComparison.Ordinal);
+        RequireOtherWork();
+        _world.Until(() => _world.Mails.Count == 400);
+    }
+
+    [Fact]
+    public void Errors_CountForTheirQueue_AndOneCallDeletesAllFailedRequests()
+    {
+        _world.OnMail = static _ => throw new IOException(new string('x', 1_000));
+        Start(static job => job.Retries = 0).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Fill(bytes: 1);
+        int stored = _world.Claims("job/mail").Length;
+
+        _world.Call(0, static c => c.Jobs.ResumeAsync<Mail>());
+        _world.Until(() => _world.Mails.Count == stored);
+        _world.RunFor(3);
+
+        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Job) * 1.15);
+        Assert.StartsWith("the queue was full", _world.Find($"{stored}").Error, StringComparison.Ordinal);
+        Assert.Contains("swarmctl work delete job/mail --failed", _world.Hosts[0].Health.Description, StringComparison.Ordinal);
+        RequireOtherWork();
+        Assert.Equal(stored, _world.Call(0, static c => c.Jobs.DeleteFailedAsync<Mail>()));
+        _world.Until(() => _world.Hosts[0].Health.Status == HealthStatus.Healthy);
+        Assert.Empty(_world.Claims("job/mail"));
+    }
+
+    [Theory]
+    [InlineData(null, 1)]
+    [InlineData(60, 0)]
+    public void FailedRequests_StayForTheirRetention_AndByDefaultForEver(int? seconds, int left)
+    {
+        _world.OnMail = static _ => throw new IOException();
+        Start(job => (job.Retries, job.FailedRetention) = (0, seconds is null ? null : TimeSpan.FromSeconds(seconds.Value))).Enqueue("a");
+        _world.RunFor(59);
+        Assert.Equal(JobRequestState.Failed, _world.Find("a").State);
+
+        _world.RunFor(seconds is null ? 7_200 : 4);
+
+        Assert.Equal(left, _world.Claims("job/mail").Length);
+    }
+
+    [Fact]
+    public void DeletionOfFailedRequests_KeepsOneThatWasRetriedMeanwhile()
+    {
+        Start(static _ => { }).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        _world.Enqueue("a");
+
+        _world.Send(0, ClaimCommand.Types.Action.Delete, _world.Claims("job/mail")[0].WithState(Claim.Types.State.Failed));
+
+        Assert.Single(_world.Claims("job/mail"));
+    }
+
+    [Fact]
+    public void NewManagerWithTooLittleMemory_SaysSo_AndDoesNotVote()
+    {
+        _world.MemoryLimit = 80L * 1024 * 1024;
+        Start(static _ => { }).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Fill(bytes: 20_000);
+        _world.MemoryLimit = Memory;
+
+        SimulatedMachine small = _world.AddHost(waits: false);
+
+        SwarmException error = Assert.Throws<SwarmException>(() => _world.Await(small.Started));
+        Assert.Contains("this host has too little memory to become a manager", error.Message, StringComparison.Ordinal);
+        Assert.Single(_world.Hosts[0].Node.Consensus!.Members.All);
+    }
+
+    private ClaimWorld Start(Action<JobOptions> configure, int hosts = 1)
+    {
+        _world.Application = node =>
+            node.AddJob<Mail, MailHandler>(configure).AddJob<Other, OtherHandler>().AddKeyedWork<Tenant>("tenant").AddLocks();
+        return _world.Start(hosts);
+    }
+
+    private SwarmException? TryEnqueue(int count, int bytes)
+    {
+        Task[] calls = new Task[count];
+        for (int i = 0; i < count; i++)
+        {
+            var options = new EnqueueOptions { Id = $"{++_number}" };
+            calls[i] = _world.Begin(0, c => c.Jobs.EnqueueAsync(new Mail(new string('x', bytes)), options));
+        }
+
+        _world.Until(() => calls.All(static call => call.IsCompleted));
+        return (SwarmException?)calls.LastOrDefault(static call => call.IsFaulted)?.Exception!.InnerException;
+    }
+
+    private SwarmException Fill(int bytes)
+    {
+        SwarmException? error = null;
+        while (error is null)
+        {
+            Assert.True(Used < 4 * Space.Bytes);
+            error = TryEnqueue(count: 100, bytes);
+        }
+
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, error.Code);
+        return error;
+    }
+
+    private void RequireOtherWork()
+    {
+        _world.Call(0, static c => c.Jobs.RunAsync(new Other()));
+        _world.Call(0, static c => c.Keys.AddAsync("key"));
+        _world.Until(() => _world.Tenants.Count == 1);
+        _world.Call(0, _ => _world.Tenants[0].Context.SaveCheckpointAsync(new string('x', 4_000)));
+        Assert.NotNull(_world.Call(0, static c => c.Locks.TryAcquireAsync("lock")));
+    }
+
+    private sealed record Other;
+
+    private sealed class OtherHandler : IJobHandler<Other>
+    {
+        public Task HandleAsync(Other request, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Hosting.Tests.Claims;
+using Swarm.Manager;
+using Swarm.Testing;
+
+namespace Swarm.Hosting.Tests.Hosts;
+
+// Requests that end their process, run for a long time or fill the memory, and hosts without volumes.
+internal sealed partial class SimulatedHosts
+{
+    // This leaves about 1 MiB for claims.
+    private const long SmallMemory = 56L * 1024 * 1024;
+    private const int BallastBytes = 30_000;
+
+    private readonly SimulatedHost _supervisor;
+    private readonly TimeSpan _longLease;
+    private int _requests;
+    private int _crashes;
+
+    private void BurdenWithJobs(SimulatedMachine machine, HostFault fault)
+    {
+        SettleCompletely();
+        Shop.Open();
+        switch (fault.Kind)
+        {
+            case HostFaultKind.PoisonJob:
+                PoisonJob(machine, fault.Length / 4);
+                break;
+            case HostFaultKind.OutageBesideLongJob:
+                OutageBesideLongJob(machine);
+                break;
+            default:
+                FillQueue(machine);
+                break;
+        }
+    }
+
+    private void PoisonJob(SimulatedMachine machine, TimeSpan workTime)
+    {
+        string id = $"poison-{++_requests}";
+        string cluster = machine.Node.ClusterId;
+        _crashes = 0;
+        Call(machine, services => SimulatedShop.EnqueueReportAsync(services, id, workTime, crashes: true));
+        if (HasVolumes && Pick(true, false))
+        {
+            return;
+        }
+
+        for (DateTimeOffset start = Loop.Now; Find() is not { State: Claim.Types.State.Failed }; RunFor(CheckInterval))
+        {
+            Require(
+                Loop.Now - start < Limit,
+                $"the request does not fail after {_crashes} crashes: {(object?)Find() ?? "there is no leader"}"
+            );
+            Shop.Open();
+        }
+
+        Settle(withSchedule: false);
+        Require(_crashes == ClaimLimits.MaxDeaths, $"the request has ended {_crashes} processes");
+        Require(Machines.All(m => m.Node.ClusterId == cluster), "one request has cost the state of the cluster");
+
+        Claim? Find() => Leader is { } leader ? ClaimRecords.FindClaim(leader.Node.Manager!.Writer.Committed, $"job/report/{id}") : null;
+    }
+
+    private void OutageBesideLongJob(SimulatedMachine machine)
+    {
+        int starts = Shop.Reports;
+        Call(machine, services => SimulatedShop.EnqueueReportAsync(services, $"long-{++_requests}", Minute, crashes: false));
+        RunFor(LeaseTimes.LongRunTime * 1.5);
+        // In the model of the network, a connection that has lost a packet is silent for 20 s more. And a slow election needs 10 s.
+        bool isPartition = _longLease > Minute;
+        TimeSpan length = isPartition || CanElectWithinALease ? Outage : Outage / 2;
+        foreach (SimulatedMachine each in Machines)
+        {
+            if (isPartition)
+            {
+                each.IsIsolated = true;
+                _network.Isolate(each.Name);
+            }
+            else
+            {
+                each.Host.Pause(length);
+            }
+        }
+
+        RunFor(length);
+        Settle(withSchedule: false);
+        Require(Shop.Reports == starts + 1 || _longLease < Outage, $"the long request has started {Shop.Reports - starts} times");
+    }
+
+    private void FillQueue(SimulatedMachine machine)
+    {
+        var stored = new List<string>();
+        while (TryEnqueue($"ballast-{++_requests}"))
+        {
+            Require(stored.Count * BallastBytes < new ClaimSpace(Machines.Max(static m => m.MemoryLimit)).Bytes, "the queue is never full");
+        }
+
+        int completed = Shop.Completed;
+        RunFor(Minute / 2);
+        Require(Shop.Completed > completed, "no request of another job has completed beside the full queue");
+        Require(
+            Machines.All(static m =>
+                m.Health is { Status: HealthStatus.Degraded } health && health.Description!.Contains("is full", StringComparison.Ordinal)
+            ),
+            "a host does not say that the queue is full"
+        );
+        stored.ForEach(id => Call(machine, services => SimulatedShop.DeleteReportAsync(services, id)));
+
+        bool TryEnqueue(string id)
+        {
+            try
+            {
+                Call(machine, services =>
+                    SimulatedShop.EnqueueReportAsync(services, id, default, crashes: false, TimeSpan.FromDays(300), BallastBytes)
+                );
+                stored.Add(id);
+                return true;
+            }
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.ResourceExhausted)
+            {
+                return false;
+            }
+        }
+    }
+
+    // The handler runs in a mailbox of the host, which cannot end during its own turn.
+    private void CrashAndRestart(SimulatedHost process)
+    {
+        After(TimeSpan.Zero, () =>
+        {
+            if (Machines.FirstOrDefault(m => m.Host == process && !m.IsOff) is { } machine)
+            {
+                Note($"a request ends the process of {machine.Name}");
+                _crashes++;
+                TurnOff(machine, silently: false);
+
+                // A container that restarts keeps an emptyDir.
+                machine.Directory = HasVolumes || Pick(true, false) ? machine.Directory : MachineDirectory.Create();
+                After(TimeSpan.FromSeconds(Pick(0, 1, 8, 20, 40)), () =>
+                {
+                    if (machine.Host == process)
+                    {
+                        Start(machine);
+                    }
+                });
+            }
+        });
+
+        void After(TimeSpan delay, Action action) => _supervisor.Time.CreateTimer(_ => action(), null, delay, Timeout.InfiniteTimeSpan);
+    }
+
+    private void FailWithoutVolume(SimulatedMachine machine, HostFault fault)
+    {
+        SettleCompletely();
+        Shop.Open();
+        RunFor(CheckInterval * 3);
+        switch (fault.Kind)
+        {
+            case HostFaultKind.Pause:
+                machine.Host.Pause(fault.Length);
+                break;
+            case HostFaultKind.Isolate:
+                machine.IsIsolated = true;
+                _network.Isolate(machine.Name);
+                RunFor(fault.Length);
+                break;
+            case HostFaultKind.Restart:
+                Stop(machine);
+                StartWith(machine, MachineDirectory.Create());
+                break;
+            default:
+                TurnOff(machine);
+                RunFor(fault.Length);
+                StartWith(machine, MachineDirectory.Create());
+                break;
+        }
+
+        Settle(withSchedule: false);
+    }
+
+    // An earlier fault can still end a lease, or let the leader replace a manager.
+    private void SettleCompletely()
+    {
+        Settle(withSchedule: false);
+        RunFor(Outage);
+        Settle(withSchedule: false);
+    }
+
+    private void Call(SimulatedMachine machine, Func<IServiceProvider, Task> call) =>
+        Loop.Run(machine.Host.Create("operator"), () => call(machine.Program.Services), Limit);
+}
