@@ -53,7 +53,7 @@ public sealed class GrpcConnector : IRpcConnector
 
     private sealed class Connection(GrpcChannel channel, RenewingHandler handler) : IRpcConnection
     {
-        public CallInvoker Invoker { get; } = channel.CreateCallInvoker().Intercept(new WriteErrorInterceptor());
+        public CallInvoker Invoker { get; } = channel.CreateCallInvoker().Intercept(new WriteErrorInterceptor(), new CallTracing());
 
         public int Generation => handler.Generation;
 

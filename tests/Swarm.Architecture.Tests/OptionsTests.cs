@@ -52,6 +52,7 @@ public sealed class OptionsTests : IDisposable
 
         Assert.Equal(
             [
+                "InProcessExecutorOptions:ApplicationStarted", // The host sets it.
                 "RaftGroupOptions:Authority", // AuthorityPath
                 "RaftGroupOptions:Certificate", // CertificatePath
                 "SwarmAgentOptions:GenericResources", // SwarmNodeOptions.GenericResources

@@ -33,7 +33,15 @@ public sealed partial class PageExampleTests
                 .Where(text => examples.Count(e => e.Contains(text, StringComparison.Ordinal)) == 1),
         ];
 
-        string[] neverRun = [.. examples.Where(e => !Array.Exists(texts, text => e.Contains(text, StringComparison.Ordinal)))];
+        // An example that needs a project of its own is built and run by a test of the packages.
+        bool isFirstBuilt = TextFiles.All.Any(f =>
+            f.StartsWith("tests/Swarm.Install.Tests/", StringComparison.Ordinal)
+            && Read(f).Contains($"DocumentedCode.First(\"{page}\")", StringComparison.Ordinal)
+        );
+        string[] neverRun =
+        [
+            .. examples.Skip(isFirstBuilt ? 1 : 0).Where(e => !Array.Exists(texts, text => e.Contains(text, StringComparison.Ordinal))),
+        ];
         Assert.Empty(neverRun);
     }
 

@@ -188,7 +188,7 @@ public sealed class HostLifeTests : IDisposable
             probe.Started.TrySetResult();
             try
             {
-                await Task.Delay(Timeout.Infinite, cancellationToken);
+                await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, cancellationToken);
             }
             finally
             {

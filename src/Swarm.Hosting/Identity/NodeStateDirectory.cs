@@ -222,8 +222,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
                 }
             }
 
-            // Dependency injection creates its services synchronously.
-#pragma warning disable RS0030
+#pragma warning disable RS0030 // Dependency injection creates its services synchronously.
             Thread.Sleep(LockRetryDelay);
 #pragma warning restore RS0030
         }

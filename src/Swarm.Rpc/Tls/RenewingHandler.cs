@@ -48,6 +48,7 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
 
         try
         {
+            CallTracing.Propagate(request);
             return await pool.Invoker.SendAsync(request, cancellationToken);
         }
         catch (HttpRequestException e) when (pool.Dialer.Rejection is { } rejection && !IsExplained(e))
@@ -126,6 +127,7 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
 
                     // The dialer has its own timeout, with a better error message.
                     ConnectTimeout = Timeout.InfiniteTimeSpan,
+                    ActivityHeadersPropagator = null,
                     UseProxy = false,
                     UseCookies = false,
                     AllowAutoRedirect = false,

@@ -165,11 +165,7 @@ public sealed class StartAndStopTests : IDisposable
     public void HandlerThrowsDuringTheStop_BeforeItsTokenIsCancelled_ThisIsNoFailure()
     {
         _world.OnMail = static run =>
-            Task.Delay(
-                Timeout.InfiniteTimeSpan,
-                run.Host.Host.Time,
-                run.Caller.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping
-            );
+            (run with { Stop = run.Caller.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping }).WorkAsync(3_600);
         _world.With(static job => job.Retries = 0).Start().Enqueue("a");
         _world.RunFor(1);
 

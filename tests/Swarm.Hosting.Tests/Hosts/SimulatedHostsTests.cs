@@ -7,7 +7,7 @@ namespace Swarm.Hosting.Tests.Hosts;
 public sealed class SimulatedHostsTests
 {
     private const ulong ThreeHosts = 5;
-    private const ulong ThreeHostsWithoutVolumes = 10;
+    private const ulong ThreeHostsWithoutVolumes = 18;
 
     [Fact]
     public void RandomFaults_DoNoLastingHarm() =>

@@ -57,10 +57,8 @@ public sealed partial class InspectionToolTests(PackedPackages packages)
     public async Task Migration_OfThePage_Runs_AndToolsStartNoNodeBesideIt()
     {
         string app = Directory.CreateDirectory(Path.Combine(packages.Home, "migration")).FullName;
-        string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs", "explanations", "start-and-stop.md"));
-        string program =
-            Example().Match(page).Groups[1].Value.Replace("builder.Services", Services + "builder.Services", StringComparison.Ordinal)
-            + Classes;
+        string example = DocumentedCode.First("docs/explanations/start-and-stop.md");
+        string program = example.Replace("builder.Services", Services + "builder.Services", StringComparison.Ordinal) + Classes;
         await File.WriteAllTextAsync(Path.Combine(app, "app.csproj"), Project.Replace("FEED", packages.Packages, StringComparison.Ordinal));
         await File.WriteAllTextAsync(Path.Combine(app, "Program.cs"), program);
         var variables = new Dictionary<string, string>(packages.ProjectVariables)
@@ -99,9 +97,6 @@ public sealed partial class InspectionToolTests(PackedPackages packages)
 
         Task<ToolResult> RunAsync(string command) => Tool.RunLongProgramAsync("bash", variables, "-c", $"cd \"$0\" && {command}", app);
     }
-
-    [GeneratedRegex(@"```csharp\n(.*?)```", RegexOptions.Singleline)]
-    private static partial Regex Example();
 
     [GeneratedRegex(@"if \(Assembly.*?Insider""\)")]
     private static partial Regex Advice();

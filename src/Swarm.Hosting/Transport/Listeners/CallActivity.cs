@@ -8,8 +8,8 @@ using Swarm.Core;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// HTTP middleware that adds calls to the trace of their caller. It also starts a trace for each call of the control API. Heartbeats and
-/// other regular calls of nodes have no trace, because nobody would read them.
+/// HTTP middleware that adds calls to the trace of their caller. It also starts a trace for each change through the control API. Heartbeats and
+/// the regular reads of nodes and dashboards have no trace, because nobody would read them.
 /// </summary>
 internal static class CallActivity
 {
@@ -28,10 +28,13 @@ internal static class CallActivity
 
         string path = context.Request.Path.Value ?? "";
         ActivityContext caller = FindCaller(context.Request.Headers);
-        return caller == default && !path.StartsWith(ControlApi, StringComparison.Ordinal)
-            ? next(context)
-            : TraceAsync(context, next, path, caller);
+        return caller == default && !IsChange(path) ? next(context) : TraceAsync(context, next, path, caller);
     }
+
+    private static bool IsChange(string path) =>
+        path.StartsWith(ControlApi, StringComparison.Ordinal)
+        && !path.StartsWith(ControlApi + "List", StringComparison.Ordinal)
+        && !path.StartsWith(ControlApi + "Get", StringComparison.Ordinal);
 
     private static async Task TraceAsync(HttpContext context, RequestDelegate next, string path, ActivityContext caller)
     {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
 using System.Net;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
@@ -27,6 +28,8 @@ internal static class KestrelListener
     // Further calls wait on the client.
     private const int MaxCallsPerConnection = 1000;
 
+    private static readonly ActivitySource Silent = CreateSilentSource();
+
     public static WebApplication Build(
         RpcServerOptions options,
         IReadOnlyList<ServerServiceDefinition> services,
@@ -48,6 +51,9 @@ internal static class KestrelListener
         );
         builder.Services.AddSingleton<ILoggerFactory>(new ServerLoggerFactory(loggers));
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
+
+        // The calls of nodes are no web requests of the application, and must not appear in its traces. CallActivity traces them.
+        builder.Services.AddSingleton(Silent).AddSingleton(static _ => new DiagnosticListener(SwarmTelemetry.RpcServer));
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = options.StopGracePeriod);
         builder.Services.AddGrpc(static grpc =>
         {
@@ -87,6 +93,14 @@ internal static class KestrelListener
         }
 
         return app;
+    }
+
+    // A disposed source has no listeners.
+    private static ActivitySource CreateSilentSource()
+    {
+        var source = new ActivitySource(SwarmTelemetry.RpcServer);
+        source.Dispose();
+        return source;
     }
 
     private static void SetLimits(KestrelServerOptions kestrel, RpcServerOptions options, bool hasAnonymousCallers)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Rpc;
@@ -27,6 +28,59 @@ public sealed class CallMetricsTests
 
         AssertMeasured(calls, ("http.route", Succeeds), ("rpc.grpc.status_code", $"{(int)StatusCode.OK}"));
         AssertMeasured(calls, ("http.route", IsRejected), ("rpc.grpc.status_code", $"{(int)StatusCode.PermissionDenied}"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Call_HasSpansOnlyInTheTraceOfItsCaller_AndIsNoWebRequest(bool hasTrace)
+    {
+        var isThisTest = new AsyncLocal<bool> { Value = true };
+        var ofClient = new List<string>();
+        Activity? ofServer = null;
+        Method<byte[], byte[]> any = TestCluster.MethodOf(Succeeds);
+        var method = new Method<byte[], byte[]>(MethodType.Unary, any.ServiceName, any.Name, any.RequestMarshaller, any.ResponseMarshaller);
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = static source =>
+                source.Name is "Microsoft.AspNetCore" or "System.Net.Http" or "Grpc.Net.Client" or "Swarm.Rpc.Server",
+
+            // As the default sampler of OpenTelemetry.
+            Sample = static (ref options) =>
+                options.Parent == default || options.Parent.TraceFlags == ActivityTraceFlags.Recorded
+                    ? ActivitySamplingResult.AllDataAndRecorded
+                    : ActivitySamplingResult.None,
+            ActivityStarted = activity =>
+            {
+                if (isThisTest.Value && activity.Recorded)
+                {
+                    ofClient.Add(activity.Source.Name);
+                }
+            },
+        };
+        ActivitySource.AddActivityListener(listener);
+        isThisTest.Value = false;
+        await using RpcServer server = await _cluster.ServeAsync(options =>
+            options.RemoteServices = [ServerServiceDefinition.CreateBuilder().AddMethod(method, ServeAsync).Build()]
+        );
+        await using IRpcConnection connection = TestCluster.Connect(
+            server,
+            RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("worker1", NodeRole.Worker)))
+        );
+        using var caller = new Activity("caller") { ActivityTraceFlags = ActivityTraceFlags.Recorded };
+        Activity.Current = hasTrace ? caller.Start() : null;
+        isThisTest.Value = true;
+
+        await connection.Invoker.AsyncUnaryCall(method, null, default, []);
+
+        Assert.Equal(hasTrace ? ["Grpc.Net.Client"] : [], ofClient);
+        Assert.Equal(hasTrace ? $"swarm.rpc.call {caller.TraceId}" : " ", $"{ofServer?.OperationName} {ofServer?.TraceId}");
+
+        Task<byte[]> ServeAsync(byte[] request, ServerCallContext context)
+        {
+            ofServer = Activity.Current;
+            return Task.FromResult(request);
+        }
     }
 
     [Fact]
