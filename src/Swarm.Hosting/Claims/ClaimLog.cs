@@ -94,7 +94,7 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 71,
         Level = LogLevel.Error,
-        Message = "{Request} failed in its last attempt ({Attempt}). It stays until you retry or delete it"
+        Message = "{Request} failed in its last attempt ({Attempt}). It does not run again unless you retry it"
     )]
     public static partial void RequestFailed(ILogger logger, string request, uint attempt, Exception error);
 
@@ -121,6 +121,13 @@ internal static partial class ClaimLog
         Message = "this host cannot read {Request}. Another host gets it. If none can read it, this is a failed attempt"
     )]
     public static partial void RequestUnreadable(ILogger logger, string request, Exception error);
+
+    [LoggerMessage(
+        EventId = 84,
+        Level = LogLevel.Warning,
+        Message = "at a stop, the requests of {Job} get only {Time}, although its ShutdownGrace is longer. Raise HostOptions.ShutdownTimeout"
+    )]
+    public static partial void GraceShortened(ILogger logger, string job, string time);
 
     [LoggerMessage(EventId = 76, Level = LogLevel.Warning, Message = "{Callback} has thrown an exception. This changes no result")]
     public static partial void CallbackFailed(ILogger logger, string callback, Exception error);

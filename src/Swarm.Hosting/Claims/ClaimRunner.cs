@@ -28,6 +28,7 @@ internal sealed partial class ClaimRunner
     private readonly ClaimConnection _connection;
     private readonly IMailboxFactory _mailboxes;
     private readonly LeaseTimes _times;
+    private readonly StopTimes _stopTimes;
     private readonly LeaseClock _clock;
     private readonly LeaseMachine _lease;
     private readonly ClaimRunsMachine _runs;
@@ -67,7 +68,8 @@ internal sealed partial class ClaimRunner
         _clock = new LeaseClock(Mailbox.Time);
         _lease = new LeaseMachine(hostId, times);
         (_deadline, _longDeadline) = CreateDeadlines();
-        _runs = new ClaimRunsMachine(work, times, stopTimes ?? StopTimes.Unlimited);
+        _stopTimes = stopTimes ?? StopTimes.Unlimited;
+        _runs = new ClaimRunsMachine(work, times, _stopTimes);
         Problems = new WorkProblemLog(logger);
         _timer = new MailboxTimer(Mailbox, () => _clock.Now, OnTimer);
         _calls = new ClaimOutbox($"{hostId}/calls", Mailbox, GetRoute, PostStep);
@@ -156,6 +158,7 @@ internal sealed partial class ClaimRunner
                 _startedAt = _clock.Now;
                 _stoppedProcesses = stoppedProcesses;
                 _problem = "the node has not reached a leader yet";
+                WarnOfShortenedGrace();
                 Step();
             }
         });
@@ -214,6 +217,10 @@ internal sealed partial class ClaimRunner
             }
 
             await (start.IsFaulted ? start : Task.CompletedTask);
+            if (!_hasHadLease && IsStopping && !HostStarted.IsCancellationRequested)
+            {
+                throw new OperationCanceledException("The application was stopped while it waited for its cluster.");
+            }
         });
     }
 
@@ -325,6 +332,19 @@ internal sealed partial class ClaimRunner
             _lease.Hurry();
             _runs.OnHandover(_clock.Now);
             Step();
+        }
+    }
+
+    private void WarnOfShortenedGrace()
+    {
+        foreach (
+            ClaimWork job in _work.Where(static work => work.Kind == WorkKind.Job && work.ShutdownGrace != JobOptions.DefaultShutdownGrace)
+        )
+        {
+            if (job.ShutdownGrace > _stopTimes.CancelWork)
+            {
+                ClaimLog.GraceShortened(Logger, ClaimIds.Describe(job.Offer.Work), GoDuration.Format(_stopTimes.CancelWork.Value));
+            }
         }
     }
 
@@ -442,6 +462,12 @@ internal sealed partial class ClaimRunner
 
     private void ContinueShutdown()
     {
+        if (_phase >= Phase.Stopping && Reports.IsEmpty && _runs.MustLeaveWork(_clock.Now))
+        {
+            End();
+            return;
+        }
+
         // The other services have stopped, so nothing would dispose a lock that is overdue.
         if (_phase < Phase.Stopping || _runs.Executing.Any(static run => run is not { IsOverdue: true, Work.Kind: WorkKind.Lock }))
         {

@@ -60,6 +60,10 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         || _isOutOfTime
         || _executing.All(static run => run.IsOverdue || run.Work.Kind == WorkKind.Lock);
 
+    /// <summary>Gets whether requests or keys still run, although the host has no more time for them.</summary>
+    public bool MustLeaveWork(DateTimeOffset now) =>
+        now >= _handoverAt + stopTimes.LeaveWork && _executing.Any(static run => run.Work.Kind != WorkKind.Lock);
+
     /// <summary>Stops the long requests for which no new lease has come in time.</summary>
     public void EndKept(DateTimeOffset now)
     {

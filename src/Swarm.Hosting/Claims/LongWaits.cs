@@ -50,14 +50,16 @@ internal sealed class LongWaits
                 .Select(static w => (w.Caller!, w.Wanted))
                 .OrderBy(static w => w.Item1.Id, StringComparer.Ordinal),
         ];
-        if (waits.Find(wait => WaitsForItself(wait.Caller, wait.Wanted, executing)) is ({ } caller, { } wanted))
+        if (waits.Find(wait => WaitsForItself(wait.Caller, wait.Wanted, waits, executing)) is ({ } caller, { } wanted))
         {
             string cause =
-                wanted.Work == ClaimIds.Locks ? "which it holds itself. Locks are not reentrant" : "which cannot end before it does";
+                wanted.Work == ClaimIds.Locks
+                    ? "which it holds itself, or whose holder waits for one of its locks. Locks are not reentrant"
+                    : "which cannot end before it does";
             yield return ($"self {caller.Claim.Work}", $"{ClaimIds.Describe(caller.Claim)} waits for {ClaimIds.Describe(wanted)}, {cause}");
         }
 
-        foreach (ClaimWork job in FindBlockedJobs(waits.FindAll(static wait => wait.Wanted.WaitReason == WaitReason.NoFreePlace)))
+        foreach (ClaimWork job in FindBlockedJobs(waits.FindAll(static wait => wait.Wanted.Work != ClaimIds.Locks)))
         {
             yield return (
                 $"places {job.Offer.Work}",
@@ -68,32 +70,53 @@ internal sealed class LongWaits
         }
     }
 
-    private static bool WaitsForItself(ClaimRun caller, Claim wanted, IReadOnlyCollection<ClaimRun> executing)
+    private static bool WaitsForItself(
+        ClaimRun caller,
+        Claim wanted,
+        List<(ClaimRun Caller, Claim Wanted)> waits,
+        IReadOnlyCollection<ClaimRun> executing
+    )
     {
-        if (wanted.Work == ClaimIds.Locks)
+        Claim own = caller.Claim;
+        if (wanted.Work != ClaimIds.Locks)
         {
-            return executing.Any(run => run.Work.Kind == WorkKind.Lock && run.Caller == caller && run.Claim.Group == wanted.Group);
+            return wanted.Work == own.Work && (wanted.Key == own.Key || (own.Group.Length > 0 && wanted.Group == own.Group));
         }
 
-        Claim own = caller.Claim;
-        return wanted.Work == own.Work && (wanted.Key == own.Key || (own.Group.Length > 0 && wanted.Group == own.Group));
+        var seen = new HashSet<ClaimRun>();
+        for (Claim? next = wanted; next is not null && FindHolder(next) is { } holder && seen.Add(holder); )
+        {
+            next = waits.Find(wait => wait.Caller == holder && wait.Wanted.Work == ClaimIds.Locks).Wanted;
+        }
+
+        return seen.Contains(caller);
+
+        ClaimRun? FindHolder(Claim waiter) =>
+            executing.FirstOrDefault(run => run.Work.Kind == WorkKind.Lock && run.Claim.Group == waiter.Group)?.Caller;
     }
 
-    // The largest set of jobs whose places are all used by handlers that wait for a place of this set.
-    private static List<ClaimWork> FindBlockedJobs(List<(ClaimRun Caller, Claim Wanted)> waits)
+    // All places of such a job wait, and its handlers wait for a free place of it, perhaps through the handlers of other jobs.
+    private static IEnumerable<ClaimWork> FindBlockedJobs(List<(ClaimRun Caller, Claim Wanted)> waits)
     {
-        List<ClaimWork> blocked = [.. waits.Select(static wait => wait.Caller.Work).Distinct()];
-        while (blocked.Find(job => CountBlockedPlaces(job) < job.Offer.Concurrency) is { } free)
+        ILookup<string, Claim> wantedBy = waits.ToLookup(static wait => wait.Caller.Claim.Work, static wait => wait.Wanted);
+        return waits
+            .Select(static wait => wait.Caller)
+            .Distinct()
+            .CountBy(static run => run.Work)
+            .Where(job => job.Value >= job.Key.Offer.Concurrency && NeedsOwnPlace(job.Key.Offer.Work))
+            .Select(static job => job.Key);
+
+        bool NeedsOwnPlace(string job)
         {
-            blocked.Remove(free);
+            List<string> reached = [job];
+            for (int i = 0; i < reached.Count; i++)
+            {
+                reached.AddRange([.. wantedBy[reached[i]].Select(static claim => claim.Work).Except(reached)]);
+            }
+
+            return reached
+                .SelectMany(other => wantedBy[other])
+                .Any(claim => claim.Work == job && claim.WaitReason == WaitReason.NoFreePlace);
         }
-
-        return blocked;
-
-        int CountBlockedPlaces(ClaimWork job) =>
-            waits
-                .Where(wait => wait.Caller.Work == job && blocked.Exists(other => other.Offer.Work == wait.Wanted.Work))
-                .DistinctBy(static wait => wait.Caller)
-                .Count();
     }
 }

@@ -19,6 +19,9 @@ internal sealed record StopTimes(TimeSpan? Timeout)
     /// <summary>Gets the latest time for the cancellation of locks, and for the stop of the other services.</summary>
     public TimeSpan? CancelLocks => Timeout - (Reserve / 2);
 
+    /// <summary>Gets the time after which the node stops, although work ignores its token.</summary>
+    public TimeSpan? LeaveWork => Timeout - (Reserve / 4);
+
     private TimeSpan? Reserve => Timeout / 2 < MaxReserve ? Timeout / 2 : MaxReserve;
 
     public static StopTimes Of(IServiceProvider services) =>

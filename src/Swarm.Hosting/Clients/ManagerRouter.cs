@@ -91,20 +91,27 @@ internal sealed partial class ManagerRouter(
 
         IReadOnlyList<string> candidates = Candidates;
         IRpcConnector connector = isVital ? context.CreateVitalConnector() : context.CreateConnector();
-        return new Route(connector.Connect(candidates[failures % candidates.Count], SwarmRoleNames.Manager), Own: null);
+        return new Route(connector.Connect(candidates[failures % candidates.Count], SwarmRoleNames.Manager), Own: null, credentials.NodeId);
     }
 
     /// <summary>Checks whether <see cref="Connect"/> would now select a better manager, or none.</summary>
     public bool IsOutdated(IRpcConnection connection)
     {
-        SwarmManager? used = ((Route)connection).Own;
+        (_, SwarmManager? used, string? nodeId) = (Route)connection;
+        if (nodeId != context.Credentials.Current?.NodeId)
+        {
+            // The host has joined again, but an open connection keeps the identity of its former node.
+            return true;
+        }
 
         // A node that has failed renews no lease, so its work stops and moves.
         return telemetry.UnhandledError.Length > 0 || (own.HasLeader ? used != own.Manager : used is not null && own.IsDemoted);
     }
 
     private Route? ConnectToOwn(bool isVital) =>
-        own.Manager is { } manager && own.ConnectInProcess(isVital) is { } connection ? new Route(connection, manager) : null;
+        own.Manager is { } manager && own.ConnectInProcess(isVital) is { } connection
+            ? new Route(connection, manager, context.Credentials.Current?.NodeId)
+            : null;
 
     // The other managers accept the calls of a worker only if the cluster allows them. Only a peer keeps its rights after its demotion.
     private CallInvoker SelectControlApi()
@@ -126,7 +133,7 @@ internal sealed partial class ManagerRouter(
         );
     }
 
-    private sealed record Route(IRpcConnection Connection, SwarmManager? Own) : IRpcConnection
+    private sealed record Route(IRpcConnection Connection, SwarmManager? Own, string? NodeId) : IRpcConnection
     {
         public CallInvoker Invoker => Connection.Invoker;
 

@@ -213,13 +213,17 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
             {
                 return new NodeStateDirectory(options.StateDirectory, issuer);
             }
-            catch (SwarmException e)
-                when (e.Reason == InUseReason && waited < options.StateDirectoryTimeout && !stop.IsCancellationRequested)
+            catch (SwarmException e) when (e.Reason == InUseReason && waited < options.StateDirectoryTimeout)
             {
                 if (waited == TimeSpan.Zero)
                 {
                     HostingLog.DirectoryInUse(logger, options.StateDirectory, GoDuration.Format(options.StateDirectoryTimeout));
                 }
+            }
+
+            if (stop.IsCancellationRequested)
+            {
+                throw new OperationCanceledException("The application was stopped while it waited for its state directory.", stop);
             }
 
 #pragma warning disable RS0030 // Dependency injection creates its services synchronously.

@@ -60,7 +60,7 @@ internal static class ClusterProblems
                     .Select(static h => new ClusterProblem("host-certificate", "", h!.Services[0]))
             )
             .Concat(state.ResourcesByKind(ClaimIds.WorkResourceKind).SelectMany(OfWork))
-            .Concat(WorkProblems.Find(state).Select(OfQueue))
+            .Concat(WorkProblems.Find(state, managers).Select(OfQueue))
             .Concat(state.All<ClusterTask>().SelectMany(task => OfTask(task, now)))
             .CountBy(static problem => problem)
             .GroupBy(static problem => problem.Key.Kind)

@@ -15,7 +15,7 @@ using Stop = Swarm.Api.Ext.Claim.Types.Stop;
 namespace Swarm.Manager;
 
 /// <summary>Executes the commands of one call. Each command checks everything before its first write, so it fails alone. Not thread-safe.</summary>
-internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity caller)
+internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity caller, ManagerStatusList managers)
 {
     private const int MaxTraceParentLength = 64;
     private const int MaxUnreadableBy = 64;
@@ -32,7 +32,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
     private ClaimSpace? _space;
     private List<HostLease>? _leases;
 
-    private ClaimSpace Space => _space ??= ClaimRecords.GetSpace(claims.Store);
+    private ClaimSpace Space => _space ??= ClaimRecords.GetSpace(claims.Store, managers.Members);
 
     /// <summary>Executes commands, until the transaction is full.</summary>
     public ClaimResults Execute(IEnumerable<ClaimCommand> commands)
@@ -260,7 +260,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
     {
         if (!_fullErrors.TryGetValue((work.Work, isByCount), out SwarmException? error))
         {
-            string use = WorkProblems.DescribeUse(claims.Store, work, claims.Counters, isByCount);
+            string use = WorkProblems.DescribeUse(claims.Store, Space, work, claims.Counters, isByCount);
             error = new SwarmException(SwarmErrorCode.ResourceExhausted, $"{ClaimIds.Describe(work.Work)} is full: {use}");
             _fullErrors.Add((work.Work, isByCount), error);
         }

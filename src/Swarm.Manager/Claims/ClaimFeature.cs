@@ -52,8 +52,21 @@ internal sealed class ClaimFeature : ManagerFeature
         ILogger logger = manager.CreateLogger<ClaimService>();
 
         // A flood of claims must not delay a renewal, so the leases have their own mailbox.
-        var leases = new LeaseRenewals(manager.Writer, manager.CreateVitalMailbox("leases"), manager.Group.ConfirmLeadershipAsync, logger);
-        var service = new ClaimService(manager.Writer, leases, manager.CreateVitalMailbox("claims"), manager.Group.ReadAsync, logger);
+        var leases = new LeaseRenewals(
+            manager.Writer,
+            manager.Statuses,
+            manager.CreateVitalMailbox("leases"),
+            manager.Group.ConfirmLeadershipAsync,
+            logger
+        );
+        var service = new ClaimService(
+            manager.Writer,
+            leases,
+            manager.Statuses,
+            manager.CreateVitalMailbox("claims"),
+            manager.Group.ReadAsync,
+            logger
+        );
         manager.Leases = leases;
         manager.Parts.Add(leases);
         manager.Parts.Add(service);

@@ -46,7 +46,9 @@ internal static class ClaimRecords
     public static IEnumerable<HostLease> GetAllLeases(IStoreReader state) =>
         state.ResourcesByKind(LeaseKind).Select(ReadLease).OfType<HostLease>();
 
-    public static ClaimSpace GetSpace(IStoreReader state) => ClaimSpace.Of(state.NodesByRole(NodeRole.Manager));
+    // A node that has the role, but too little memory to join, must not lower the limits.
+    public static ClaimSpace GetSpace(IStoreReader state, IEnumerable<ManagerMember> managers) =>
+        ClaimSpace.Of(managers.Select(member => state.Get<Node>(member.NodeId)).OfType<Node>());
 
     /// <summary>Gets the size of all claims in the pool of a kind of work.</summary>
     public static long GetUsed(ClaimCounters counters, Core.WorkKind kind) =>

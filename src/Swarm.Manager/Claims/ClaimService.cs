@@ -24,12 +24,14 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
     private readonly LeaderMachineRunner _runner;
     private readonly StoreWriter _writer;
     private readonly LeaseRenewals _leases;
+    private readonly ManagerStatusList _managers;
     private readonly Func<CancellationToken, Task<StoreView>> _read;
     private Task _lastWrite = Task.CompletedTask;
 
     public ClaimService(
         StoreWriter writer,
         LeaseRenewals leases,
+        ManagerStatusList managers,
         Mailbox mailbox,
         Func<CancellationToken, Task<StoreView>> read,
         ILogger logger
@@ -37,6 +39,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
     {
         _writer = writer;
         _leases = leases;
+        _managers = managers;
         _read = read;
         _runner = new LeaderMachineRunner(writer, mailbox, _streams, logger, output =>
             LogFailure(logger, ((ClaimStreamsMachine.RequestFailed)output).Claim)
@@ -63,7 +66,14 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         ulong term = _writer.LeadingTerm;
         ClaimResults results = new();
         bool hasWrites = false;
-        await _runner.Mailbox.RunAsync(() => SubmitAsync(Execute, context.CancellationToken));
+        await _runner.Mailbox.RunAsync(async () =>
+        {
+            await SubmitAsync(Execute, context.CancellationToken);
+            foreach (ClaimResult read in results.Results.Where(static result => result.Claim is not null))
+            {
+                _streams.ExplainGroup(read.Claim);
+            }
+        });
         if (!hasWrites)
         {
             // No commit proves that this manager was still the leader. So "it already exists" could be out of date.
@@ -85,7 +95,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
                 return;
             }
 
-            results = new ClaimCommandBatch(claims, caller).Execute(request.Commands);
+            results = new ClaimCommandBatch(claims, caller, _managers).Execute(request.Commands);
             hasWrites = claims.HasWrites;
             if (hasWrites && request.Sequence is null)
             {
@@ -119,7 +129,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         var response = new ListWorkResponse
         {
             Work = { ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved) },
-            Problems = { WorkProblems.Find(state) },
+            Problems = { WorkProblems.Find(state, _managers.Members) },
         };
         IEnumerable<HostLease> leases = ClaimRecords.GetAllLeases(state).Where(static lease => !lease.HasEnded && !lease.IsReplaced);
         foreach ((string work, int hosts) in leases.SelectMany(static lease => lease.Offers).CountBy(static offer => offer.Work))
@@ -157,7 +167,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
                 .OfType<Claim>()
                 .Where(claim => claim.Work == request.Work && (request.States.Count == 0 || request.States.Contains(claim.State)))
                 .Take(left)
-                .Select(claim => ClaimExplanation.AddTo(claim.WithData(ByteString.Empty), work, now));
+                .Select(claim => _streams.ExplainGroup(ClaimExplanation.AddTo(claim.WithData(ByteString.Empty), work, now)));
             var response = new ListClaimsResponse { Claims = { selected } };
             left -= response.Claims.Count;
             if (response.Claims.Count > 0)

@@ -22,6 +22,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
     private readonly Dictionary<string, HostStream> _byLease = new(StringComparer.Ordinal);
     private readonly Dictionary<long, HostStream> _byNumber = [];
     private readonly Dictionary<string, HostLease> _newestOfNode = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Work, string Group), int> _heldOfGroup = [];
     private IStoreReader? _view;
     private IEnumerator<Resource>? _unloaded;
 
@@ -52,9 +53,21 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         }
 
         _held.Clear();
+        _heldOfGroup.Clear();
         _newestOfNode.Clear();
         _view = null;
         _unloaded = null;
+    }
+
+    /// <summary>Corrects the reason of a claim that waits for a running one of its group. A free host would not help it.</summary>
+    public Claim ExplainGroup(Claim claim)
+    {
+        if (claim.WaitReason == WaitReason.NoFreePlace && _heldOfGroup.ContainsKey((claim.Work, claim.Group)))
+        {
+            claim.WaitReason = WaitReason.Group;
+        }
+
+        return claim;
     }
 
     /// <summary>Opens the stream of a lease, and closes its earlier stream.</summary>
@@ -210,6 +223,9 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
             _held.Add(id, after);
         }
 
+        CountInGroup(before, -1);
+        CountInGroup(after, 1);
+
         // The holder need not receive its own checkpoints.
         if (
             (before?.FencingToken, before?.Stop, before?.LeaseId, before?.IsLong)
@@ -232,6 +248,19 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
             if (stream.KeyedWork.Contains(work))
             {
                 stream.Owners.Add(id);
+            }
+        }
+    }
+
+    private void CountInGroup(Claim? claim, int change)
+    {
+        if (claim is { Group.Length: > 0 })
+        {
+            (string, string) group = (claim.Work, claim.Group);
+            _heldOfGroup[group] = _heldOfGroup.GetValueOrDefault(group) + change;
+            if (_heldOfGroup[group] == 0)
+            {
+                _heldOfGroup.Remove(group);
             }
         }
     }

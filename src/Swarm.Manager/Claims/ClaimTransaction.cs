@@ -121,7 +121,11 @@ internal sealed class ClaimTransaction
     public void Settle(Claim claim, string leaseId, bool hasDied)
     {
         claim.LostLeaseIds.Remove(leaseId);
-        claim.Deaths += hasDied ? 1u : 0;
+        if (hasDied)
+        {
+            claim.Deaths++;
+            claim.DeadLeaseIds.Add(leaseId);
+        }
         if (claim.Deaths < ClaimLimits.MaxDeaths)
         {
             Write(claim);
@@ -132,6 +136,18 @@ internal sealed class ClaimTransaction
             $"{ClaimLimits.MaxDeaths} processes have died while they ran this request. Check whether its handler ends the process, "
             + "or uses up its memory or its stack";
         Fail(claim);
+    }
+
+    /// <summary>Takes deaths from a suspect, because another request has caused them.</summary>
+    public void Acquit(Claim claim, IReadOnlySet<string> leaseIds)
+    {
+        foreach (string leaseId in claim.DeadLeaseIds.Where(leaseIds.Contains).ToList())
+        {
+            claim.DeadLeaseIds.Remove(leaseId);
+            claim.Deaths--;
+        }
+
+        Write(claim);
     }
 
     /// <summary>Lets a request fail, although no host has decided and logged this.</summary>
@@ -154,6 +170,7 @@ internal sealed class ClaimTransaction
         claim.NodeId = "";
         claim.DelayMs = 0;
         claim.LostLeaseIds.Clear();
+        claim.DeadLeaseIds.Clear();
         claim.UnreadableBy.Clear();
         Write(claim);
     }

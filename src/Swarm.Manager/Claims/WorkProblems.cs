@@ -15,9 +15,9 @@ public static class WorkProblems
     private const double WarningShare = 0.8;
 
     /// <summary>Gets the problems, in the order of the ids of the work.</summary>
-    public static IEnumerable<WorkProblem> Find(IStoreReader state)
+    public static IEnumerable<WorkProblem> Find(IStoreReader state, IEnumerable<ManagerMember> managers)
     {
-        ClaimSpace space = ClaimRecords.GetSpace(state);
+        ClaimSpace space = ClaimRecords.GetSpace(state, managers);
         ClaimCounters counters = ClaimRecords.GetCounters(state);
         foreach (WorkStatus work in ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved))
         {
@@ -30,7 +30,7 @@ public static class WorkProblems
             if (hasLimits && (isCrowded || work.Bytes >= WarningShare * maxBytes))
             {
                 bool isFull = CountOpen(work) >= GetMaxCount(work) || work.Bytes >= maxBytes;
-                string message = $"is {(isFull ? "full" : "almost full")}: {DescribeUse(state, work, counters, isCrowded)}";
+                string message = $"is {(isFull ? "full" : "almost full")}: {DescribeUse(state, space, work, counters, isCrowded)}";
                 yield return Create(work, WorkProblem.Types.Kind.Full, message);
             }
 
@@ -50,7 +50,7 @@ public static class WorkProblems
         work.Limit > 0 ? Math.Min(work.Limit, ClaimLimits.MaxClaims) : ClaimLimits.MaxClaims;
 
     /// <summary>Says what uses the space of a work, and what to do.</summary>
-    internal static string DescribeUse(IStoreReader state, WorkStatus work, ClaimCounters counters, bool isByCount)
+    internal static string DescribeUse(IStoreReader state, ClaimSpace space, WorkStatus work, ClaimCounters counters, bool isByCount)
     {
         WorkKind kind = ClaimIds.GetKind(work.Work).GetValueOrDefault();
         string counts = string.Create(
@@ -63,7 +63,6 @@ public static class WorkProblems
             return $"{counts}. The limit is {GetMaxCount(work)}. {advice}";
         }
 
-        ClaimSpace space = ClaimRecords.GetSpace(state);
         long used = ClaimRecords.GetUsed(counters, kind);
         string text =
             $"{(work.Retained > 0 ? $"{work.Retained} retained, " : "")}{counts} use {ClaimSpace.Format(work.Bytes)} "

@@ -37,8 +37,9 @@ public sealed class FullQueueTests : IDisposable
         }
 
         Assert.Contains("the job 'mail' is almost full", _world.Hosts[1].Health.Description, StringComparison.Ordinal);
-        Assert.Contains(ClusterProblems.Find(_world.State, [], _world.Loop.Now), static problem =>
-            problem.Key == new ClusterProblem("queue-full", "", "mail")
+        Assert.Contains(
+            ClusterProblems.Find(_world.State, _world.Leader.Node.Manager!.ManagerStatuses.Members, _world.Loop.Now),
+            static problem => problem.Key == new ClusterProblem("queue-full", "", "mail")
         );
         Assert.Equal(
             "the job 'mail' is full: 33 waiting, 0 running and 0 failed use 0.6 MiB of 0.6 MiB. Enqueue more slowly, or run more requests "
@@ -63,6 +64,28 @@ public sealed class FullQueueTests : IDisposable
         Assert.Contains("retained", Fill(bytes: 1).Message, StringComparison.Ordinal);
         RequireOtherWork();
         _world.Until(() => _world.Mails.Count == 400);
+    }
+
+    [Fact]
+    public void BesideAFullQueue_AJobWithoutResultsRunsAllThatItHasAccepted()
+    {
+        Start(static _ => { }).Call(0, static c => c.Jobs.PauseAsync<Other>());
+        _world.Call(0, static c => c.Jobs.RunAsync(new Mail("retained")));
+        while (_world.Begin(0, static c => c.Jobs.EnqueueAsync(new Other(new string('x', 20_000)))) is var call && IsStored(call)) { }
+
+        _world.Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Fill(bytes: 1);
+        int stored = _world.Claims("job/mail").Length;
+        _world.Call(0, static c => c.Jobs.ResumeAsync<Mail>());
+        _world.RunFor(20);
+
+        Assert.Equal(stored, _world.Mails.Count);
+
+        bool IsStored(Task call)
+        {
+            _world.Until(() => call.IsCompleted);
+            return call.Exception is null;
+        }
     }
 
     [Fact]
@@ -127,6 +150,24 @@ public sealed class FullQueueTests : IDisposable
         Assert.Single(_world.Hosts[0].Node.Consensus!.Members.All);
     }
 
+    [Fact]
+    public void WorkerWithTooLittleMemoryIsPromoted_ItSaysSo_AndLowersNoLimit()
+    {
+        _world.MemoryLimit = 80L * 1024 * 1024;
+        Start(static _ => { }, hosts: 3).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Fill(bytes: 20_000);
+        _world.MemoryLimit = Memory;
+        SimulatedMachine small = _world.AddHost();
+        _world.RunFor(2);
+
+        _world.Call(0, c => ManagerKit.SetRoleAsync(c.Node, small.Node, Api.NodeRole.Manager));
+        _world.RunFor(20);
+
+        Assert.Contains("too little memory to become a manager", small.Health.Description, StringComparison.Ordinal);
+        Assert.Equal(3, _world.Leader.Node.Consensus!.Members.All.Count);
+        RequireOtherWork();
+    }
+
     private ClaimWorld Start(Action<JobOptions> configure, int hosts = 1)
     {
         _world.Application = node =>
@@ -169,7 +210,7 @@ public sealed class FullQueueTests : IDisposable
         Assert.NotNull(_world.Call(0, static c => c.Locks.TryAcquireAsync("lock")));
     }
 
-    private sealed record Other;
+    private sealed record Other(string Text = "");
 
     private sealed class OtherHandler : IJobHandler<Other>
     {

@@ -166,6 +166,24 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
+    public void AfterTheCauseHasFailed_ItsNeighboursRunInParallelAgain()
+    {
+        _world.Start(hosts: 1).Enqueue("poison");
+        Enumerable.Range(0, 5).ToList().ForEach(i => _world.Enqueue($"{i}"));
+
+        for (int crashes = 0; crashes < 3; crashes++)
+        {
+            _world.RunFor(5);
+            _world.Kill(_world.Hosts[0]);
+            _world.Start(_world.Hosts[0]);
+        }
+
+        _world.RunFor(5);
+        Assert.Equal(JobRequestState.Failed, _world.Find("poison").State);
+        Assert.Equal(5, _world.Claims("job/mail").Count(static claim => claim is { State: Claim.Types.State.Running, Deaths: 0 }));
+    }
+
+    [Fact]
     public void AfterTwoDeaths_ARequestWaitsUntilTheClusterCanLoseAManager()
     {
         _world.Start().Enqueue("a");

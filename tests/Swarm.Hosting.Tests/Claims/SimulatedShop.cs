@@ -36,6 +36,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     private readonly Dictionary<SimulatedHost, CancellationToken> _stops = [];
     private readonly Dictionary<string, HashSet<SimulatedHost>> _hostsOfRequest = [];
     private readonly List<(SimulatedHost Host, ClaimRun Run)> _suspects = [];
+    private readonly HashSet<string> _explainedDeaths = [];
     private DateTimeOffset _openUntil;
     private int _lastNumber;
 
@@ -163,7 +164,9 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         Require(!NodesStay || run.Claim.Deaths <= _stops.Keys.Count(HasDied), $"{run.Id} is blamed for more deaths than there were");
         if (run.Claim.Deaths > 0)
         {
-            _suspects.RemoveAll(static other => other.Host.Crashed || !other.Run.IsHeld);
+            _suspects.RemoveAll(other =>
+                other.Host.Crashed || !other.Run.IsHeld || _explainedDeaths.Overlaps(other.Run.Claim.DeadLeaseIds)
+            );
             bool isAlone = !_suspects.Exists(other => other.Host == host && Math.Max(other.Run.Claim.Deaths, run.Claim.Deaths) > 1);
             Require(isAlone || !run.IsHeld, $"{run.Id} shares {host.Name} with another suspect after two deaths");
             _suspects.Add((host, run));
@@ -291,6 +294,9 @@ internal sealed class SimulatedShop(SimulationLoop loop)
             await Task.Delay(request.Time, branch.Host.Time, cancellationToken);
             if (request.Crashes)
             {
+                Claim claim = attempt.Run!.Claim;
+                string[] lost = [.. claim.DeadLeaseIds, .. claim.LostLeaseIds];
+                branch.Shop._explainedDeaths.UnionWith(lost.Length + 1 == ClaimLimits.MaxDeaths ? lost : []);
                 branch.Shop.Crash(branch.Host);
                 await Task.Delay(Timeout.InfiniteTimeSpan, branch.Host.Time, CancellationToken.None);
             }

@@ -146,6 +146,34 @@ public sealed class StartAndStopTests : IDisposable
         Assert.True(_world.Claims("job/mail") is [{ State: Claim.Types.State.Waiting, Failures: 0, Deaths: 0, LostLeaseIds: [] }]);
     }
 
+    [Fact]
+    public void HandlerIgnoresItsToken_TheHostEndsBeforeItsTimeout_AndHasWarnedOfTheShortGrace()
+    {
+        _world.OnMail = static run => run.HangAsync(3_600);
+        Use(isFirst: true, grace: 60);
+        _world.Start(hosts: 1).Enqueue("a");
+        SimulatedMachine host = _world.Hosts[0];
+
+        Task stopped = host.Host.Create("stop").RunAsync(host.Program.StopAsync);
+
+        Assert.InRange(_world.Until(() => stopped.IsCompleted), 25, 29);
+        Assert.Equal(1, _world.Logged("the requests of the job 'mail' get only 20s"));
+    }
+
+    [Fact]
+    public void StopWhileTheStartWaitsForTheCluster_TheCallIsCancelled()
+    {
+        _world.Start().Hosts.ForEach(host => _world.Kill(host));
+        Use(isFirst: true, start: static (caller, _, _) => caller.Jobs.EnqueueAsync(new Mail("seed"), null, CancellationToken.None));
+        SimulatedMachine host = _world.Hosts[0];
+        _world.Start(host);
+        _world.RunFor(20);
+
+        host.Program.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+
+        Assert.ThrowsAny<OperationCanceledException>(() => _world.Await(host.Started));
+    }
+
     // bullmq#2430: close() hung after the loss of Redis.
     [Fact]
     public void QuorumIsLostDuringTheStop_TheHostEndsInTime()

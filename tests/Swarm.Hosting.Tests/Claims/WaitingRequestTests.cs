@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
@@ -30,6 +31,9 @@ public sealed class WaitingRequestTests : IDisposable
         _world.Enqueue("other");
         _world.Enqueue("third");
         Assert.Equal((JobWaitReason.None, JobWaitReason.NoFreePlace), (_world.Find("other").WaitReason, _world.Find("third").WaitReason));
+
+        Assert.Equal(JobWaitReason.Group, _world.Find("second").WaitReason);
+        Assert.Contains(JobWaitReason.Group, ListReasons());
 
         _world.Call(0, static c => c.Jobs.PauseAsync<Mail>());
         Assert.Equal([JobWaitReason.Paused], ListReasons().Distinct());
@@ -93,6 +97,44 @@ public sealed class WaitingRequestTests : IDisposable
         }
     }
 
+    [Fact]
+    public void TwoJobsThatWaitForEachOther_AreReported()
+    {
+        _world.Application = static node =>
+            node.AddJob<Mail, MailHandler>(static job => job.Concurrency = 1).AddJob<Letter, LetterHandler>();
+        _world.OnMail = static run => run.Caller.Jobs.RunAsync(new Letter(), null, run.Stop);
+        _world.Start(hosts: 1).Enqueue("a");
+
+        _world.RunFor(15);
+
+        Assert.Equal(1, _world.Logged("all 1 handlers of the job 'mail' on this host wait"));
+    }
+
+    [Fact]
+    public void TwoHandlersTakeTwoLocksInOppositeOrders_TheyAreReported()
+    {
+        _world.OnMail = static async run =>
+        {
+            await using IClusterLock first = await run.Caller.Locks.AcquireAsync(run.To);
+            await run.WorkAsync(1);
+            await using IClusterLock second = await run.Caller.Locks.AcquireAsync(run.To == "a" ? "b" : "a");
+        };
+        _world.Start(hosts: 1).Enqueue("a");
+        _world.Enqueue("b");
+
+        _world.RunFor(15);
+
+        Assert.Equal(1, _world.Logged("whose holder waits for one of its locks"));
+    }
+
     private IEnumerable<JobWaitReason> ListReasons() =>
         _world.Call(0, static c => c.Jobs.ListAsync<Mail>(JobRequestState.Waiting)).Select(static request => request.WaitReason);
+
+    private sealed record Letter;
+
+    private sealed class LetterHandler(IJobQueue jobs) : IJobHandler<Letter>
+    {
+        public Task HandleAsync(Letter request, JobAttempt attempt, CancellationToken cancellationToken) =>
+            jobs.RunAsync(new Mail("b"), null, cancellationToken);
+    }
 }

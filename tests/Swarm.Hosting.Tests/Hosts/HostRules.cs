@@ -164,6 +164,18 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             }
         }
 
+        string[] leased =
+        [
+            .. ClaimRecords
+                .GetAllLeases(leader.Writer.Committed)
+                .Where(static lease => !lease.HasEnded)
+                .Select(static lease => lease.NodeId),
+        ];
+        if (hosts.Machines.FirstOrDefault(m => !leased.Contains(m.Node.NodeId)) is { } disguised)
+        {
+            return $"{disguised.Name} has no lease with the identity of its node";
+        }
+
         int running = hosts.Machines.Count(m => m.Node.Manager is not null && _voters.Contains(m.Node.Consensus!.RaftId));
         return running == managers && leader.ManagerStatuses.Members.Count == managers
             ? null

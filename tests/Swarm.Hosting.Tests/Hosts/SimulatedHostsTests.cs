@@ -15,7 +15,7 @@ public sealed class SimulatedHostsTests
             fast: 2,
             all: 60,
             static seed => new HostScenario(seed),
-            failedBefore: [111, 180, 332, 607, 779, 2411, 5633, 15137, 15232, 15443, 16540, 20581]
+            failedBefore: [65, 111, 180, 332, 607, 779, 2411, 5633, 15137, 15232, 15443, 16540, 20581]
         );
 
     [Fact]

@@ -207,8 +207,8 @@ internal sealed class ReplicatedStores
                 Host.Create("store"),
                 group.Loop.Seed
             );
-            var leases = new LeaseRenewals(Writer, Host.Create("leases"), Proposer.ConfirmLeadershipAsync, NullLogger.Instance);
-            var claims = new ClaimService(Writer, leases, Host.Create("claims"), Proposer.ReadAsync, NullLogger.Instance);
+            var leases = new LeaseRenewals(Writer, new(), Host.Create("leases"), Proposer.ConfirmLeadershipAsync, NullLogger.Instance);
+            var claims = new ClaimService(Writer, leases, new(), Host.Create("claims"), Proposer.ReadAsync, NullLogger.Instance);
             Group = new ManagerMembership(
                 Writer,
                 Node,

@@ -29,6 +29,9 @@ internal sealed class ClaimController : IController
     private static readonly TimeSpan StuckTime = TimeSpan.FromMinutes(5);
 
     private readonly KeySpreading _spreading = new();
+
+    // The leases whose deaths a failed request has caused. If a new leader loses them, the other suspects only stay isolated.
+    private readonly HashSet<string> _explainedDeaths = new(StringComparer.Ordinal);
     private readonly ClaimIndex _index;
     private readonly ManagerStatusList _managers;
 
@@ -54,6 +57,7 @@ internal sealed class ClaimController : IController
         bool isDone =
             _index.TryLoadClaims(context.Head, context.Time)
             && _index.GivenUpLeases.TryProcessAll(context, TryEndLease)
+            && TryAcquit(context)
             && TrySpread(context)
             && TryCheckAllWork(context);
         return !isDone;
@@ -154,7 +158,8 @@ internal sealed class ClaimController : IController
             return false;
         }
 
-        if (host.Fate != Fate.Unknown && !TryChangeAll(context, host.Lost, Settle))
+        Fate fate = FindFate(host);
+        if (fate != Fate.Unknown && !TryChangeAll(context, host.Lost, Settle))
         {
             return false;
         }
@@ -184,7 +189,41 @@ internal sealed class ClaimController : IController
             }
         }
 
-        void Settle(ClaimTransaction claims, Claim claim) => claims.Settle(claim, leaseId, hasDied: host.Fate == Fate.Died);
+        void Settle(ClaimTransaction claims, Claim claim)
+        {
+            if (fate == Fate.Died && claim.Deaths + 1 == ClaimLimits.MaxDeaths)
+            {
+                _explainedDeaths.UnionWith([.. claim.DeadLeaseIds, leaseId]);
+            }
+
+            claims.Settle(claim, leaseId, hasDied: fate == Fate.Died);
+        }
+    }
+
+    // If the node continues with an earlier lease, this one belonged to a copy of its directory. No later lease would tell its fate.
+    private Fate FindFate(HostIndex host) =>
+        host.Fate == Fate.Unknown
+        && _index.Hosts.Values.Any(other =>
+            other.Lease is { HasEnded: false, IsReplaced: false } && other.Lease.NodeId == host.Lease.NodeId
+        )
+            ? Fate.Survived
+            : host.Fate;
+
+    private bool TryAcquit(IControllerContext context)
+    {
+        if (_explainedDeaths.Count == 0)
+        {
+            return true;
+        }
+
+        IEnumerable<ClaimEntry> innocent = _index.WithDeaths.Where(claim => _explainedDeaths.Overlaps(claim.DeadLeaseIds));
+        if (!TryChangeAll(context, innocent, (claims, claim) => claims.Acquit(claim, _explainedDeaths)))
+        {
+            return false;
+        }
+
+        _explainedDeaths.Clear();
+        return true;
     }
 
     // The process has returned. It still runs these requests, or reports their end.
@@ -315,9 +354,10 @@ internal sealed class ClaimController : IController
         return newest?.GetOffer(work).KeepFailedMs is > 0 and var keep ? TimeSpan.FromMilliseconds(keep) : null;
     }
 
-    // Only the end of a retention makes room again. Without retained requests, those that end make room.
+    // Only results make a job grow as it runs, and their retention ends.
     private bool LacksSpace(IControllerContext context, WorkIndex work) =>
-        work.Ended.Count > 0 && ClaimRecords.GetSpace(context.Head).IsOverfull(work.Bytes, _index.JobBytes);
+        work.ResultBytes > work.Bytes / 10
+        && ClaimRecords.GetSpace(context.Head, _managers.Members).IsOverfull(work.Bytes, _index.JobBytes);
 
     private SuspectPlacement? CreateSuspectPlacement(IControllerContext context, WorkIndex work) =>
         work.Suspects.Count == 0 ? null : new SuspectPlacement(work, _index.Hosts.Values, context.Head, _managers.Members);

@@ -46,6 +46,10 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public string[] LostLeaseIds { get; } = claim.LostLeaseIds.Count == 0 ? [] : [.. claim.LostLeaseIds];
 
+    public string[] DeadLeaseIds { get; } = claim.DeadLeaseIds.Count == 0 ? [] : [.. claim.DeadLeaseIds];
+
+    public int ResultBytes { get; } = claim.State == State.Succeeded ? claim.Data.Length : 0;
+
     public string[] UnreadableBy { get; } = claim.UnreadableBy.Count == 0 ? [] : [.. claim.UnreadableBy];
 
     public bool IsLong { get; } = claim.IsLong;

@@ -28,6 +28,9 @@ internal sealed class ClaimIndex(KeySpreading spreading)
     /// <summary>Gets the leases that their hosts no longer use, and that the controller must check.</summary>
     public WorkQueue<string> GivenUpLeases { get; } = new();
 
+    /// <summary>Gets the requests that have seen a process die.</summary>
+    public SortedSet<ClaimEntry> WithDeaths { get; } = new(ClaimEntry.InQueueOrder);
+
     public long JobBytes { get; private set; }
 
     public long OtherBytes { get; private set; }
@@ -132,6 +135,11 @@ internal sealed class ClaimIndex(KeySpreading spreading)
                 GetChangedHost(leaseId).Lost.Remove(old);
             }
 
+            if (old.DeadLeaseIds.Length > 0)
+            {
+                WithDeaths.Remove(old);
+            }
+
             AddBytes(old, -1);
             ChangedWork.Add(old.Work.Id);
         }
@@ -147,6 +155,11 @@ internal sealed class ClaimIndex(KeySpreading spreading)
             foreach (string leaseId in entry.LostLeaseIds)
             {
                 GetChangedHost(leaseId).Lost.Add(entry);
+            }
+
+            if (entry.DeadLeaseIds.Length > 0)
+            {
+                WithDeaths.Add(entry);
             }
 
             AddBytes(entry, 1);

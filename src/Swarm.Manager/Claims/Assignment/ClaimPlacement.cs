@@ -71,7 +71,8 @@ internal static class ClaimPlacement
         int? FindHost(ClaimEntry claim)
         {
             // If no host can read the request, it uses up its retries.
-            bool needsReader = claim.UnreadableBy.Length > 0 && hosts.Any(host => host.Offers(work) && CanRead(host, claim));
+            bool needsReader =
+                claim.UnreadableBy.Length > 0 && hosts.Any(host => host.Offers(work) && host.Node.IsActive && CanRead(host, claim));
             int? best = null;
             long bestCost = long.MaxValue;
             for (int step = 0; step < candidates.Count; step++)

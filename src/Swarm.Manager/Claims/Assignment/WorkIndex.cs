@@ -51,6 +51,8 @@ internal sealed class WorkIndex(string id)
 
     public long Bytes { get; private set; }
 
+    public long ResultBytes { get; private set; }
+
     public DateTimeOffset? NextDelayEnd => _delayed.Min?.Due;
 
     public uint Count(State state) => (uint)_counts[(int)state];
@@ -151,5 +153,6 @@ internal sealed class WorkIndex(string id)
         _counts[(int)entry.State] += sign;
         Total += sign;
         Bytes += sign * entry.Bytes;
+        ResultBytes += sign * entry.ResultBytes;
     }
 }

@@ -20,6 +20,7 @@ internal sealed class LeaseRenewals : IStartable
     private readonly LeaseExpiryMachine _machine = new();
     private readonly LeaderMachineRunner _runner;
     private readonly StoreWriter _writer;
+    private readonly ManagerStatusList _managers;
     private readonly Func<ulong, Task> _confirm;
 
     // The last change of each lease that is not committed yet.
@@ -29,12 +30,14 @@ internal sealed class LeaseRenewals : IStartable
 
     /// <summary>Creates the adapter.</summary>
     /// <param name="writer">The writer of the store.</param>
+    /// <param name="managers">The managers, whose memory limits the claims.</param>
     /// <param name="mailbox">Runs the work. Also provides the clock.</param>
     /// <param name="confirm">Completes after a quorum has confirmed that this manager leads in a term.</param>
     /// <param name="logger">Receives errors.</param>
-    public LeaseRenewals(StoreWriter writer, Mailbox mailbox, Func<ulong, Task> confirm, ILogger logger)
+    public LeaseRenewals(StoreWriter writer, ManagerStatusList managers, Mailbox mailbox, Func<ulong, Task> confirm, ILogger logger)
     {
         _writer = writer;
+        _managers = managers;
         _confirm = confirm;
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, output => End((LeaseExpiryMachine.EndLease)output));
     }
@@ -128,7 +131,7 @@ internal sealed class LeaseRenewals : IStartable
         TimeProvider time = _runner.Mailbox.Time;
         if (state.Index != _problems.Index && (_problems.Index == 0 || time.GetElapsedTime(_problems.Time) >= MaxProblemAge))
         {
-            _problems = ([.. WorkProblems.Find(state).Take(MaxProblems)], state.Index, time.GetTimestamp());
+            _problems = ([.. WorkProblems.Find(state, _managers.Members).Take(MaxProblems)], state.Index, time.GetTimestamp());
         }
 
         return _problems.All;

@@ -43,8 +43,8 @@ internal sealed class ModelLeader : IProposer
             logger,
             start
         );
-        var leases = new LeaseRenewals(Writer, Host.Create("leases"), _ => ReadAsync(CancellationToken.None), logger);
-        Service = new ClaimService(Writer, leases, Host.Create("claims"), ReadAsync, logger);
+        var leases = new LeaseRenewals(Writer, new(), Host.Create("leases"), _ => ReadAsync(CancellationToken.None), logger);
+        Service = new ClaimService(Writer, leases, new(), Host.Create("claims"), ReadAsync, logger);
         Writer.Start();
         leases.Start();
         Service.Start();
