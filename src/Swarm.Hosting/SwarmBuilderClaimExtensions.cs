@@ -277,6 +277,10 @@ public static class SwarmBuilderClaimExtensions
             HostStarted = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted,
             StartNode = () => services.GetRequiredService<SwarmNodeHostedService>().StartNodeOnce(),
             StartTimeout = options.StartTimeout,
+            IsClusterFragile = () =>
+                node.IsEphemeral
+                && node.Status is { ExpectedManagers: > 1 } status
+                && status.Managers.Count - status.MissingManagers.Count < status.ExpectedManagers,
             IsAlone = leaseId => node.Manager?.IsLeaseOfOnlyNode(leaseId) == true,
             FindWebEndpoint = new OwnWebServer(services, options.HttpPort).Find,
             OnProblem = problem => node.ClaimProblem = problem,

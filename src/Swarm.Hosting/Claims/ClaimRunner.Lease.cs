@@ -11,6 +11,7 @@ internal sealed partial class ClaimRunner
     private const int UnsupportedLimit = 8;
 
     private static readonly TimeSpan MaxApplicationStartTime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxWaitForManagers = TimeSpan.FromSeconds(20);
 
     private CancellationTokenSource _leaseLost = new();
     private LeaseDeadline _deadline;
@@ -134,10 +135,12 @@ internal sealed partial class ClaimRunner
 
     private RenewLeaseRequest CreateRenewal()
     {
+        // A request can end its process in its first attempt, while a new cluster has only two voters.
+        _hasEnoughManagers = _hasEnoughManagers || !IsClusterFragile() || _clock.Now - _startedAt >= MaxWaitForManagers;
         var request = new RenewLeaseRequest
         {
             LeaseId = _lease.LeaseId,
-            IsStarting = !HostStarted.IsCancellationRequested,
+            IsStarting = !HostStarted.IsCancellationRequested || !_hasEnoughManagers,
             IsStopping = IsStopping,
             Release = _phase == Phase.Releasing,
             Web = FindWebEndpoint(),

@@ -39,6 +39,7 @@ internal sealed partial class ClaimRunner
     private bool _isStepPosted;
     private volatile bool _hasLease;
     private volatile bool _hasHadLease;
+    private volatile bool _hasEnoughManagers;
     private DateTimeOffset _startedAt;
 
     /// <summary>Creates a runner.</summary>
@@ -126,6 +127,9 @@ internal sealed partial class ClaimRunner
     /// <summary>Gets the function that checks whether a lease belongs to a host that is the whole cluster.</summary>
     public Func<string, bool> IsAlone { get; init; } = static _ => false;
 
+    /// <summary>Gets the function that checks whether the cluster lacks managers, so that the end of one process would lose its state.</summary>
+    public Func<bool> IsClusterFragile { get; init; } = static () => false;
+
     /// <summary>Gets the calls of the application that have waited for a long time. Thread-safe.</summary>
     public LongWaits Waits { get; } = new();
 
@@ -140,8 +144,8 @@ internal sealed partial class ClaimRunner
 
     private WorkProblemLog Problems { get; }
 
-    /// <summary>Gets whether the leader has confirmed the last renewal. Thread-safe.</summary>
-    public bool HasLease => _hasLease;
+    /// <summary>Gets whether the leader has confirmed the last renewal, and the host no longer waits for more managers. Thread-safe.</summary>
+    public bool HasLease => _hasLease && _hasEnoughManagers;
 
     /// <summary>Gets the number of leases that this host has lost.</summary>
     public int LostLeases => _lease.LostLeases;

@@ -147,6 +147,8 @@ internal sealed class ClaimTransaction
             claim.Deaths--;
         }
 
+        claim.WasAcquitted = true;
+
         Write(claim);
     }
 
@@ -171,6 +173,7 @@ internal sealed class ClaimTransaction
         claim.DelayMs = 0;
         claim.LostLeaseIds.Clear();
         claim.DeadLeaseIds.Clear();
+        claim.WasAcquitted = false;
         claim.UnreadableBy.Clear();
         Write(claim);
     }

@@ -184,6 +184,21 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
+    public void ManyRequestsThatEndTheirProcess_CostAboutOneDeathEach()
+    {
+        _world.Start(hosts: 1);
+        Enumerable.Range(0, 10).ToList().ForEach(i => _world.Enqueue($"{i}"));
+        int deaths = 0;
+
+        for (_world.RunFor(5); _world.Claims("job/mail").Any(static claim => claim.State != Claim.Types.State.Failed); _world.RunFor(5))
+        {
+            Assert.InRange(++deaths, 1, 14);
+            _world.Kill(_world.Hosts[0]);
+            _world.Start(_world.Hosts[0]);
+        }
+    }
+
+    [Fact]
     public void AfterTwoDeaths_ARequestWaitsUntilTheClusterCanLoseAManager()
     {
         _world.Start().Enqueue("a");

@@ -106,8 +106,8 @@ internal sealed partial class SimulatedHosts : IDisposable
             .Where(static m => !m.IsOff && m.Node.Manager is { Writer.IsLeading: true })
             .MaxBy(static m => m.Node.Manager!.Writer.LeadingTerm);
 
-    /// <summary>Starts all machines, and waits until all rules hold.</summary>
-    public void Start()
+    /// <summary>Starts all machines, and waits for a leader.</summary>
+    public void StartMachines()
     {
         foreach (SimulatedMachine machine in Machines)
         {
@@ -115,6 +115,12 @@ internal sealed partial class SimulatedHosts : IDisposable
         }
 
         Require(Loop.RunUntil(() => Leader is not null, Limit), "the cluster starts");
+    }
+
+    /// <summary>Starts all machines, and waits until all rules hold.</summary>
+    public void Start()
+    {
+        StartMachines();
         SimulatedMachine first = Leader!;
         Loop.Run(
             first.Host.Create("operator"),
@@ -331,8 +337,9 @@ internal sealed partial class SimulatedHosts : IDisposable
             // A stop has many steps. Each of them can wait for the thread pool, or for the disks of a quorum.
             bool isSlow = machine.Host.Load.PoolDelay > TimeSpan.Zero || Machines.Any(static m => m.Host.Load.DiskDelay > TimeSpan.Zero);
             TimeSpan limit = TimeSpan.FromMinutes(isSlow ? 60 : 2);
-            Require(Loop.RunUntil(() => stopped.IsCompleted, limit), $"{machine.Name} does not stop");
-            stopped.GetAwaiter().GetResult();
+            // A request can end the process meanwhile.
+            Require(Loop.RunUntil(() => stopped.IsCompleted || machine.IsOff, limit), $"{machine.Name} does not stop");
+            Require(!stopped.IsFaulted, $"the stop of {machine.Name} has thrown: {stopped.Exception}");
         }
 
         TurnOff(machine);
@@ -351,6 +358,11 @@ internal sealed partial class SimulatedHosts : IDisposable
 
     private void Start(SimulatedMachine machine)
     {
+        if (machine.Host is { Crashed: false })
+        {
+            // The supervisor has started it again, after a request had ended it.
+            TurnOff(machine);
+        }
         Note($"{machine.Name} starts at {machine.Address}");
         SimulatedHost host = Loop.AddHost(machine.Name, machine.ClockOffset);
         host.IsMeasured = true;

@@ -15,7 +15,7 @@ public sealed class SimulatedHostsTests
             fast: 2,
             all: 60,
             static seed => new HostScenario(seed),
-            failedBefore: [65, 111, 180, 332, 607, 779, 2411, 5633, 15137, 15232, 15443, 16540, 20581]
+            failedBefore: [65, 111, 180, 255, 332, 607, 779, 2411, 5633, 15137, 15232, 15443, 16540, 20581]
         );
 
     [Fact]
@@ -124,6 +124,21 @@ public sealed class SimulatedHostsTests
     [Fact]
     public void RequestEndsItsProcess_OnHostsWithoutVolumes_ItFails_AndTheClusterStays() =>
         Run(ThreeHostsWithoutVolumes, "3 processes have died", new HostFault(HostFaultKind.PoisonJob, 0, Length: TimeSpan.FromSeconds(2)));
+
+    [Fact]
+    public void NewClusterWithoutVolumes_RunsNoRequestBeforeItCanLoseAHost()
+    {
+        using var hosts = new SimulatedHosts(ThreeHostsWithoutVolumes, keepsLogs: false);
+        hosts.StartMachines();
+        SimulatedMachine first = hosts.Leader!;
+
+        _ = first
+            .Host.Create("seed")
+            .RunAsync(() => Claims.SimulatedShop.EnqueueReportAsync(first.Program.Services, "seed", default, crashes: false));
+
+        Assert.True(hosts.Loop.RunUntil(() => hosts.Shop.Reports > 0, TimeSpan.FromSeconds(15)));
+        Assert.Equal(3, first.Node.Consensus!.Node.Members.Voters.Count);
+    }
 
     [Fact]
     public void HostWithABlockedPoolIsCutOff_ItsTokensAreCancelledInTime() =>

@@ -46,7 +46,8 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public string[] LostLeaseIds { get; } = claim.LostLeaseIds.Count == 0 ? [] : [.. claim.LostLeaseIds];
 
-    public string[] DeadLeaseIds { get; } = claim.DeadLeaseIds.Count == 0 ? [] : [.. claim.DeadLeaseIds];
+    /// <summary>Gets the deaths of which another request can still acquit this one.</summary>
+    public string[] DeadLeaseIds { get; } = claim.DeadLeaseIds.Count == 0 || claim.WasAcquitted ? [] : [.. claim.DeadLeaseIds];
 
     public int ResultBytes { get; } = claim.State == State.Succeeded ? claim.Data.Length : 0;
 
