@@ -21,6 +21,9 @@ internal sealed partial class SimulatedHosts
     private int _requests;
     private int _crashes;
 
+    /// <summary>Gets or sets whether a host that a request has ended always returns late, and without its directory.</summary>
+    public bool AreRestartsHard { get; set; }
+
     private void BurdenWithJobs(SimulatedMachine machine, HostFault fault)
     {
         SettleCompletely();
@@ -140,8 +143,8 @@ internal sealed partial class SimulatedHosts
                 TurnOff(machine, silently: false);
 
                 // A container that restarts keeps an emptyDir.
-                machine.Directory = HasVolumes || Pick(true, false) ? machine.Directory : MachineDirectory.Create();
-                After(TimeSpan.FromSeconds(Pick(0, 1, 8, 20, 40)), () =>
+                machine.Directory = HasVolumes || (!AreRestartsHard && Pick(true, false)) ? machine.Directory : MachineDirectory.Create();
+                After(TimeSpan.FromSeconds(AreRestartsHard ? 40 : Pick(0, 1, 8, 20, 40)), () =>
                 {
                     if (machine.Host == process)
                     {

@@ -162,6 +162,7 @@ public sealed class SimulatedHostsTests
         SimulatedResult result = HostScenario.Run(seed, keepsLogs: true, hosts =>
         {
             Assert.Equal(3, hosts.Machines.Count);
+            hosts.AreRestartsHard = true;
             Array.ForEach(faults, hosts.Execute);
         });
         Assert.True(
