@@ -341,11 +341,9 @@ internal sealed partial class ClaimRunner
 
     private void WarnOfShortenedGrace()
     {
-        foreach (
-            ClaimWork job in _work.Where(static work => work.Kind == WorkKind.Job && work.ShutdownGrace != JobOptions.DefaultShutdownGrace)
-        )
+        foreach (ClaimWork job in _work.Where(static work => work.Kind == WorkKind.Job))
         {
-            if (job.ShutdownGrace > _stopTimes.CancelWork)
+            if (job.ShutdownGrace != JobOptions.DefaultShutdownGrace && job.ShutdownGrace > _stopTimes.CancelWork)
             {
                 ClaimLog.GraceShortened(Logger, ClaimIds.Describe(job.Offer.Work), GoDuration.Format(_stopTimes.CancelWork.Value));
             }

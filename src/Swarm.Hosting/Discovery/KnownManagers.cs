@@ -79,8 +79,6 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         Peer[] peers = [.. managers.Select(static m => m.Peer).Where(static p => p?.Addr.Length > 0)];
         if (peers.Length > 0)
         {
-            _missing = [.. managers.Where(IsMissing).Select(static m => m.Peer?.Addr ?? "")];
-
             // A new manager joins in the saved order, and a missing manager would delay it. The other lists keep their order, because
             // their users take the next entry after a failure.
             Save([.. peers.Select(static p => p.Addr).OrderBy(_missing.Contains)]);
@@ -121,6 +119,15 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         // The node has lost or could not reach each known manager about once. The managers may have new addresses.
         _lostSessions = 0;
         context.Mailbox.Observe(RediscoverAsync(discovery, cancellationToken));
+    }
+
+    /// <summary>Notes which managers are missing. The health check must not wait for the node's mailbox. Thread-safe.</summary>
+    public void SetMissing(IReadOnlyList<WeightedPeer> managers)
+    {
+        if (managers.Count > 0)
+        {
+            _missing = [.. managers.Where(IsMissing).Select(static m => m.Peer?.Addr ?? "")];
+        }
     }
 
     private static bool IsMissing(WeightedPeer manager) => manager.Weight == Manager.ManagerStatusList.MissingWeight;

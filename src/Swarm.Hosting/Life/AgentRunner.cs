@@ -192,7 +192,9 @@ internal sealed class AgentRunner(
 
     void IAgentObserver.OnRootCaChanged(ByteString rootCaPem) => Post(() => _renewer?.OnRootChanged(rootCaPem));
 
-    void IAgentObserver.OnManagersChanged(IReadOnlyList<WeightedPeer> peers) =>
+    void IAgentObserver.OnManagersChanged(IReadOnlyList<WeightedPeer> peers)
+    {
+        managers.SetMissing(peers);
         Post(() =>
         {
             managers.OnManagersChanged(peers);
@@ -203,6 +205,7 @@ internal sealed class AgentRunner(
                 AddManagers([address.Local]);
             }
         });
+    }
 
     // The agent reports in its own mailbox. The state of the node changes only in the node's mailbox.
     private void Post(Action work) =>
