@@ -332,9 +332,8 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         {
             if (stored.Deaths + stored.LostLeaseIds.Count >= ClaimLimits.MaxDeaths)
             {
-                // The hosts may never return. The request stays a suspect, and gets one further attempt.
-                stored.LostLeaseIds.Clear();
-                stored.Deaths = ClaimLimits.MaxDeaths - 1;
+                // The hosts may never return. Without the oldest one, the request stays a suspect, and gets one further attempt.
+                stored.LostLeaseIds.RemoveAt(0);
             }
 
             claims.Release(stored);

@@ -118,6 +118,29 @@ public sealed class LostHostTests : IDisposable
         _world.Until(() => _world.Mails.Count == 4);
     }
 
+    [Fact]
+    public void ThreeHostsAreCutOff_ARetryCountsNoDeath_SoTheFirstOneDoesNotFailTheRequest()
+    {
+        _world.With(static job => job.Concurrency = 0).Start();
+        _world.With(static _ => { }).Start(hosts: 7).Enqueue("a");
+        for (int round = 1; round <= 3; round++)
+        {
+            _world.Until(() => _world.Mails.Count == round);
+            _world.Network.Isolate(LastHost.Name);
+        }
+
+        _world.RunFor(20);
+        _world.Call(0, static c => c.Jobs.RetryAsync<Mail>("a"));
+        _world.Until(() => _world.Mails.Count == 4);
+        _world.Kill(LastHost);
+        _world.Start(LastHost);
+        _world.RunFor(20);
+
+        Assert.True(Stored is { State: Claim.Types.State.Waiting, Deaths: 1 }, $"{Stored}");
+        _world.Network.Heal();
+        _world.Until(() => _world.Mails.Count == 5);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
@@ -360,6 +383,23 @@ public sealed class LostHostTests : IDisposable
 
         Assert.True(Stored is { State: Claim.Types.State.Failed, Failures: 4 }, $"{Stored}");
         Assert.Equal(1, _world.Logged("does not run again unless you retry it: JsonException: This version cannot read"));
+    }
+
+    [Fact]
+    public void ManyProcessesCouldNotReadARequest_TheListOfThemStopsGrowing_AndItUsesItsRetries()
+    {
+        _world.Application = static node => node.AddJob<OldMail, OldHandler>(name: "mail");
+        _world.Start(hosts: 2);
+        _world.With(static job => job.Concurrency = 0).Start(hosts: 3).Call(2, static c => c.Jobs.PauseAsync<Mail>());
+        _world.Enqueue("new", host: 2);
+        Claim claim = Stored;
+        claim.UnreadableBy.AddRange(Enumerable.Range(0, 64).Select(static i => $"process-{i}"));
+        _world.Await(_world.Leader.Node.Manager!.Writer.SubmitAsync("test", tx => Manager.ClaimRecords.Write(tx, claim)));
+
+        _world.Call(2, static c => c.Jobs.ResumeAsync<Mail>());
+        _world.Until(() => Stored.Failures == 1);
+
+        Assert.Equal(64, Stored.UnreadableBy.Count);
     }
 
     private sealed record OldMail(int To);
