@@ -147,6 +147,52 @@ public sealed class HostLifeTests : IDisposable
         await patient.StopAsync();
     }
 
+    [Fact]
+    public async Task StopWhileAnotherProcessHasTheDirectory_EndsTheWait()
+    {
+        string directory = Directory.CreateDirectory(_temporary.At("node")).FullName;
+        using var other = new FileStream(Path.Combine(directory, "lock"), FileMode.Create, FileAccess.ReadWrite, FileShare.None);
+        var log = new NodeKit();
+        using IHost host = Build(services => services.AddSingleton<Microsoft.Extensions.Logging.ILoggerProvider>(log));
+        IHostApplicationLifetime lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
+        Task start = Task.Run(() => host.StartAsync());
+        await Eventually.TrueAsync(() => log.Lines.Any(static line => line.Contains("waits for its end", StringComparison.Ordinal)));
+
+        lifetime.StopApplication();
+
+        await Assert.ThrowsAsync<OperationCanceledException>(() => start.WaitAsync(TestLimits.Hang));
+    }
+
+    [Fact]
+    public async Task NormalStops_AreNotedInTheDirectory_AndOnlyTheLastOnesStay()
+    {
+        string file = Path.Combine(_temporary.At("node"), "stopped");
+        string[] earlier = [.. Enumerable.Range(0, 8).Select(static i => $"earlier{i}")];
+        Directory.CreateDirectory(_temporary.At("node"));
+        await File.WriteAllLinesAsync(file, earlier);
+        using IHost host = Build();
+        await host.StartAsync();
+
+        await host.StopAsync();
+
+        string[] noted = await File.ReadAllLinesAsync(file);
+        Assert.Equal([.. earlier[1..], host.Services.GetRequiredService<ClaimRunner>().ProcessId], noted);
+    }
+
+    [Fact]
+    public async Task StopCannotBeNotedInTheDirectory_TheLogSaysSo_AndTheHostStops()
+    {
+        var log = new NodeKit();
+        using IHost host = Build(services => services.AddSingleton<Microsoft.Extensions.Logging.ILoggerProvider>(log));
+        await StartRequestAsync(host);
+        Directory.CreateDirectory(Path.Combine(_temporary.At("node"), "stopped"));
+
+        await host.StopAsync().WaitAsync(TestLimits.Hang);
+
+        await Eventually.TrueAsync(() => log.Lines.Any(static line => line.Contains("cannot note the stop", StringComparison.Ordinal)));
+        Assert.True(_probe.Ended.Task.IsCompleted);
+    }
+
     private static Task<string> EnqueueAsync(IHost host) =>
         host.Services.GetRequiredService<IJobQueue>().EnqueueAsync(new Work(), new() { Id = "a" });
 

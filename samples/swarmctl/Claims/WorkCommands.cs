@@ -149,9 +149,8 @@ internal static class WorkCommands
         const string Description = "Start failed requests again, or end the delay of requests or keys";
         return cli.CreateCommand("retry", Description, [work, keys, failed], async run =>
         {
-            if (run.Get(failed))
+            if (SelectsFailed(run, keys, failed))
             {
-                Cli.Require(run.Result.GetValue(keys) is null or [], "use keys or --failed, not both");
                 int count = await run.Client.Work.RetryFailedAsync(run.Get(work), run.Cancellation);
                 run.Output.WriteLine($"Retried {Human.Count(count, "request")}.");
                 return;
@@ -168,9 +167,8 @@ internal static class WorkCommands
         Option<bool> failed = new("--failed") { Description = "Delete all failed requests of the job" };
         return cli.CreateCommand("delete", "Delete requests that do not run", [work, keys, failed], async run =>
         {
-            if (run.Get(failed))
+            if (SelectsFailed(run, keys, failed))
             {
-                Cli.Require(run.Result.GetValue(keys) is null or [], "use keys or --failed, not both");
                 int count = await run.Client.Work.DeleteFailedAsync(run.Get(work), run.Cancellation);
                 run.Output.WriteLine($"Deleted {Human.Count(count, "request")}.");
                 return;
@@ -231,6 +229,12 @@ internal static class WorkCommands
         return cli.CreateCommand(name, description, [work, keys], run =>
             ForEachKeyAsync(run, work, keys, (id, key) => change(run, id, key))
         );
+    }
+
+    private static bool SelectsFailed(Invocation run, Argument<string[]> keys, Option<bool> failed)
+    {
+        Cli.Require(!run.Get(failed) || run.Result.GetValue(keys) is null or [], "use keys or --failed, not both");
+        return run.Get(failed);
     }
 
     private static async Task ForEachKeyAsync(

@@ -6,6 +6,9 @@ namespace Swarm.Manager;
 /// <summary>Options for backup and restore.</summary>
 internal sealed class BackupOptions
 {
+    /// <summary>The value of <see cref="MaxRestoreBytes"/> on a manager with enough memory.</summary>
+    public const int LargestRestore = 384 * 1024 * 1024;
+
     /// <summary>The approximate maximum size of one part of a backup in bytes. A larger object gets its own part.</summary>
     /// <value>From 1 KiB to 2 MiB. Default: 256 KiB.</value>
     public int MaxPartBytes { get; set; } = 256 * 1024;
@@ -14,8 +17,8 @@ internal sealed class BackupOptions
     /// The maximum size of a backup to restore, in bytes of its objects. The manager loads the complete backup into memory before it
     /// writes.
     /// </summary>
-    /// <value>From 1 KiB to 2 GiB - 1. Default: 384 MiB.</value>
-    public int MaxRestoreBytes { get; set; } = 384 * 1024 * 1024;
+    /// <value>From 1 KiB to 2 GiB - 1. Default: 384 MiB. <see cref="BackupFeature"/> lowers it on a manager with little memory.</value>
+    public int MaxRestoreBytes { get; set; } = LargestRestore;
 
     /// <summary>
     /// The maximum size of one log entry in bytes, as in <see cref="StoreWriterOptions.MaxEntryBytes"/>. A backup that fits into one entry

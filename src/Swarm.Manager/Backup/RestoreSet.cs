@@ -43,8 +43,8 @@ internal sealed class RestoreSet(int maxBytes) : IDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
-                $"the backup is larger than the maximum of {maxBytes.ToString(CultureInfo.InvariantCulture)} bytes. "
-                    + "Nothing was restored"
+                $"the backup is larger than the maximum of {maxBytes.ToString(CultureInfo.InvariantCulture)} bytes. Nothing was restored"
+                    + (maxBytes < BackupOptions.LargestRestore ? ". Give the managers more memory: this raises the maximum" : "")
             );
         }
 

@@ -136,6 +136,62 @@ public sealed class FullQueueTests : IDisposable
     }
 
     [Fact]
+    public void CallerWithoutALimit_SuchAsSwarmctl_GetsTheLimitOfTheApplication()
+    {
+        Start(static job => job.MaxRequests = 2).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Assert.Null(TryEnqueue(count: 2, bytes: 1));
+
+        SwarmException error = Assert.Throws<SwarmException>(() =>
+            _world.Send(0, ClaimCommand.Types.Action.Add, new Claim { Work = "job/mail", Key = "manual" })
+        );
+
+        Assert.Contains("The limit is 2.", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void WaitersOfLocks_AreLimitedByTheMemory()
+    {
+        Start(static _ => { }).Call(0, static c => c.Locks.AcquireAsync("import"));
+
+        Task[] calls = [.. Enumerable.Range(0, 500).Select(_ => _world.Begin(0, static c => c.Locks.AcquireAsync("import")))];
+        _world.RunFor(5);
+
+        Assert.Equal(436, _world.Claims(ClaimIds.Locks).Length);
+        Assert.Equal(
+            65,
+            calls.Count(static call => call.Exception?.InnerException is SwarmException { Code: SwarmErrorCode.ResourceExhausted })
+        );
+    }
+
+    [Theory]
+    [InlineData(56, null)]
+    [InlineData(200, "Give the managers more memory")]
+    public void BackupOfAFullQueue_FitsIntoAClusterWithTheSameMemory_AndASmallerOneSaysWhatToDo(int mebibytes, string? advice)
+    {
+        _world.MemoryLimit = mebibytes * 1024L * 1024;
+        Start(static _ => { }).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        while (TryEnqueue(count: 100, bytes: 20_000) is null) { }
+
+        List<BackupPart> parts = _world.Call(0, static async c =>
+        {
+            using Grpc.Core.AsyncServerStreamingCall<BackupPart> call = new Backup.BackupClient(c.Node.Client.Invoker).Save(new());
+            List<BackupPart> parts = [];
+            while (await call.ResponseStream.MoveNext(default))
+            {
+                parts.Add(call.ResponseStream.Current);
+            }
+
+            return parts;
+        });
+        using ClaimWorld other = new ClaimWorld(seed: 2) { MemoryLimit = Memory }.Start(hosts: 1);
+
+        Exception? error = Record.Exception(() => other.Call(0, c => RestoreAsync(c.Node, parts)));
+
+        Assert.Equal(advice is null ? _world.Claims("job/mail").Length : 0, other.Claims("job/mail").Length);
+        Assert.Contains(advice ?? "none", error?.Message ?? "none", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void NewManagerWithTooLittleMemory_SaysSo_AndDoesNotVote()
     {
         _world.MemoryLimit = 80L * 1024 * 1024;
@@ -166,6 +222,29 @@ public sealed class FullQueueTests : IDisposable
         Assert.Contains("too little memory to become a manager", small.Health.Description, StringComparison.Ordinal);
         Assert.Equal(3, _world.Leader.Node.Consensus!.Members.All.Count);
         RequireOtherWork();
+    }
+
+    private static async Task<RestoreResponse> RestoreAsync(SwarmNode node, List<BackupPart> parts)
+    {
+        using Grpc.Core.AsyncClientStreamingCall<RestoreRequest, RestoreResponse> call = new Backup.BackupClient(
+            node.Client.Invoker
+        ).Restore();
+        try
+        {
+            await call.RequestStream.WriteAsync(new RestoreRequest { Settings = new RestoreSettings() });
+            foreach (BackupPart part in parts)
+            {
+                await call.RequestStream.WriteAsync(new RestoreRequest { Part = part });
+            }
+
+            await call.RequestStream.CompleteAsync();
+        }
+        catch (InvalidOperationException)
+        {
+            // The manager has ended the call. The response has the reason.
+        }
+
+        return await call;
     }
 
     private ClaimWorld Start(Action<JobOptions> configure, int hosts = 1)

@@ -189,6 +189,23 @@ public sealed class WatchServiceTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Watch_ResumedFromAVersionThatTheMemoryCouldNotKeep_IsAborted()
+    {
+        await StartAsync(new WatchOptions { MaxHistoryBytes = 20_000 });
+        for (int i = 0; i < 10; i++)
+        {
+            _log.Commit(Create(Config("c" + i, "n")));
+        }
+
+        await WaitForHistoryAsync();
+        (WatchStream recent, _) = Watch(new WatchRequest { ResumeFrom = new ObjectVersion { Index = _log.Last - 2 } });
+        (_, Task old) = Watch(new WatchRequest { ResumeFrom = new ObjectVersion { Index = _log.Last - 8 } });
+
+        await recent.WaitUntilAsync(_log.Last);
+        Assert.Equal(SwarmErrorCode.Aborted, (await Assert.ThrowsAsync<SwarmException>(() => old)).Code);
+    }
+
+    [Fact]
     public async Task Watch_TooSlow_EndsAndSaysSo()
     {
         await StartAsync(new WatchOptions { MaxWaiting = 3 });

@@ -113,7 +113,7 @@ internal abstract class JobWork(string id, JobOptions options, IServiceScopeFact
             return "during the stop of the host";
         }
 
-        // A long request outlives its locks and its calls.
+        // A long request outlives its locks and its calls, and can notice this much later. So an outage excuses the rest of the attempt.
         bool isOfCluster = error is OperationCanceledException or SwarmException { Code: SwarmErrorCode.Unavailable };
         if (run.KeptUntil is not null || (run.HasSeenOutage && isOfCluster))
         {
