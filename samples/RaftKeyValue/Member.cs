@@ -58,7 +58,7 @@ internal sealed class Member : IRaftObserver, IAsyncDisposable
     /// do.</exception>
     public static Member Start(MemberOptions options)
     {
-        var disk = RaftDisk.Open(RaftDiskOptions.Embedded(options.Data), new LogIdentity(Group, options.Id), out RaftRecovery found);
+        RaftDisk disk = OpenDisk(options, out RaftRecovery found);
         try
         {
             var member = new Member(options, disk, GetInitialState(options, disk, found));
@@ -101,6 +101,22 @@ internal sealed class Member : IRaftObserver, IAsyncDisposable
         await Transport.DisposeAsync();
         await Node.DisposeAsync();
         _disk.Dispose();
+    }
+
+    private static RaftDisk OpenDisk(MemberOptions options, out RaftRecovery found)
+    {
+        var files = RaftDiskOptions.Embedded(options.Data);
+        var identity = new LogIdentity(Group, options.Id);
+        try
+        {
+            return RaftDisk.Open(files, identity, out found);
+        }
+        catch (LogCorruptedException e) when (e.CanRepair && options.Peers.Count > 1)
+        {
+            string oldLog = RaftDisk.BeginRepair(files, identity, e.Message);
+            Console.WriteLine($"{e.File} is damaged: {e.Finding}. The other members repair the log. The old files are in {oldLog}");
+            return RaftDisk.Open(files, identity, out found);
+        }
     }
 
     // All first members start with the same log, which contains one change for each member. A member that joins later starts with an empty

@@ -42,15 +42,96 @@ internal sealed record DirectoryRecord(ulong Directory)
     internal bool IsFirst(ulong configuredId, ulong directory) =>
         First.TryGetValue(configuredId, out FirstMember member) && member.Directory == directory;
 
-    /// <summary>Finds the identity of a directory; null if the member must start as if its directory was empty.</summary>
+    /// <summary>Opens the directory of a member. If it is damaged and the group has other members, its files are moved aside first.</summary>
     /// <param name="files">The file system.</param>
-    /// <param name="directory">The directory.</param>
-    /// <param name="found">The content of the log.</param>
-    /// <param name="configuredId">The id in the options of the member.</param>
-    /// <exception cref="LogCorruptedException">The record is damaged.</exception>
-    internal static DirectoryRecord? Find(IBlockFileSystem files, string directory, RaftRecovery found, ulong configuredId)
+    /// <param name="options">The options of the log.</param>
+    /// <param name="identity">The group, and the id in the options of the member.</param>
+    /// <param name="hasOthers">Whether the options name other members.</param>
+    /// <param name="onDamage">Receives the damage, and the directory with the old files.</param>
+    /// <returns>The log, its content, and the identity of the directory. This is null if the member must start as if it was empty.</returns>
+    /// <exception cref="LogCorruptedException">The directory is damaged, and no other member can repair it.</exception>
+    internal static (RaftDisk Disk, RaftRecovery Found, DirectoryRecord? Record) Open(
+        IBlockFileSystem files,
+        RaftDiskOptions options,
+        LogIdentity identity,
+        bool hasOthers,
+        Action<LogCorruptedException, string> onDamage
+    )
     {
-        if (Read(files, directory) is not { } record)
+        try
+        {
+            return Open(files, options, identity, hasOthers);
+        }
+        catch (LogCorruptedException damage) when (damage.CanRepair && hasOthers)
+        {
+            onDamage(damage, MoveAside(files, options, identity, damage));
+            return Open(files, options, identity, hasOthers);
+        }
+    }
+
+    private static (RaftDisk, RaftRecovery, DirectoryRecord?) Open(
+        IBlockFileSystem files,
+        RaftDiskOptions options,
+        LogIdentity identity,
+        bool hasOthers
+    )
+    {
+        RaftDisk disk = RaftDisk.Open(options, identity, out RaftRecovery found, null, files);
+        try
+        {
+            return (disk, found, Find(files, options.Directory, found, identity.Member, hasOthers));
+        }
+        catch (IOException)
+        {
+            disk.Dispose();
+            throw;
+        }
+    }
+
+    private static string MoveAside(IBlockFileSystem files, RaftDiskOptions options, LogIdentity identity, LogCorruptedException damage)
+    {
+        string path = Path.Combine(options.Directory, FileName);
+        string reason = $"{damage.File}: {damage.Finding}";
+        var old = new OldLog(files, options.Directory, subdirectory: "");
+        old.Copy(path);
+        if (damage.File != path && KnowsItsId(files, options.Directory))
+        {
+            old.Replace(options, identity, reason, cipher: null);
+            return old.Path;
+        }
+
+        // The member returns as a new one.
+        old.Move(options.Directory, reason);
+        files.Delete(path);
+        files.SyncDirectory(options.Directory);
+        old.Clear(options.Directory);
+        return old.Path;
+    }
+
+    private static bool KnowsItsId(IBlockFileSystem files, string directory)
+    {
+        try
+        {
+            return Read(files, directory) is { Id: not 0 };
+        }
+        catch (LogCorruptedException)
+        {
+            return false;
+        }
+    }
+
+    private static DirectoryRecord? Find(IBlockFileSystem files, string directory, RaftRecovery found, ulong configuredId, bool hasOthers)
+    {
+        DirectoryRecord? record = Read(files, directory);
+
+        // The first log has the term 1. A member starts only after its record has an id.
+        bool hasStarted = found.State.HardState is { Term: > 1 } or { IsRepairing: true };
+        if (hasOthers && hasStarted && record is null or { Id: 0 })
+        {
+            throw new LogCorruptedException(Path.Combine(directory, FileName), 0, "this file is missing, or older than the log");
+        }
+
+        if (record is null)
         {
             // The only member of a new group writes its log first, and can crash before it writes the record.
             return found.IsNew ? null : new DirectoryRecord(0) { Id = configuredId };

@@ -61,6 +61,14 @@ internal static partial class GroupLog
     [LoggerMessage(EventId = 810, Level = LogLevel.Warning, Message = "Raft group {Group}: {Loss}")]
     public static partial void DataRemoved(ILogger logger, string group, string loss);
 
+    [LoggerMessage(
+        EventId = 812,
+        Level = LogLevel.Error,
+        Message = "Raft group {Group}: {File} is damaged: {Finding}. This member receives the log from the others, and does not vote until then. "
+            + "The old files are in {OldLog}. Check the disk, and delete them when the group is healthy"
+    )]
+    public static partial void LogDamaged(ILogger logger, string group, string file, string finding, string oldLog);
+
     [LoggerMessage(EventId = 809, Level = LogLevel.Critical, Message = "{Problem}")]
     public static partial void MajorityLost(ILogger logger, string problem);
 

@@ -80,8 +80,8 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     /// </summary>
     /// <param name="cancellationToken">Not used: the start does not wait for the network.</param>
     /// <returns>A completed task.</returns>
-    /// <exception cref="IOException">The directory is damaged, in use, or belongs to another member. Or the port is in use. The message
-    /// says what to do.</exception>
+    /// <exception cref="IOException">The directory is in use, or belongs to another member. Or it is damaged, and the options name no other
+    /// member. Or the port is in use. The message says what to do.</exception>
     /// <exception cref="InvalidOperationException">The member was already started.</exception>
     public virtual Task StartAsync(CancellationToken cancellationToken = default)
     {
@@ -91,13 +91,18 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
         }
 
         string directory = Path.GetFullPath(_options.Directory);
-        _disk = RaftDisk.Open(RaftDiskOptions.Embedded(directory), new LogIdentity(Name, _options.Id), out RaftRecovery found);
+        (_disk, RaftRecovery found, DirectoryRecord? record) = DirectoryRecord.Open(
+            SystemBlockFileSystem.Instance,
+            RaftDiskOptions.Embedded(directory),
+            new LogIdentity(Name, _options.Id),
+            hasOthers: _options.Members.Count > 1 || _options.Join,
+            (damage, oldLog) => GroupLog.LogDamaged(_logger, Name, damage.File, damage.Finding, oldLog)
+        );
         foreach (string loss in found.Losses)
         {
             GroupLog.DataRemoved(_logger, Name, loss);
         }
 
-        DirectoryRecord? record = DirectoryRecord.Find(SystemBlockFileSystem.Instance, directory, found, _options.Id);
         _initial = found.State;
         if (record is { Id: not 0 } && _options.ForceNewGroup == GetHistoryName(record.History))
         {
@@ -186,6 +191,14 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
         if (_machine.Addresses.IsRemoved(Id))
         {
             return HealthCheckResult.Unhealthy($"This member was removed from the Raft group '{Name}'.");
+        }
+
+        if (_node is { IsRepairing: true })
+        {
+            return HealthCheckResult.Degraded(
+                $"The log of this member of the Raft group '{Name}' was damaged. It does not vote until it has received the log again. "
+                    + "This needs a majority without this member, so stop no other member now."
+            );
         }
 
         ulong[] missing = [.. (_transport?.GetUnreachableMembers() ?? []).Intersect(Members.Keys)];

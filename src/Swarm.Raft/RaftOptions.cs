@@ -80,7 +80,7 @@ public sealed class RaftOptions
 
     /// <summary>
     /// Gets or sets the seed for the random election timeouts. Each member needs a different seed. The same seed and the same inputs give
-    /// the same outputs.
+    /// the same outputs. A <see cref="RawNode"/> that starts during a <see cref="HardState.Repair"/> needs a new seed for each start.
     /// </summary>
     public ulong Seed { get; set; }
 
@@ -89,6 +89,7 @@ public sealed class RaftOptions
     internal void Validate()
     {
         Check(Id != 0, nameof(Id), "must not be 0");
+        Check(Id != HardState.RepairVote, nameof(Id), "must be less than ulong.MaxValue");
         Check(HeartbeatTicks >= 1, nameof(HeartbeatTicks), "must be at least 1");
         Check(
             ElectionTicks > HeartbeatTicks && ElectionTicks <= 10_000,

@@ -11,4 +11,10 @@ public sealed class RaftStateException : Exception
     /// <param name="message">The contradiction.</param>
     public RaftStateException(string message)
         : base(message) { }
+
+    /// <summary>
+    /// Gets whether this member lacks entries that it has confirmed. Then it can start again with <see cref="HardState.Repair"/>. False if its
+    /// committed entries differ from those of the leader.
+    /// </summary>
+    public bool HasLostEntries { get; internal init; }
 }

@@ -49,18 +49,15 @@ internal sealed class CounterHosts : IAsyncDisposable
         return path;
     }
 
-    /// <summary>Restarts all members with their logs, but without their records.</summary>
-    public async Task LoseRecordsAsync(params ulong[] members)
+    /// <summary>Shortens the last file of a stopped member that matches a pattern. Without a length, it deletes the file.</summary>
+    public void Shorten(ulong id, string pattern, int? length)
     {
-        foreach (ulong id in members)
+        string path = Directory.GetFiles(Path.Combine(_home, $"{id}"), pattern).Max()!;
+        byte[] content = File.ReadAllBytes(path);
+        File.Delete(path);
+        if (length is { } kept)
         {
-            await StopAsync(id);
-            File.Delete(Path.Combine(_home, $"{id}", "member"));
-        }
-
-        foreach (ulong id in members)
-        {
-            await StartAsync(id, members);
+            File.WriteAllBytes(path, content[..kept]);
         }
     }
 

@@ -1,21 +1,50 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
 namespace Swarm.Raft.Hosting.Tests;
 
-/// <summary>Tests members that return with their old options and an empty directory.</summary>
+/// <summary>Tests members that return with their old options and an empty or damaged directory.</summary>
 [Level(TestLevel.Long)]
 public sealed class LostDirectoryTests
 {
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Member_WithAnEmptyDirectory_LosesNothing_AndReplacesItself(bool hasNoRecords)
+    [InlineData("*.log", 200)]
+    [InlineData("*.log", null)]
+    [InlineData("member", 10)]
+    [InlineData("member", null)]
+    public async Task Member_WithADamagedFile_LosesNothing_AndVotesAgainWithoutACommand(string file, int? length)
+    {
+        await using CounterHosts hosts = await CounterHosts.StartAsync(1, 2, 3);
+        await hosts.StopAsync(3);
+        for (int i = 0; i < 10; i++)
+        {
+            await hosts.AddAsync(1, 1);
+        }
+
+        hosts.Kill(1);
+        hosts.Kill(2);
+        hosts.Shorten(2, file, length);
+        await hosts.StartAsync(2, 1, 2, 3);
+        await hosts.StartAsync(3, 1, 2, 3);
+        Task<long> next = hosts.AddAsync(3, 1);
+        await hosts.StartAsync(1, 1, 2, 3);
+
+        Assert.Equal(11, await next);
+        Assert.Single(hosts.Problems, static problem => problem.Contains("The old files are in", StringComparison.Ordinal));
+        await Eventually.TrueAsync(() =>
+            hosts[2].CheckHealth().Status == HealthStatus.Healthy && hosts[3].Members.ContainsKey(hosts[2].Id)
+        );
+        await Eventually.TrueAsync(() => hosts[3].Members.Count == 3);
+        await hosts.AddAsync(2, 0);
+        hosts.Kill(1);
+        Assert.Equal(11, await hosts.ReadAsync(2));
+    }
+
+    [Fact]
+    public async Task Member_WithAnEmptyDirectory_LosesNothing_AndReplacesItself()
     {
         await using CounterHosts hosts = await CounterHosts.StartAsync(1, 2, 3);
         await hosts.AddAsync(1, 1);
-        if (hasNoRecords)
-        {
-            await hosts.LoseRecordsAsync(1, 2, 3);
-        }
 
         // Only the members 1 and 2 have these commands.
         await hosts.StopAsync(3);

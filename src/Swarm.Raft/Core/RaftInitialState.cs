@@ -51,11 +51,18 @@ public sealed class RaftInitialState
     /// (<see cref="Storage.RaftDisk.Write(ReadOnlySpan{LogEntry}, HardState?)"/>). After a crash, the disk then contains either the old
     /// group or the new group.
     /// </returns>
-    /// <exception cref="InvalidOperationException">The member cannot vote after its last entry: it was removed, or it never received the
-    /// log.</exception>
+    /// <exception cref="InvalidOperationException">The member cannot vote after its last entry: it was removed, it never received the
+    /// log, or it is repairing it.</exception>
     /// <exception cref="ArgumentException">The state contradicts itself.</exception>
     public RaftInitialState ForceNewCluster(ulong member, ReadOnlyMemory<byte> context = default)
     {
+        if (HardState.IsRepairing)
+        {
+            throw new InvalidOperationException(
+                $"member {member} cannot form a new group: its log was damaged, and it has not received the log again. Use another member."
+            );
+        }
+
         RaftLog log = OpenLog();
         ConfState members = Snapshot.Configuration;
         foreach (ref readonly LogEntry entry in log.Slice(Snapshot.Index + 1, log.LastIndex + 1, long.MaxValue).Span)

@@ -130,7 +130,7 @@ internal sealed partial class RaftMachine
 
     private void StepVoteRequest(in RaftMessage m)
     {
-        if (HasPromised && !IsTransfer(m))
+        if (IsRepairing || (HasPromised && !IsTransfer(m)))
         {
             return;
         }
@@ -272,6 +272,7 @@ internal sealed partial class RaftMachine
         _ticks++;
         _electionElapsed++;
         _sinceHeartbeat++;
+        EndRepairIfComplete();
         if (Role == RaftRole.Leader)
         {
             TickLeader();

@@ -91,7 +91,13 @@ internal sealed partial class RaftMachine
     {
         if (m.Index < Log.Committed)
         {
-            // This is an old message. All entries that are committed here match for certain.
+            // This is an old message, or the first one of a new leader.
+            Log.RequireCommitted(m.Index, m.LogTerm);
+            foreach (ref readonly LogEntry entry in m.Entries.Span)
+            {
+                Log.RequireCommitted(entry.Index, entry.Term);
+            }
+
             SendAfterPersist(
                 new RaftMessage
                 {
@@ -103,6 +109,7 @@ internal sealed partial class RaftMachine
             return;
         }
 
+        Log.RequireCommitted(m.Index, m.LogTerm);
         if (Log.TryAppend(m.Index, m.LogTerm, m.Entries.Span))
         {
             ulong last = m.Index + (ulong)m.Entries.Length;
@@ -154,6 +161,7 @@ internal sealed partial class RaftMachine
         // The snapshot does not have to contain this member: a new member finds its own addition in the entries after the snapshot.
         if (snapshot.Index <= Log.Committed)
         {
+            Log.RequireCommitted(snapshot.Index, snapshot.Term);
             return false;
         }
 

@@ -6,6 +6,12 @@ internal sealed partial class RaftMachine
 {
     internal void Step(in RaftMessage m)
     {
+        if (MustStaySilent)
+        {
+            StepSilently(m);
+            return;
+        }
+
         CommitFromVote(m);
         if (m.Term > Term)
         {
@@ -54,7 +60,15 @@ internal sealed partial class RaftMachine
         int elapsed = _electionElapsed;
         int timeout = _electionTimeout;
         bool led = Role == RaftRole.Leader;
+        bool isRepairRequest = led && m.Type == MessageType.MsgAppResp && m.Term == Term + 1 && IsTransfer(m);
         BecomeFollower(m.Term, fromLeader ? m.From : 0);
+        if (isRepairRequest)
+        {
+            // The sender only needs a new term. So nobody has to wait for an election timeout.
+            Campaign(CampaignKind.Transfer);
+            return false;
+        }
+
         if (m.Type == MessageType.MsgVote && !led)
         {
             // Only a granted vote restarts the election timer (paper §5.2). Some members wait longer, because they measured slow
@@ -100,7 +114,7 @@ internal sealed partial class RaftMachine
             case MessageType.MsgTransferLeader when Role == RaftRole.Follower && Leader != 0:
                 Send(m with { To = Leader });
                 break;
-            case MessageType.MsgReadIndexResp when m.Entries.Length == 1:
+            case MessageType.MsgReadIndexResp when m.Entries.Length == 1 && !IsRepairResponse(m):
                 AddReadState(m.Index, m.Entries.Span[0].Data);
                 break;
             case MessageType.MsgTimeoutNow when Role == RaftRole.Follower:

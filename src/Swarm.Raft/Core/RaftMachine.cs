@@ -34,7 +34,9 @@ internal sealed partial class RaftMachine
         Tracker = new ProgressTracker(options);
         Tracker.Reconfigure(state.Snapshot.Configuration, Log.LastIndex);
         Term = state.HardState.Term;
-        Vote = state.HardState.Vote;
+        IsRepairing = state.HardState.IsRepairing;
+        Vote = IsRepairing ? 0 : state.HardState.Vote;
+        SetRepairId(SplitMix.Mix(options.Seed));
         if (Log.LastTerm > Term)
         {
             throw new ArgumentException(
@@ -61,12 +63,12 @@ internal sealed partial class RaftMachine
 
     internal RaftRole Role { get; private set; }
 
-    internal HardState HardState => new(Term, Vote, Log.Committed);
+    internal HardState HardState => new(Term, IsRepairing ? HardState.RepairVote : Vote, Log.Committed);
 
     internal SoftState SoftState => new(Leader, Role);
 
     /// <summary>True if this member can start an election: it is a voter, and its log is complete.</summary>
-    private bool IsPromotable => Tracker.Configuration.IsVoter(Id) && Log.Pending is null;
+    private bool IsPromotable => Tracker.Configuration.IsVoter(Id) && Log.Pending is null && !IsRepairing;
 
     private void BecomeFollower(ulong term, ulong leader)
     {

@@ -54,6 +54,9 @@ public sealed class RawNode
     /// <summary>Gets the current term.</summary>
     public ulong Term => _machine.Term;
 
+    /// <inheritdoc cref="HardState.IsRepairing"/>
+    public bool IsRepairing => _machine.IsRepairing;
+
     /// <summary>Gets the index of the last log entry. On a leader, this is the entry of the latest proposal.</summary>
     public ulong LastIndex => _machine.Log.LastIndex;
 
@@ -330,6 +333,9 @@ public sealed class RawNode
 
     /// <summary>Gets whether this member has voted in an election whose winner it does not know.</summary>
     internal bool AwaitsElection => Leader == 0 && Role != RaftRole.PreCandidate && _machine.Vote != 0;
+
+    /// <inheritdoc cref="RaftMachine.SetRepairId"/>
+    internal void SetRepairId(ulong id) => _machine.SetRepairId(id);
 
     /// <summary>Requests all other voters to flush their disks.</summary>
     internal void ProbeDisks() => _machine.ProbeDisks();

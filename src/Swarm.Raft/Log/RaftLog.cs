@@ -179,10 +179,24 @@ internal sealed class RaftLog
             throw new RaftStateException(
                 $"the leader reports that entry {index} is committed, but the log of this member ends at {LastIndex}. This member lost "
                     + "entries, or another process uses its id"
-            );
+            )
+            {
+                HasLostEntries = true,
+            };
         }
 
         Committed = Math.Max(Committed, index);
+    }
+
+    /// <summary>Checks an entry of the leader. Each leader has all committed entries, unless a quorum has forgotten them.</summary>
+    /// <exception cref="RaftStateException">Another entry is committed here at this index.</exception>
+    internal void RequireCommitted(ulong index, ulong term)
+    {
+        // Of the entries that the log no longer has, only the highest term is known.
+        if (index <= Committed && (TryTerm(index, out ulong ours) ? term != ours : term > _baseTerm))
+        {
+            throw CreateContradiction(index);
+        }
     }
 
     /// <summary>Gets the entries that were not passed to the program to be written yet.</summary>
@@ -307,14 +321,17 @@ internal sealed class RaftLog
 
     private int GetPosition(ulong index) => _start + (int)(index - _baseIndex - 1);
 
+    private RaftStateException CreateContradiction(ulong index) =>
+        new(
+            $"the leader sent a different entry {index}, but this entry is already committed here (commit index {Committed}). One of the "
+                + "two logs is damaged. This log may be the only one with acknowledged writes"
+        );
+
     private void Truncate(ulong from)
     {
         if (from <= Committed)
         {
-            throw new RaftStateException(
-                $"the leader sent a different entry {from}, but this entry is already committed here (commit index {Committed}). One "
-                    + "of the two logs is damaged"
-            );
+            throw CreateContradiction(from);
         }
 
         if (from <= LastIndex)

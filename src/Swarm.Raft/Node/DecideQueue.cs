@@ -21,6 +21,7 @@ internal sealed class DecideQueue
     private ulong _leader;
     private ulong _term;
     private ulong _committed;
+    private volatile bool _isRepairing;
 
     // The term in which the core leads; 0 if it does not lead.
     private ulong _electedTerm;
@@ -38,12 +39,14 @@ internal sealed class DecideQueue
         _slowDisk = new SlowDiskRules(node, core);
         _term = core.Term;
         _committed = core.Committed;
+        _isRepairing = core.IsRepairing;
         TickInterval = node.Options.TickInterval;
 
         // After a restart, this member can still receive responses to earlier reads. New ids prevent that such a response completes a new
         // read.
         ulong firstRead = new SplitMix(_options.Seed ^ (ulong)_time.GetUtcNow().Ticks ^ (core.Term << 48)).NextUInt64();
         _reads = new PendingReads(2 * _options.HeartbeatTicks, 2 * _options.ElectionTicks, firstRead, node.Inbox.Reject);
+        core.SetRepairId(firstRead);
     }
 
     // Any thread can read these properties.
@@ -52,6 +55,8 @@ internal sealed class DecideQueue
     internal ulong Term => Volatile.Read(ref _term);
 
     internal ulong Committed => Volatile.Read(ref _committed);
+
+    internal bool IsRepairing => _isRepairing;
 
     internal TimeSpan TickInterval { get; private set; }
 
@@ -290,6 +295,7 @@ internal sealed class DecideQueue
 
         Volatile.Write(ref _term, _core.Term);
         Volatile.Write(ref _committed, _core.Committed);
+        _isRepairing = _core.IsRepairing;
         if (ready.Messages.Length > 0)
         {
             _node.Send(ready.Messages.Span);

@@ -76,6 +76,9 @@ public sealed class RaftNode : IAsyncDisposable
     /// <summary>Gets the current term.</summary>
     public ulong Term => Deciding.Term;
 
+    /// <inheritdoc cref="HardState.IsRepairing"/>
+    public bool IsRepairing => Deciding.IsRepairing;
+
     /// <summary>Gets the index of the last entry that was applied to the state.</summary>
     public ulong AppliedIndex => Applying.AppliedIndex;
 

@@ -17,10 +17,10 @@ internal sealed class DiskContents
 
     internal LogCorruptedException? DamagedSnapshot { get; private set; }
 
-    internal static DiskContents Read(IBlockFileSystem files, string directory, ILogCipher cipher)
+    internal static DiskContents Read(IBlockFileSystem files, string directory, ILogCipher cipher, bool acceptsLostEnd = false)
     {
         IReadOnlyList<string> names = files.List(directory);
-        var contents = new DiskContents { Log = LogRecovery.Read(files, directory, names, cipher) };
+        var contents = new DiskContents { Log = LogRecovery.Read(files, directory, names, cipher, acceptsLostEnd) };
         contents.Leftovers.AddRange(names.Where(FileNames.IsUnfinished).Select(n => Path.Combine(directory, n)));
         contents.Leftovers.AddRange(contents.Log?.Leftovers ?? []);
         contents.ReadSnapshots(files, directory, names, cipher);
@@ -53,6 +53,7 @@ internal sealed class DiskContents
             TruncatedBytes = Log.Tail.Bytes,
             TruncatedEntries = Log.Tail.Entries,
             DamagedSnapshot = DamagedSnapshot,
+            LostEnd = Log.LostEnd,
         };
     }
 

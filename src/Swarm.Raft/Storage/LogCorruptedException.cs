@@ -9,8 +9,8 @@ public sealed class LogCorruptedException : IOException
 {
     /// <summary>The default remedy.</summary>
     internal const string RestoreOrRejoin =
-        "Restore the directory from a backup of this member that was taken while the member was stopped. Or, if a majority of the other "
-        + "members is healthy, remove this member from the group, delete its directory, and add it again. No data is lost then.";
+        "Do not change the files. If the other members are a healthy majority, remove this member from the group, delete its directory, "
+        + "and add it again. No data is lost then. Otherwise restore a backup into a new group.";
 
     /// <summary>Creates the exception.</summary>
     /// <param name="file">The file.</param>
@@ -34,7 +34,13 @@ public sealed class LogCorruptedException : IOException
     public long Offset { get; }
 
     /// <summary>Gets the damage at this position.</summary>
-    internal string Finding { get; }
+    public string Finding { get; }
+
+    /// <summary>
+    /// Gets whether <see cref="RaftDisk.BeginRepair"/> is the cure. False if the files are intact, but belong to another member or to a
+    /// newer version.
+    /// </summary>
+    public bool CanRepair => Remedy == RestoreOrRejoin;
 
     /// <summary>Gets the text that says what the operator must do.</summary>
     internal string Remedy { get; }

@@ -48,7 +48,7 @@ public sealed partial class RaftDisk : IDisposable
         _keepOldSnapshots = options.KeepOldSnapshots;
         _deletions = new FileDeletionQueue(files);
         _snapshots = new SnapshotStore(files, options.Directory, cipher);
-        DiskContents contents = DiskContents.Read(files, options.Directory, cipher);
+        DiskContents contents = DiskContents.Read(files, options.Directory, cipher, options.AcceptsLostEnd);
         recovered = contents.Recovery(identity);
         if (recovered.Identity != identity)
         {
@@ -62,7 +62,7 @@ public sealed partial class RaftDisk : IDisposable
 
         _log = contents.Log is { } log
             ? new WriteAheadLog(files, options, cipher, log)
-            : new WriteAheadLog(files, options, cipher, identity);
+            : new WriteAheadLog(files, options, cipher, identity, default);
         _snapshots.AddExisting(contents.Snapshots);
         Volatile.Write(ref _marked, _log.Mark.Index);
         _sizes.Put(recovered.State.Entries.Span);
@@ -118,7 +118,8 @@ public sealed partial class RaftDisk : IDisposable
     /// Gets the size of all files in bytes, including prepared files and files that will be deleted soon. Only the thread that writes can
     /// read this property.
     /// </summary>
-    internal long BytesOnDisk => _log.Segments.Sum(s => s.Length) + _log.Preparer.Bytes + _snapshots.GetUsage().Bytes + _deletions.Bytes;
+    internal long BytesOnDisk =>
+        _log.Segments.Sum(s => s.Length) + _log.Preparer.Bytes + _snapshots.GetUsage().Bytes + _deletions.Bytes + LogEnd.Size;
 
     /// <summary>
     /// Opens or creates the directory of a member, and locks it. Reads and checks the complete log and the latest snapshot.
@@ -171,17 +172,23 @@ public sealed partial class RaftDisk : IDisposable
     /// <param name="directory">The directory.</param>
     /// <param name="cipher">Decrypts the data. Null: the data is not encrypted.</param>
     /// <param name="files">The file system. Null: the files of this machine.</param>
+    /// <param name="acceptsLostEnd">See <see cref="RaftDiskOptions.AcceptsLostEnd"/>.</param>
     /// <returns>The state with which the member would start.</returns>
     /// <exception cref="LogCorruptedException">The data is damaged, or there is no log.</exception>
     /// <exception cref="LogKeyException">The data is encrypted with a key that the cipher does not have.</exception>
     /// <exception cref="LogIOException">The disk failed, or the directory is in use.</exception>
-    public static RaftRecovery Inspect(string directory, ILogCipher? cipher = null, IBlockFileSystem? files = null)
+    public static RaftRecovery Inspect(
+        string directory,
+        ILogCipher? cipher = null,
+        IBlockFileSystem? files = null,
+        bool acceptsLostEnd = false
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(directory);
         files ??= SystemBlockFileSystem.Instance;
         string path = Path.Combine(directory, FileNames.Lock);
         using IDisposable? directoryLock = files.Exists(path) ? files.Lock(path) : null;
-        DiskContents contents = DiskContents.Read(files, directory, cipher ?? NoCipher.Instance);
+        DiskContents contents = DiskContents.Read(files, directory, cipher ?? NoCipher.Instance, acceptsLostEnd);
         return contents.Log is null
             ? throw new LogCorruptedException(
                 directory,

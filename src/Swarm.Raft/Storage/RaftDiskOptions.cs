@@ -62,6 +62,12 @@ public sealed class RaftDiskOptions
     public int KeepOldSnapshots { get; set; }
 
     /// <summary>
+    /// Gets or sets whether a log is opened although its last segment is damaged or missing. False by default. <b>Acknowledged writes and
+    /// votes can be lost.</b> So use it only before <see cref="RaftInitialState.ForceNewCluster"/>, if no other member has the log.
+    /// </summary>
+    public bool AcceptsLostEnd { get; set; }
+
+    /// <summary>
     /// Creates options for a member in a small program: segments of 512 KiB (up to 16 MiB while much is written), a snapshot after 1 MiB,
     /// and 256 KiB of entries for members that are slightly behind.
     /// </summary>

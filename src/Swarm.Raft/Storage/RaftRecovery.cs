@@ -52,6 +52,9 @@ public sealed class RaftRecovery
     /// </summary>
     public LogCorruptedException? DamagedSnapshot { get; internal init; }
 
+    /// <summary>Gets the damage that <see cref="RaftDiskOptions.AcceptsLostEnd"/> has accepted; null if there is none.</summary>
+    internal LogCorruptedException? LostEnd { get; init; }
+
     /// <summary>
     /// Gets one line for each part of the data that was damaged or incomplete, and is removed. Write these lines to the log of the program,
     /// because the operator may have to check the disk. Empty if everything is complete.
@@ -61,7 +64,11 @@ public sealed class RaftRecovery
         get
         {
             var losses = new List<string>();
-            if (TruncatedFile is not null)
+            if (LostEnd is { } end)
+            {
+                losses.Add($"{end.File} is damaged at offset {end.Offset}: {end.Finding}. The writes from there on are lost");
+            }
+            else if (TruncatedFile is not null)
             {
                 string entries = TruncatedEntries == 0 ? "" : $" with {TruncatedEntries} entries";
                 losses.Add(

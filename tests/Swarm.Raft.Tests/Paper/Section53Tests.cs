@@ -132,7 +132,7 @@ public sealed class Section53Tests
         var subject = new TestMember([1, 2, 3], [1, 1, 1], new HardState(1, 0, 2));
 
         // An old message with entries before the commit index. The response contains the commit index.
-        RaftMessage answer = Assert.Single(subject.Append(2, 2, 0, 0, 0, TestMember.Entry(2, 1)));
+        RaftMessage answer = Assert.Single(subject.Append(2, 2, 0, 0, 0, TestMember.Entry(1, 1)));
         Assert.Equal((false, 2UL), (answer.Reject, answer.Index));
         Assert.Equal(3UL, subject.Node.LastIndex);
 

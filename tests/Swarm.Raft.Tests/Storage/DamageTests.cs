@@ -11,7 +11,7 @@ public sealed class DamageTests : DiskTestBase
     private const string Second = "/raft/0000000000000002.log";
 
     /// <summary>
-    /// Creates two segments with small batches. Each batch is durable. The last segment is either closed normally or left by a crash.
+    /// Creates two segments with small batches. Each batch is durable. The last segment is either closed normally or left by a power failure.
     /// </summary>
     private RaftRecovery[] SmallLog(bool closed, ILogCipher? cipher)
     {
@@ -43,10 +43,14 @@ public sealed class DamageTests : DiskTestBase
         else
         {
             Disk.KillProcess();
+            LoseEnd();
         }
 
         return [.. states];
     }
+
+    // A power failure can leave an earlier note of the end of the log. For the last records, that is the same as none.
+    private void LoseEnd() => Disk.Delete(PathOf("log-end"));
 
     private static string Summary(RaftRecovery found) => $"{found.State.HardState} {found.State.Snapshot} {Text(found.State.Entries)}";
 
@@ -241,6 +245,7 @@ public sealed class DamageTests : DiskTestBase
         disk.Write(Entries(1, 5, 1, 2000), null);
         disk.Sync();
         Disk.KillProcess();
+        LoseEnd();
         using (IBlockFile file = Disk.Open(First, true))
         {
             file.WriteAt((end / 512 * 512) + 512, new byte[512]);

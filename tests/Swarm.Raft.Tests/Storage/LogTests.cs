@@ -15,7 +15,7 @@ public sealed class LogTests : DiskTestBase
         Assert.Equal(default, found.State.HardState);
         Assert.Equal(0, found.State.Entries.Length);
         Assert.Equal(SnapshotMetadata.None, disk.Snapshot);
-        Assert.Equal(["0000000000000001.log", "lock"], Disk.List(Home));
+        Assert.Equal(["0000000000000001.log", "lock", "log-end"], Disk.List(Home));
     }
 
     [Fact]
@@ -72,7 +72,7 @@ public sealed class LogTests : DiskTestBase
     }
 
     [Fact]
-    public void Append_OfABatch_IsOneWriteAndOneFlush()
+    public void Append_OfABatch_IsOneWriteAndOneFlush_AndThenTheNoteOfItsEnd()
     {
         using RaftDisk disk = Open();
         var calls = new List<DiskOperation>();
@@ -86,7 +86,7 @@ public sealed class LogTests : DiskTestBase
         disk.Write(Entries(1, 21, 20), new HardState(1, 7, 20));
         disk.Sync();
 
-        Assert.Equal([DiskOperation.Write, DiskOperation.Flush], calls);
+        Assert.Equal([DiskOperation.Write, DiskOperation.Flush, DiskOperation.Write], calls);
         Disk.Fault = null;
     }
 
@@ -180,7 +180,7 @@ public sealed class LogTests : DiskTestBase
         Assert.False(disk.Maintain());
 
         Assert.Contains("next.2.tmp", Disk.List(Home));
-        Assert.Equal(2 * 3 * 1024 * 1024, disk.BytesOnDisk);
+        Assert.Equal((2 * 3 * 1024 * 1024) + LogEnd.Size, disk.BytesOnDisk);
         disk.Write(Entries(1, 1, 4, 900 * 1024), new HardState(1, 0, 0));
         disk.Sync();
         Assert.Equal(["0000000000000001.log", "0000000000000002.log"], Files(".log"));
@@ -282,7 +282,7 @@ public sealed class LogTests : DiskTestBase
 
         Disk.FlipBit(
             PathOf("0000000000000001.log"),
-            Disk.ReadAll(PathOf("0000000000000001.log")).AsSpan().LastIndexOfAnyExcept((byte)0) - 2,
+            Disk.ReadAll(PathOf("0000000000000001.log")).AsSpan().LastIndexOfAnyExcept((byte)0) + 100,
             3
         );
         byte[] before = Disk.ReadAll(PathOf("0000000000000001.log"));

@@ -272,7 +272,7 @@ public sealed class SnapshotTests : DiskTestBase
         RaftRecovery found = Recover();
 
         Assert.Equal(0u, found.State.Snapshot.Index);
-        Assert.Equal(["0000000000000001.log", "lock"], Disk.List(Home));
+        Assert.Equal(["0000000000000001.log", "lock", "log-end"], Disk.List(Home));
     }
 
     [Fact]

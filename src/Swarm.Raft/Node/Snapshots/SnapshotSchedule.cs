@@ -4,7 +4,8 @@ namespace Swarm.Raft;
 /// <summary>
 /// Decides when a <see cref="RaftNode"/> takes a snapshot, writes the snapshot, and then shortens the log. A snapshot is taken:
 /// <list type="bullet">
-/// <item>after <see cref="RaftNodeOptions.SnapshotEntries"/> entries or <see cref="RaftNodeOptions.SnapshotBytes"/> bytes were applied,</item>
+/// <item>after <see cref="RaftNodeOptions.SnapshotBytes"/> bytes were applied,</item>
+/// <item>after <see cref="RaftNodeOptions.SnapshotEntries"/> entries were applied, if they are large beside the last snapshot (thesis §5.1.2),</item>
 /// <item>if a new member needs a snapshot that contains this member,</item>
 /// <item>if the program calls <see cref="RaftNode.TakeSnapshot"/>, for example for a key rotation.</item>
 /// </list>
@@ -12,6 +13,13 @@ namespace Swarm.Raft;
 /// </summary>
 internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage storage, IRaftStateMachine machine, ulong lastIndex)
 {
+    private const int ExpansionFactor = 4;
+
+    // A smaller snapshot costs no more than a few writes of the log.
+    private const long LargeSnapshotBytes = 1024 * 1024;
+
+    private long _lastBytes;
+
     // Any thread can change the limits.
     private long _maxEntries = node.Options.SnapshotEntries;
     private long _keepEntries = node.Options.KeepEntries;
@@ -72,8 +80,12 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
     private void TakeIfDue()
     {
         ulong applied = node.AppliedIndex;
+        long lastBytes = Volatile.Read(ref _lastBytes);
+        bool isWorthIt = lastBytes < LargeSnapshotBytes || _bytesSinceLast >= ExpansionFactor * lastBytes;
         bool isDue =
-            _isRequired || (long)(applied - _lastIndex) >= Volatile.Read(ref _maxEntries) || _bytesSinceLast >= node.Options.SnapshotBytes;
+            _isRequired
+            || _bytesSinceLast >= node.Options.SnapshotBytes
+            || (isWorthIt && (long)(applied - _lastIndex) >= Volatile.Read(ref _maxEntries));
         if (isDue && !_isInProgress && applied != 0)
         {
             Take(new SnapshotMetadata(applied, node.Applying.AppliedTerm, node.Members));
@@ -96,8 +108,10 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
             using (source)
             {
                 using IRaftSnapshotWriter writer = storage.CreateSnapshot(snapshot);
-                source.WriteTo(writer.Content, node.Stopping);
+                using var content = new CountingStream(writer.Content);
+                source.WriteTo(content, node.Stopping);
                 writer.Commit();
+                Volatile.Write(ref _lastBytes, content.Position);
             }
         }
         catch (OperationCanceledException)

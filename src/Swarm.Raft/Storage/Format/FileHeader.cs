@@ -5,14 +5,15 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// The first 32 bytes of a segment or snapshot. They are never encrypted: magic (8), version (4), zero (4), number (8), previous (4),
+/// The first 32 bytes of a segment or snapshot. They are never encrypted: magic (8), version (4), length (4), number (8), previous (4),
 /// CRC-32C of these fields (4). This CRC is the initial value for the CRCs of all records in the file. So a record is valid only in its own
 /// file.
 /// </summary>
 /// <param name="Magic">The type of the file.</param>
 /// <param name="Number">Segment: its position in the log, from 1. Snapshot: its last entry.</param>
 /// <param name="Previous">Segment: the CRC of the last record of the previous segment; 0 for the first segment.</param>
-internal readonly record struct FileHeader(ulong Magic, ulong Number, uint Previous)
+/// <param name="Length">Segment: the bytes that were prepared for it. The file is never shorter. 0 if they are unknown.</param>
+internal readonly record struct FileHeader(ulong Magic, ulong Number, uint Previous, uint Length = 0)
 {
     internal const int Size = 32;
 
@@ -28,7 +29,7 @@ internal readonly record struct FileHeader(ulong Magic, ulong Number, uint Previ
     {
         BinaryPrimitives.WriteUInt64LittleEndian(to, Magic);
         BinaryPrimitives.WriteUInt32LittleEndian(to[8..], Version);
-        BinaryPrimitives.WriteUInt32LittleEndian(to[12..], 0);
+        BinaryPrimitives.WriteUInt32LittleEndian(to[12..], Length);
         BinaryPrimitives.WriteUInt64LittleEndian(to[16..], Number);
         BinaryPrimitives.WriteUInt32LittleEndian(to[24..], Previous);
         uint crc = Crc32C.Append(Crc32C.Start, to[..28]);
@@ -56,7 +57,8 @@ internal readonly record struct FileHeader(ulong Magic, ulong Number, uint Previ
             ? new FileHeader(
                 magic,
                 BinaryPrimitives.ReadUInt64LittleEndian(from[16..]),
-                BinaryPrimitives.ReadUInt32LittleEndian(from[24..])
+                BinaryPrimitives.ReadUInt32LittleEndian(from[24..]),
+                BinaryPrimitives.ReadUInt32LittleEndian(from[12..])
             )
             : throw new LogCorruptedException(
                 file,

@@ -10,9 +10,10 @@ namespace Swarm.Raft.Storage;
 internal static class FileNames
 {
     internal const string Lock = "lock";
+    internal const string End = "log-end";
     private const string SegmentSuffix = ".log";
     private const string SnapshotSuffix = ".snap";
-    private const string UnfinishedSuffix = ".tmp";
+    internal const string UnfinishedSuffix = ".tmp";
     private const int Digits = 16;
 
     internal static string Segment(ulong number) => number.ToString("x16", CultureInfo.InvariantCulture) + SegmentSuffix;

@@ -6,16 +6,23 @@ namespace Swarm.Raft.Storage;
 /// <para>Every segment except the last one was durable before the next one got its name. So all its records must be valid, and the next
 /// segment must continue its chain of CRCs. The last segment can have an incomplete end, because of writes during a power failure. Each of
 /// their sectors may be written or not. So everything after the first invalid record is truncated.</para>
-/// <para>There is one exception: a later record of the file can prove that the invalid record had been durable. Then the disk lost durable
-/// data, and the member could have lost a vote or an acknowledged entry. So the start fails. Only one case cannot be detected: after a
-/// crash, damage to the very last batch looks like an incomplete write, because no later record exists. After a normal stop, the record of
-/// kind Close is this later record.</para>
+/// <para>But the start fails if the disk has lost durable data, because the member could have lost a vote or an acknowledged entry. Three
+/// things show this: a later record of the file, the <see cref="LogEnd"/>, and a file that is shorter than it was prepared. One case remains:
+/// a power failure leaves an earlier <see cref="LogEnd"/>, and all records after it are damaged or replaced by zeros.</para>
 /// </summary>
 internal sealed class LogRecovery
 {
     private const int WindowBytes = 1024 * 1024;
 
-    private LogRecovery() { }
+    private readonly bool _acceptsLostEnd;
+    private readonly LogEnd? _end;
+    private bool _hasReachedEnd;
+
+    private LogRecovery(LogEnd? end, bool acceptsLostEnd)
+    {
+        _end = end;
+        _acceptsLostEnd = acceptsLostEnd;
+    }
 
     internal LogReplay Replay { get; } = new();
 
@@ -42,14 +49,32 @@ internal sealed class LogRecovery
     /// <summary>The length of the last segment.</summary>
     internal long FileLength { get; private set; }
 
+    /// <summary>The length that the last segment had when it got its name.</summary>
+    internal long PreparedLength { get; private set; }
+
+    /// <summary>The damage at the end of the log that was accepted; null if there is none.</summary>
+    internal LogCorruptedException? LostEnd { get; private set; }
+
     internal uint Seed { get; private set; }
 
     internal uint Chain { get; private set; }
 
     /// <summary>Reads the log of a directory.</summary>
     /// <returns>The log; null if there is none.</returns>
-    internal static LogRecovery? Read(IBlockFileSystem files, string directory, IReadOnlyList<string> names, ILogCipher cipher)
+    internal static LogRecovery? Read(
+        IBlockFileSystem files,
+        string directory,
+        IReadOnlyList<string> names,
+        ILogCipher cipher,
+        bool acceptsLostEnd
+    )
     {
+        LogEnd? end = LogEnd.Read(files, directory);
+        if (end == LogEnd.Discarded)
+        {
+            throw new LogCorruptedException(directory, 0, "the start of a repair was interrupted");
+        }
+
         var numbers = new List<ulong>();
         foreach (string name in names)
         {
@@ -61,10 +86,10 @@ internal sealed class LogRecovery
 
         if (numbers.Count == 0)
         {
-            return null;
+            return end is { } missing ? throw CreateMissingSegment(directory, missing) : null;
         }
 
-        var recovery = new LogRecovery();
+        var recovery = new LogRecovery(end, acceptsLostEnd);
         int first = numbers.Count - 1;
         while (first > 0 && numbers[first - 1] == numbers[first] - 1)
         {
@@ -83,8 +108,38 @@ internal sealed class LogRecovery
         }
 
         recovery.CheckComplete(directory, numbers[first]);
+        recovery.CheckEnd(directory);
         return recovery;
     }
+
+    private static LogCorruptedException CreateMissingSegment(string directory, LogEnd end) =>
+        new(Path.Combine(directory, FileNames.Segment(end.Segment)), 0, "the end of the log is missing: it was in this segment");
+
+    private void CheckEnd(string directory)
+    {
+        LogEnd end = _end ?? default;
+        SegmentInfo last = Segments[^1];
+        if (last.Number < end.Segment)
+        {
+            OnLostEnd(CreateMissingSegment(directory, end));
+        }
+        else if (FileLength < PreparedLength)
+        {
+            OnLostEnd(new LogCorruptedException(last.Path, FileLength, $"the file ends here, but it had {PreparedLength} bytes"));
+        }
+        else if (end.Segment >= Segments[0].Number && !_hasReachedEnd)
+        {
+            OnLostEnd(
+                new LogCorruptedException(
+                    last.Path,
+                    End,
+                    $"its records end here, without the one that was durable at offset {end.Offset} of segment {end.Segment}"
+                )
+            );
+        }
+    }
+
+    private void OnLostEnd(LogCorruptedException damage) => LostEnd = _acceptsLostEnd ? damage : throw damage;
 
     private void ReadSegment(IBlockFileSystem files, string path, ulong number, bool first, bool last, ILogCipher cipher)
     {
@@ -125,15 +180,14 @@ internal sealed class LogRecovery
         Chain = reader.Chain;
         Seed = reader.Seed;
         FileLength = reader.Length;
+        PreparedLength = reader.Header.Length;
         if (last)
         {
             if (reader.FindLaterDurableRecord(End) is { } witness)
             {
-                throw new LogCorruptedException(
-                    path,
-                    End,
-                    $"the record at this offset is damaged, but it was already durable when the record at offset {witness} was written"
-                );
+                string finding =
+                    $"the record at this offset is damaged, but it was already durable when the record at offset {witness} was written";
+                OnLostEnd(new LogCorruptedException(path, End, finding));
             }
 
             GarbageStart = reader.SkipZeros(End);
@@ -144,11 +198,13 @@ internal sealed class LogRecovery
     private void ReadRecords(RecordReader reader, SegmentInfo info)
     {
         string path = reader.Path;
+        _hasReachedEnd |= _end == new LogEnd(info.Number, reader.Position, reader.Chain);
         for (long offset = reader.Position; reader.TryNext(out RecordHeader header, out ArraySegment<byte> body); offset = reader.Position)
         {
             info.AddKey(header.KeyId);
             ProvenDurable = Math.Max(ProvenDurable, header.Durable);
             IsClosed = header.Kind == RecordKind.Close;
+            _hasReachedEnd |= _end == new LogEnd(info.Number, reader.Position, reader.Chain);
             switch (header.Kind)
             {
                 case RecordKind.Batch:

@@ -19,12 +19,16 @@ internal sealed class WriteAheadLog : IDisposable
     private readonly List<SegmentInfo> _segments = [];
     private readonly long _closedAt = -1;
     private SegmentWriter _writer;
+    private IBlockFile? _endFile;
+    private LogEnd _end;
 
-    internal WriteAheadLog(IBlockFileSystem files, RaftDiskOptions options, ILogCipher cipher, LogIdentity identity)
+    internal WriteAheadLog(IBlockFileSystem files, RaftDiskOptions options, ILogCipher cipher, LogIdentity identity, HardState hardState)
         : this(files, options, cipher)
     {
         Identity = identity;
+        HardState = hardState;
         _writer = NewSegment(1, 0);
+        OpenEnd();
     }
 
     /// <summary>Continues an existing log, after its incomplete end is truncated.</summary>
@@ -40,6 +44,7 @@ internal sealed class WriteAheadLog : IDisposable
         _segments.AddRange(found.Segments);
         _closedAt = found.IsClosed ? found.End : -1;
         _writer = Continue(found);
+        OpenEnd();
     }
 
     private WriteAheadLog(IBlockFileSystem files, RaftDiskOptions options, ILogCipher cipher)
@@ -67,6 +72,9 @@ internal sealed class WriteAheadLog : IDisposable
     internal ulong LastTerm { get; private set; }
 
     internal IReadOnlyList<SegmentInfo> Segments => _segments;
+
+    // Valid only while all written data is durable.
+    private LogEnd DurableEnd => new(_writer.Info.Number, _writer.Durable, _writer.Chain);
 
     /// <summary>
     /// Appends entries and the hard state. The entries replace all old entries with the same or a higher index. <see cref="Check"/> must
@@ -170,7 +178,11 @@ internal sealed class WriteAheadLog : IDisposable
     }
 
     /// <summary>Makes all written data durable.</summary>
-    internal void Sync() => _writer.Sync();
+    internal void Sync()
+    {
+        _writer.Sync();
+        WriteEnd();
+    }
 
     /// <summary>Starts the next segment. All earlier data is durable then.</summary>
     internal void Roll()
@@ -179,6 +191,8 @@ internal sealed class WriteAheadLog : IDisposable
         SegmentWriter full = _writer;
         _writer = NewSegment(full.Info.Number + 1, full.Chain);
         full.Dispose();
+        WriteEnd();
+        _endFile!.Flush();
     }
 
     /// <summary>
@@ -204,14 +218,43 @@ internal sealed class WriteAheadLog : IDisposable
         {
             _ = _writer.Begin(0);
             _writer.End(0, RecordKind.Close);
-            _writer.Sync();
+            Sync();
+            _endFile!.Flush();
         }
     }
 
     public void Dispose()
     {
         _writer.Dispose();
+        _endFile?.Dispose();
         Preparer.Dispose();
+    }
+
+    private void OpenEnd()
+    {
+        try
+        {
+            _end = DurableEnd;
+            _end.Replace(_files, _directory);
+            _endFile = _files.Open(Path.Combine(_directory, FileNames.End), writable: true);
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
+    }
+
+    // A second flush would double the time of each write. Without it, the position survives the process, but a power failure can leave
+    // an earlier one.
+    private void WriteEnd()
+    {
+        var end = DurableEnd;
+        if (end != _end)
+        {
+            _end = end;
+            end.Write(_endFile!);
+        }
     }
 
     private void WriteBatch(ReadOnlySpan<LogEntry> entries, HardState? hardState, int entriesBytes)
@@ -262,7 +305,7 @@ internal sealed class WriteAheadLog : IDisposable
         try
         {
             Span<byte> header = _buffer.Reserve(FileHeader.Size);
-            seed = new FileHeader(FileHeader.Segment, number, chain).Write(header);
+            seed = new FileHeader(FileHeader.Segment, number, chain, (uint)file.Length).Write(header);
             _buffer.Commit(FileHeader.Size);
             encryptor = new RecordEncryptor(_cipher, path, number, seed, seed);
             Span<byte> record = _buffer.Reserve(encryptor.Total(body));
@@ -300,6 +343,7 @@ internal sealed class WriteAheadLog : IDisposable
             // Overwrite the truncated data with zeros. Otherwise one of its records could match the end of a later log, and become valid
             // again.
             ClearGarbage(file, found.GarbageStart, found.FileLength);
+            SegmentPreparer.Zero(file, found.FileLength, found.PreparedLength);
 
             // No later record proves that this data is durable. It may be only in the cache of the system, marked as clean after a failed
             // flush. So write it again.

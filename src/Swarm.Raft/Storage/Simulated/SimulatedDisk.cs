@@ -136,6 +136,34 @@ public sealed class SimulatedDisk : IBlockFileSystem
         }
     }
 
+    /// <summary>Damages a file of a program that has ended. The seed selects the position, usually among the used bytes. The result is durable.</summary>
+    /// <param name="path">The file.</param>
+    /// <param name="damage">The kind of the damage.</param>
+    /// <param name="earlier">A <see cref="Copy"/> of this disk. Only <see cref="FileDamage.OlderVersion"/> uses it.</param>
+    /// <exception cref="LogIOException">The file does not exist.</exception>
+    public void Damage(string path, FileDamage damage, SimulatedDisk earlier)
+    {
+        ArgumentNullException.ThrowIfNull(earlier);
+        byte[] content = ReadAll(path);
+        byte[]? older = damage == FileDamage.OlderVersion && earlier.Exists(path) ? earlier.ReadAll(path) : null;
+        path = Normalize(path);
+        lock (_lock)
+        {
+            byte[]? result = damage is FileDamage.Deleted or FileDamage.OlderVersion ? older : Spoil(content, damage);
+            _pending.RemoveAll(change => change.To == path);
+            if (result is null)
+            {
+                _visible.Remove(path);
+                _durable.Remove(path);
+            }
+            else
+            {
+                _durable[path] = new SimulatedContents(result);
+                _visible[path] = _durable[path];
+            }
+        }
+    }
+
     /// <summary>Gets the visible content of a file.</summary>
     /// <param name="path">The file.</param>
     /// <returns>A copy of the content.</returns>
@@ -344,6 +372,38 @@ public sealed class SimulatedDisk : IBlockFileSystem
     private static string Normalize(string path) => path.Replace('\\', '/').TrimEnd('/');
 
     private static string DirectoryOf(string path) => Normalize(Path.GetDirectoryName(path) ?? "");
+
+    private byte[] Spoil(byte[] content, FileDamage damage)
+    {
+        if (content.Length == 0)
+        {
+            return content;
+        }
+
+        // The last bytes are the hardest case, because they can also be an incomplete write.
+        int used = Math.Max(1, content.AsSpan().LastIndexOfAnyExcept((byte)0) + 1);
+        int position = _random.Next(4) switch
+        {
+            0 => _random.Next(content.Length),
+            1 => used - 1 - _random.Next(Math.Min(used, SectorBytes)),
+            _ => _random.Next(used),
+        };
+        if (damage == FileDamage.Shortened)
+        {
+            return content[..position];
+        }
+
+        if (damage == FileDamage.FlippedBit)
+        {
+            content[position] ^= (byte)(1 << _random.Next(8));
+            return content;
+        }
+
+        int block = _random.Next(2) == 0 ? SectorBytes : 8 * SectorBytes;
+        int start = position / block * block;
+        content.AsSpan(start, Math.Min(block, content.Length - start)).Clear();
+        return content;
+    }
 
     private void Restart()
     {

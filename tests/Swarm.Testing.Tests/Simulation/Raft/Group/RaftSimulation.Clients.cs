@@ -213,13 +213,18 @@ public sealed partial class RaftSimulation
             .All(id =>
                 !_members.TryGetValue(id, out SimulatedMember? member)
                 || member.IsLost
-                || (member.Machine is { } machine && machine.Applied >= index && machine.Members.Equals(_invariants.Members))
+                || (
+                    member is { Machine: { } machine, IsDamaged: false }
+                    && machine.Applied >= index
+                    && machine.Members.Equals(_invariants.Members)
+                )
             );
 
     private static string Describe(SimulatedMember m) =>
         m switch
         {
-            { Node: { } node } => $"{m.Id} term {node.Term} leader {node.Leader} applied {node.AppliedIndex}",
+            { Node: { } node } =>
+                $"{m.Id} term {node.Term} leader {node.Leader} applied {node.AppliedIndex}{(m.IsDamaged ? " damaged" : "")}",
             { IsLost: true } => $"{m.Id} lost",
             { IsRetired: true } => $"{m.Id} retired",
             _ => $"{m.Id} down",

@@ -71,10 +71,24 @@ public sealed partial class RaftSimulation
     }
 
     /// <summary>Returns whether a process can start as a member now. Otherwise it asks the others.</summary>
-    private bool CanStart(SimulatedMember member, RaftRecovery found)
+    private bool CanStart(SimulatedMember member, out RaftRecovery found)
     {
         ulong id = member.ConfiguredId;
-        DirectoryRecord? record = DirectoryRecord.Find(member.Files, Directory, found, id);
+        (member.Disk, found, DirectoryRecord? record) = DirectoryRecord.Open(
+            member.Files,
+            DiskOptions,
+            IdentityOf(member),
+            hasOthers: true,
+            (damage, _) => OnDamageFound(member, damage)
+        );
+        if (member.Damage is not null && record is null)
+        {
+            // It has forgotten its id. This is the same as an empty directory.
+            Crash(member, power: false);
+            Lose(member);
+            return false;
+        }
+
         bool isFirst = _configured.ContainsKey(id);
         IReadOnlyDictionary<ulong, string> configured = isFirst ? _configured : new Dictionary<ulong, string> { [id] = AddressOf(id) };
         member.Start = new MemberStart(id, configured, !isFirst, record, _random.NextUInt64);
@@ -274,7 +288,7 @@ public sealed partial class RaftSimulation
         member.IsLost = true;
         if (_options.LostDirectories && _processes.GetValueOrDefault(member.ConfiguredId) == member)
         {
-            member.IsFlipped = false;
+            member.Damage = null;
             BeginWithEmptyDirectory(member.ConfiguredId);
         }
     }
@@ -324,7 +338,7 @@ public sealed partial class RaftSimulation
     /// </summary>
     private bool KeepsFirst(SimulatedMember next) =>
         _processes.Values.Any(p =>
-            p != next && _configured.ContainsKey(p.ConfiguredId) && _members.GetValueOrDefault(p.Id) == p && !p.IsLost && !p.IsFlipped
+            p != next && _configured.ContainsKey(p.ConfiguredId) && _members.GetValueOrDefault(p.Id) == p && !p.IsLost && !p.IsDamaged
         );
 
     // A change can still be in progress: it removes a healthy voter, or adds a member that is not a voter yet. Afterwards, the lost
@@ -336,7 +350,7 @@ public sealed partial class RaftSimulation
             && (!isChanging || voters.Contains(next.Id));
     }
 
-    private bool HasDirectory(ulong id) => _members.TryGetValue(id, out SimulatedMember? member) && !member.IsLost && !member.IsFlipped;
+    private bool HasDirectory(ulong id) => _members.TryGetValue(id, out SimulatedMember? member) && !member.IsLost && !member.IsDamaged;
 
     private bool AllReplaced() =>
         !_options.LostDirectories

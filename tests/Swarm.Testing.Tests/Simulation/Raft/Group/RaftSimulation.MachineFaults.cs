@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft;
 using Swarm.Raft.Storage;
 
 namespace Swarm.Testing.Tests;
@@ -128,44 +129,70 @@ public sealed partial class RaftSimulation
         }
     }
 
-    /// <summary>
-    /// Flips a bit on a disk. All other disks must be intact, because fewer than a majority can be lost. The process ends at the same time,
-    /// so that the damage is found soon.
-    /// </summary>
-    private void FlipBit()
+    private void DamageFile()
     {
-        bool isComplete = _options.LostDirectories
-            ? !_invariants.Members.IsJoint && _invariants.Members.Voters.All(HasDirectory)
-            : _members.Values.All(static m => !m.IsLost && !m.IsFlipped);
-        bool quiet = isComplete && _loop.Now - _lastChange > 10 * Second;
-        if (
-            !quiet
-            || _invariants.Members.Voters.Count < 3
-            || !AllKnowTheMembers()
-            || SelectMemberToFail() is not { } member
-            || (_options.LostDirectories && !KeepsFirst(member))
-        )
+        if (AnyUp() is { } member)
+        {
+            DamageLater(member, static () => { });
+        }
+    }
+
+    /// <summary>One member misses some entries. A second one loses them, and the leader, which has the only other copy, is off for a while.</summary>
+    private void DamageBesideAMemberThatIsBehind()
+    {
+        SimulatedMember[] followers = [.. _members.Values.Where(m => m.IsUp && m != Leader())];
+        if (Leader() is not { } leader || followers.Length < 2)
         {
             return;
         }
 
-        member.FailureIn = 0;
-        member.PowerLossIn = 0;
-        string[] files =
-        [
-            .. member.Files.List("/raft").Select(static name => "/raft/" + name).Where(path => member.Files.ReadAll(path).Length > 0),
-        ];
-        if (files.Length > 0)
+        SimulatedMember behind = followers[0];
+        Crash(behind, power: false);
+        _loop.After(6 * Second, () => Start(behind));
+        DamageLater(followers[^1], () =>
         {
-            Fault("bit flip");
-            Crash(member, power: false);
-            string file = files[_random.Next(files.Length)];
-            byte[] contents = member.Files.ReadAll(file);
-            int used = Math.Max(1, Array.FindLastIndex(contents, static b => b != 0));
-            member.Files.FlipBit(file, _random.Next(used), _random.Next(8));
-            member.IsFlipped = true;
-            member.Trace($"a bit of {file} flips");
+            Fault("damage beside a member that is behind");
+            Crash(leader, power: false);
+            _loop.After(Below(20 * Second), () => Start(leader));
+            Start(behind);
+        });
+    }
+
+    private void DamageLater(SimulatedMember member, Action then)
+    {
+        SimulatedDisk earlier = member.Files.Copy(seed: 1);
+        _loop.After(Below(5 * Second), () =>
+        {
+            if (_recovering || !member.IsUp || !CanDamage(member))
+            {
+                return;
+            }
+
+            bool power = Chance(30);
+            Crash(member, power);
+            member.Damage = DiskDamage.Cause(member.Files, [Directory], earlier, afterPowerFailure: power, _random);
+            Fault($"file {member.Damage.Kind}");
+            member.Trace($"{member.Damage}");
             RestartLater(member);
-        }
+            then();
+        });
+    }
+
+    // Only a minority may be damaged, also in a configuration that some member still uses.
+    private bool CanDamage(SimulatedMember member)
+    {
+        ConfState members = _invariants.Members;
+        bool areKnown = members
+            .AllIds()
+            .All(id =>
+                _members.TryGetValue(id, out SimulatedMember? m)
+                && (m.IsLost || m.IsDamaged || _invariants.GetMembersFrom(m.Shadow.Committed).Count() == 1)
+            );
+        return areKnown
+            && !members.IsJoint
+            && members.IsMember(member.Id)
+            && _loop.Now - _lastChange > 10 * Second
+            && 2 * members.Voters.Count(id => id == member.Id || !HasDirectory(id)) < members.Voters.Count
+            && (!_options.LostDirectories || KeepsFirst(member));
     }
 }

@@ -67,7 +67,7 @@ public sealed partial class RaftSimulation
             || voters.Length == 0
             || (lost == 0 && voters.Length <= 3)
             || !AllReplaced()
-            || _members.Values.Any(m => m.IsFlipped && m.Id != lost && !m.IsRetired)
+            || _members.Values.Any(m => m.IsDamaged && m.Id != lost && !m.IsRetired)
         )
         {
             return;
@@ -119,7 +119,7 @@ public sealed partial class RaftSimulation
         }
 
         if (
-            _members.Values.Any(static m => m.IsFlipped && !m.IsRetired)
+            _members.Values.Any(static m => m.IsDamaged && !m.IsRetired)
             || members.AllIds().Length >= 7
             || members.Voters.Count < 3
             || !AllReplaced()

@@ -41,7 +41,8 @@ public sealed partial class RaftSimulation
         options.Validate();
         _options = options;
         _random = new SeededRandom(options.Seed);
-        _invariants.LogOf = id => _members.TryGetValue(id, out SimulatedMember? member) && !member.IsLost ? member.Shadow : null;
+        _invariants.LogOf = id =>
+            _members.TryGetValue(id, out SimulatedMember? member) && !member.IsLost && !member.IsDamaged ? member.Shadow : null;
         _mixed = options.SwarmKitMembers > 0;
         _leaseReads = options.Seed % 3 == 0 && !_mixed;
         _preVote = !Chance(15);
@@ -105,8 +106,7 @@ public sealed partial class RaftSimulation
     internal void Ended(SimulatedMember member)
     {
         Exception? reason = member.PowerLost ? null : member.Failure;
-        bool damaged = reason is LogCorruptedException or InvalidDataException && member.IsFlipped;
-        bool expected = reason is null || damaged || (reason is LogIOException && member.HasFailingDisk);
+        bool expected = reason is null || (reason is LogIOException && member.HasFailingDisk);
         if (!expected)
         {
             throw reason as RaftSimulationException
@@ -115,11 +115,6 @@ public sealed partial class RaftSimulation
 
         member.Trace(reason is null ? "loses power" : $"stops: {reason.Message}");
         Crash(member, reason is null || Chance(50));
-        if (damaged)
-        {
-            Lose(member);
-        }
-
         RestartLater(member);
     }
 
@@ -175,14 +170,39 @@ public sealed partial class RaftSimulation
         Start(member);
     }
 
+    private static RaftDiskOptions DiskOptions => new() { Directory = Directory, SegmentBytes = RaftDiskOptions.MinSegmentBytes };
+
+    private static LogIdentity IdentityOf(SimulatedMember member) => new("simulated", member.ConfiguredId);
+
     private static RaftDisk Open(SimulatedMember member, out RaftRecovery recovered) =>
-        RaftDisk.Open(
-            new RaftDiskOptions { Directory = "/raft", SegmentBytes = RaftDiskOptions.MinSegmentBytes },
-            new LogIdentity("simulated", member.ConfiguredId),
-            out recovered,
-            null,
-            member.Files
-        );
+        RaftDisk.Open(DiskOptions, IdentityOf(member), out recovered, null, member.Files);
+
+    private RaftDisk OpenOrRepair(SimulatedMember member, out RaftRecovery recovered)
+    {
+        try
+        {
+            return Open(member, out recovered);
+        }
+        catch (LogCorruptedException e) when (e.CanRepair)
+        {
+            OnDamageFound(member, e);
+            member.PowerLossIn = !_recovering && Chance(20) ? Between(1, 30) : 0;
+            RaftDisk.BeginRepair(DiskOptions, IdentityOf(member), e.Message, null, member.Files);
+            member.PowerLossIn = 0;
+            return Open(member, out recovered);
+        }
+    }
+
+    private void OnDamageFound(SimulatedMember member, LogCorruptedException damage)
+    {
+        if (member.Damage is null)
+        {
+            throw new RaftSimulationException("a crash is no damage", $"{member.Id}: {damage.Message}");
+        }
+
+        Fault("repair");
+        member.Trace("is damaged: " + damage.Message);
+    }
 
     private void Start(SimulatedMember member)
     {
@@ -194,12 +214,17 @@ public sealed partial class RaftSimulation
         RaftInitialState state;
         try
         {
-            member.Disk = Open(member, out RaftRecovery recovered);
-            state = recovered.State;
-            if (_options.LostDirectories && !CanStart(member, recovered))
+            RaftRecovery? recovered;
+            if (!_options.LostDirectories)
+            {
+                member.Disk = OpenOrRepair(member, out recovered);
+            }
+            else if (!CanStart(member, out recovered))
             {
                 return;
             }
+
+            state = recovered.State;
         }
         catch (Exception e) when (e is PowerLossException || (e is LogIOException && member.HasFailingDisk))
         {
@@ -208,26 +233,21 @@ public sealed partial class RaftSimulation
             RestartLater(member);
             return;
         }
-        catch (LogCorruptedException e) when (member.IsFlipped)
-        {
-            member.Trace("is damaged: " + e.Message);
-            Lose(member);
-            return;
-        }
 
-        if (member.Shadow.Missing(state) is { } missing)
+        bool beginsRepair = member.Damage is not null && state.HardState.IsRepairing;
+        if (!beginsRepair && member.Shadow.Missing(state) is { } missing)
         {
-            // If a bit in the last record was flipped, it looks like an incomplete write.
-            if (!member.IsFlipped)
+            if (member.Damage is not { MayBeUndetectable: true })
             {
-                throw new RaftSimulationException("durable data is kept", $"{member.Id}: {missing}");
+                throw new RaftSimulationException("durable data is kept", $"{member.Id}: {missing}, after {member.Damage}");
             }
 
             Lose(member);
-            Fault("bit flip in the last record");
+            Fault("damage that cannot be detected");
             return;
         }
 
+        member.Damage = null;
         member.Trace(
             $"starts with term {state.HardState.Term}, vote {state.HardState.Vote}, snapshot {state.Snapshot.Index}, {state.Entries.Length} entries"
         );

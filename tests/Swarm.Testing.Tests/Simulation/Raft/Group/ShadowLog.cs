@@ -23,6 +23,8 @@ internal sealed class ShadowLog(RaftInvariants invariants, ulong member)
     /// <summary>Gets the commit index that the member finds at its next start.</summary>
     internal ulong Committed => _hard.Commit;
 
+    internal bool IsRepairing => _hard.IsRepairing;
+
     /// <summary>Gets the term of an entry; 0 if the log does not contain it; null if a snapshot replaced it.</summary>
     internal ulong? TermAt(ulong index)
     {
@@ -86,7 +88,7 @@ internal sealed class ShadowLog(RaftInvariants invariants, ulong member)
     {
         if (
             found.HardState.Term < _hard.Term
-            || (found.HardState.Term == _hard.Term && _hard.Vote != 0 && found.HardState.Vote != _hard.Vote)
+            || (found.HardState.Term == _hard.Term && _hard.Vote != 0 && !IsRepairing && found.HardState.Vote != _hard.Vote)
         )
         {
             return $"term {_hard.Term} with a vote for {_hard.Vote} was durable, but the disk has term {found.HardState.Term} and vote "

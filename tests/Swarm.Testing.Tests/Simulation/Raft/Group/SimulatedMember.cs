@@ -62,7 +62,11 @@ internal sealed class SimulatedMember
 
     internal bool IsRetired { get; set; }
 
-    internal bool IsFlipped { get; set; }
+    /// <summary>The damage to a file that no start has checked yet; null if there is none.</summary>
+    internal DiskDamage? Damage { get; set; }
+
+    /// <summary>True if this member cannot vote, because of damage to its disk.</summary>
+    internal bool IsDamaged => Damage is not null || Shadow.IsRepairing;
 
     /// <summary>The number of disk calls until the power fails; 0 for no power failure.</summary>
     internal int PowerLossIn { get; set; }
@@ -213,7 +217,7 @@ internal sealed class SimulatedRaftTransport(RaftSimulation simulation, Simulate
             content.CopyTo(copy);
             return copy.ToArray();
         }
-        catch (Exception e) when ((e is LogIOException && member.HasFailingDisk) || (e is LogCorruptedException && member.IsFlipped))
+        catch (Exception e) when (e is LogIOException && member.HasFailingDisk)
         {
             member.Trace("cannot read its snapshot: " + e.Message);
             return null;

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using System.Globalization;
+using System.Text;
+using Swarm.Raft.Storage;
+
+namespace Swarm.Raft.Internal;
+
+/// <summary>A directory in <c>old-logs</c> that keeps a log which its member no longer uses. Not thread-safe. Only for other Swarm packages.</summary>
+/// <remarks>It is complete when it has the file <c>reason.txt</c>. After an interruption, the next object continues with the same directory.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class OldLog
+{
+    /// <summary>The name of the directory with all old logs.</summary>
+    public const string ParentName = "old-logs";
+
+    private const string ReasonName = "reason.txt";
+    private const int MaxCopies = 5;
+
+    private readonly IBlockFileSystem _files;
+    private readonly string _logPath;
+
+    /// <summary>Selects the first free directory. If all are used, it empties the last one.</summary>
+    /// <param name="files">The file system.</param>
+    /// <param name="parent">The directory that contains <c>old-logs</c>.</param>
+    /// <param name="subdirectory">The place of the files of the log in the new directory. Can be empty.</param>
+    /// <exception cref="LogIOException">The disk failed.</exception>
+    public OldLog(IBlockFileSystem files, string parent, string subdirectory)
+    {
+        ArgumentNullException.ThrowIfNull(files);
+        _files = files;
+        int number = 0;
+        do
+        {
+            number++;
+            Path = System.IO.Path.Combine(parent, ParentName, number.ToString(CultureInfo.InvariantCulture));
+        } while (number < MaxCopies && files.Exists(ReasonPath));
+
+        _logPath = System.IO.Path.Combine(Path, subdirectory);
+        if (files.Exists(ReasonPath))
+        {
+            DeleteFiles(_logPath);
+            DeleteFiles(Path);
+        }
+
+        files.CreateDirectory(_logPath);
+    }
+
+    /// <summary>Gets the directory.</summary>
+    public string Path { get; }
+
+    private string ReasonPath => System.IO.Path.Combine(Path, ReasonName);
+
+    /// <summary>Copies a small file into the directory, if it exists here and not there.</summary>
+    /// <exception cref="LogIOException">The disk failed.</exception>
+    public void Copy(string file)
+    {
+        string copy = System.IO.Path.Combine(Path, System.IO.Path.GetFileName(file));
+        if (_files.Exists(file) && !_files.Exists(copy))
+        {
+            using IBlockFile original = _files.Open(file, writable: false);
+            byte[] bytes = new byte[original.Length];
+            Write(copy, bytes.AsSpan(0, original.ReadAt(0, bytes)));
+        }
+    }
+
+    /// <summary>Moves the files of a closed log into the directory, and completes it. What remains is damaged, and never looks like a new log.</summary>
+    /// <exception cref="LogIOException">The disk failed.</exception>
+    public void Move(string directory, string reason)
+    {
+        LogEnd.Discarded.Replace(_files, directory);
+        foreach (
+            string name in _files
+                .List(directory)
+                .Where(static name => FileNames.IsSegment(name, out _) || FileNames.IsSnapshot(name, out _, out _))
+        )
+        {
+            _files.Rename(System.IO.Path.Combine(directory, name), System.IO.Path.Combine(_logPath, name));
+        }
+
+        _files.SyncDirectory(_logPath);
+        _files.SyncDirectory(directory);
+        Write(ReasonPath, Encoding.UTF8.GetBytes(reason + "\n"));
+    }
+
+    /// <summary>Lets a directory count as new, after <see cref="Move"/>.</summary>
+    /// <exception cref="LogIOException">The disk failed.</exception>
+    public void Clear(string directory)
+    {
+        _files.Delete(System.IO.Path.Combine(directory, FileNames.End));
+        _files.SyncDirectory(directory);
+    }
+
+    /// <summary>Calls <see cref="Move"/>, and writes an empty log with <see cref="HardState.Repair"/>.</summary>
+    /// <exception cref="LogIOException">The disk failed, or the log is in use.</exception>
+    public void Replace(RaftDiskOptions options, LogIdentity identity, string reason, ILogCipher? cipher)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        ArgumentNullException.ThrowIfNull(identity);
+        options.Validate();
+        _files.CreateDirectory(options.Directory);
+        using IDisposable directoryLock = _files.Lock(System.IO.Path.Combine(options.Directory, FileNames.Lock));
+        Move(options.Directory, reason);
+        new WriteAheadLog(_files, options, cipher ?? NoCipher.Instance, identity, HardState.Repair).Dispose();
+    }
+
+    private void DeleteFiles(string directory)
+    {
+        foreach (string name in _files.List(directory))
+        {
+            _files.Delete(System.IO.Path.Combine(directory, name));
+        }
+
+        _files.SyncDirectory(directory);
+    }
+
+    private void Write(string path, ReadOnlySpan<byte> content)
+    {
+        using (IBlockFile file = _files.Create(path + FileNames.UnfinishedSuffix))
+        {
+            file.WriteAt(0, content);
+            file.Flush();
+        }
+
+        _files.Rename(path + FileNames.UnfinishedSuffix, path);
+        _files.SyncDirectory(Path);
+    }
+}

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft.Storage;
+
+namespace Swarm.Raft.Tests.Storage;
+
+/// <summary>Tests that a log which has lost its end does not open, and that its repair keeps the old files.</summary>
+public sealed class RepairTests : DiskTestBase
+{
+    public static TheoryData<FileDamage> Damages => [.. Enum.GetValues<FileDamage>()];
+
+    [Theory]
+    [MemberData(nameof(Damages))]
+    public void AnyFile_DamagedAfterAKill_TheLogIsCompleteOrDoesNotOpen(FileDamage damage)
+    {
+        SimulatedDisk earlier = WriteAndKill();
+        int rejected = 0;
+
+        for (ulong seed = 0; seed < 200; seed++)
+        {
+            SimulatedDisk copy = Disk.Copy(seed);
+            IReadOnlyList<string> names = copy.List(Home);
+            copy.Damage(PathOf(names[(int)(seed % (ulong)names.Count)]), damage, earlier);
+            try
+            {
+                RaftInitialState state = RaftDisk.Inspect(Home, null, copy).State;
+                Assert.Equal((new HardState(2, 9, 100), 101UL), (state.HardState, state.Entries.Span[^1].Index));
+            }
+            catch (LogCorruptedException e) when (e.CanRepair)
+            {
+                rejected++;
+            }
+        }
+
+        Assert.InRange(rejected, 20, 199);
+    }
+
+    [Fact]
+    public void LastSegment_ShortenedAtAnyLength_DoesNotOpen_AlsoWithoutTheNoteOfItsEnd()
+    {
+        WriteAndKill();
+        Disk.Delete(PathOf("log-end"));
+        string last = PathOf(Files(".log")[^1]);
+
+        for (int length = Disk.ReadAll(last).Length - 1; length >= 0; length -= 509)
+        {
+            Disk.Open(last, writable: true).SetLength(length);
+            Assert.Equal(last, Assert.Throws<LogCorruptedException>(() => Open()).File);
+        }
+    }
+
+    [Fact]
+    public void LastSegment_DeletedAfterAPowerFailure_DoesNotOpen()
+    {
+        WriteAndKill();
+        Disk.CutPower();
+        string last = PathOf(Files(".log")[^1]);
+        Disk.Delete(last);
+
+        Assert.Equal(last, Assert.Throws<LogCorruptedException>(() => Open()).File);
+    }
+
+    [Theory]
+    [InlineData(FileDamage.Shortened)]
+    [InlineData(FileDamage.Deleted)]
+    public void LostEnd_AcceptedOnce_IsReported_AndTheLogOpensFromThenOn(FileDamage damage)
+    {
+        WriteAndKill();
+        Disk.Damage(PathOf(Files(".log")[^1]), damage, Disk);
+        Options.AcceptsLostEnd = true;
+
+        RaftRecovery found = Recover();
+        Options.AcceptsLostEnd = false;
+
+        Assert.EndsWith("The writes from there on are lost", Assert.Single(found.Losses), StringComparison.Ordinal);
+        Assert.Equal(Text(found.State.Entries), Text(Recover().State.Entries));
+    }
+
+    [Fact]
+    public void BeginRepair_InterruptedAtAnyCall_NeverLeavesALogThatCanVote_AndKeepsAllFiles()
+    {
+        WriteAndKill();
+        Disk.Delete(PathOf(Files(".log")[^1]));
+        string[] kept = [.. Files(".snap").Concat(Files(".log")).Order(StringComparer.Ordinal)];
+
+        bool isInterrupted = true;
+        for (ulong call = 0; isInterrupted; call++)
+        {
+            SimulatedDisk copy = Disk.Copy(call);
+            copy.FailAt((long)call, InputOutput);
+            isInterrupted = Record.Exception(() => RaftDisk.BeginRepair(Options, Me, "a test", null, copy)) is LogIOException;
+            copy.FailAt(-1, 0);
+            copy.CutPower();
+            if (Record.Exception(() => RaftDisk.Inspect(Home, null, copy)) is LogCorruptedException { CanRepair: true })
+            {
+                RaftDisk.BeginRepair(Options, Me, "a test", null, copy);
+            }
+
+            RaftRecovery found = RaftDisk.Inspect(Home, null, copy);
+            Assert.Equal((HardState.Repair, 0, false), (found.State.HardState, found.State.Entries.Length, found.IsNew));
+            Assert.Equal([.. kept, "reason.txt"], copy.List(Home + "old-logs/1"));
+        }
+    }
+
+    [Fact]
+    public void BeginRepair_Often_KeepsTheFirstFourLogsAndTheLastOne()
+    {
+        string[] paths = [.. Enumerable.Range(1, 7).Select(i => RaftDisk.BeginRepair(Options, Me, $"damage {i}", null, Disk))];
+
+        Assert.Equal(["1", "2", "3", "4", "5", "5", "5"], paths.Select(Path.GetFileName));
+        Assert.Equal("damage 7\n"u8.ToArray(), Disk.ReadAll(Home + "old-logs/5/reason.txt"));
+    }
+
+    [Fact]
+    public void DirectoryOfAnotherMember_IsNoCaseForARepair()
+    {
+        WriteAndKill();
+
+        Assert.False(
+            Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options, new LogIdentity("c1", 8), out _, null, Disk)).CanRepair
+        );
+    }
+
+    // Returns the disk as it was before the last write.
+    private SimulatedDisk WriteAndKill()
+    {
+        RaftDisk disk = Open();
+        disk.Write(Entries(1, 1, 100, 2000), new HardState(1, 0, 100));
+        disk.UseSnapshot(WriteSnapshot(disk, 10, 1));
+        SimulatedDisk earlier = Disk.Copy(1);
+        disk.Write(Entries(2, 101, 1), new HardState(2, 9, 100));
+        disk.Sync();
+        Disk.KillProcess();
+        return earlier;
+    }
+}
