@@ -105,7 +105,7 @@ internal static class ClusterCommands
     private static void SetWorkerClients(Annotations annotations, string access)
     {
         annotations.Labels.Remove(WorkerClients.Label);
-        if (access != "none")
+        if (access != "default")
         {
             annotations.Labels.Add(WorkerClients.Label, access);
         }
@@ -177,9 +177,10 @@ internal static class ClusterCommands
         Option<string?> workers = Flag.OneOf(
             "--worker-clients",
             "Allow programs on workers to use the control API",
-            "none",
+            WorkerClients.None,
             WorkerClients.ReadOnly,
-            WorkerClients.Full
+            WorkerClients.Full,
+            "default"
         );
         var acme = new AcmeFlags();
         return cli.CreateCommand(

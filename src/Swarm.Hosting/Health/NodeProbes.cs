@@ -65,6 +65,11 @@ internal sealed class NodeProbes(SwarmNode node, Func<bool> hasLease, IHostAppli
         {
             return HandoverRules.FindReadinessProblem(await node.Client.Nodes.ListAsync(null, cancellationToken), node.NodeId, wanted);
         }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.PermissionDenied && node.Status.Role == Api.NodeRole.Worker)
+        {
+            // The cluster lets no worker read it.
+            return "";
+        }
         catch (Exception e) when (e is SwarmException or ObjectDisposedException)
         {
             return $"the list of nodes cannot be read: {e.Message}";

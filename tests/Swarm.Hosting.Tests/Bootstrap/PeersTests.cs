@@ -121,6 +121,30 @@ public sealed class PeersTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Worker_WithPeers_LosesItsAccess_IfTheClusterAllowsWorkersNothing()
+    {
+        CancellationToken cancel = TestContext.Current.CancellationToken;
+        SwarmNode first = Start(1, Peers(2)),
+            worker = Start(2, Peers(2));
+        await OneClusterAsync(first, worker);
+        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Status.IsReady, () => worker.Status.Problem, "the worker is ready"));
+        await _kit.AdvanceUntilAsync(ReadAsync());
+
+        await _kit.AdvanceUntilAsync(
+            first.Client.Clusters.UpdateAsync(
+                first.ClusterId,
+                static spec => spec.Annotations.Labels[WorkerClients.Label] = WorkerClients.None,
+                cancellationToken: cancel
+            )
+        );
+
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => _kit.AdvanceUntilAsync(ReadAsync()));
+        Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
+
+        Task ReadAsync() => worker.Client.Nodes.ListAsync(cancellationToken: cancel);
+    }
+
+    [Fact]
     public async Task Worker_LosesItsManager_DoesNotTakeOtherWorkersForManagers()
     {
         var identity = new InMemoryNodeIdentityStore();
