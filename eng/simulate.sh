@@ -10,7 +10,7 @@
 #   histories FIRST_SEED SEEDS [STEPS]   all operations in random order; checks the rules after each step (default: 1,000 seeds, 60 steps)
 #   hosts FIRST_SEED SEEDS [ACTIONS]     complete host programs with peers, work, schedules, scaling, networks, volumes and host names, under wrong clocks,
 #                                        copied directories, new addresses, pauses, blocked threads, little CPU, slow disks, little memory, lost
-#                                        directories and jobs that end their process (default: 1,000 seeds).
+#                                        directories, damaged files and jobs that end their process (default: 1,000 seeds).
 #                                        One seed and ACTIONS: as for managers
 #   managers FIRST_SEED SEEDS [ACTIONS]  complete managers; each node must end as commanded last (default: 20,000 seeds). With one seed, it prints
 #                                        everything that happens. ACTIONS selects some actions of this seed, for example 0,3,7

@@ -319,4 +319,12 @@ internal static partial class HostingLog
 
     [LoggerMessage(EventId = 64, Level = LogLevel.Warning, Message = "cannot note the stop in the state directory: {Reason}")]
     public static partial void StopNotSaved(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 65,
+        Level = LogLevel.Warning,
+        Message = "node {NodeId} is no longer a manager, but keeps its log in {Directory}: {Reason}. The log contains the secrets of the cluster, and "
+            + "can contain changes that the other managers lack. If the cluster has all its data, delete this directory"
+    )]
+    public static partial void LogKept(ILogger logger, string nodeId, string directory, string reason);
 }

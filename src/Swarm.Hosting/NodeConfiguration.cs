@@ -54,6 +54,7 @@ internal static class NodeConfiguration
         [nameof(SwarmNodeOptions.StopTasksOnShutdown)] = static (options, key) => options.StopTasksOnShutdown = ReadSwitch(key),
         [nameof(SwarmNodeOptions.SubnetSize)] = static (options, key) => options.SubnetSize = ReadNumber(key),
         [nameof(SwarmNodeOptions.UnlockKey)] = static (options, key) => options.UnlockKey = ReadText(key),
+        [nameof(SwarmNodeOptions.WaitsForRestore)] = static (options, key) => options.WaitsForRestore = ReadSwitch(key),
         [nameof(SwarmNodeOptions.EngineLabels)] = ReadLabels,
     };
 

@@ -273,6 +273,7 @@ public static class SwarmBuilderClaimExtensions
         )
         {
             MinFencingToken = options.MinFencingToken,
+            WaitsForRestore = options.WaitsForRestore,
             Load = node.Load,
             HostStarted = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted,
             StartNode = () => services.GetRequiredService<SwarmNodeHostedService>().StartNodeOnce(),

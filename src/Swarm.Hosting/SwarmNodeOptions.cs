@@ -53,6 +53,13 @@ public sealed class SwarmNodeOptions
     public TimeSpan StateDirectoryTimeout { get; set; } = TimeSpan.FromSeconds(90);
 
     /// <summary>
+    /// Gets or sets whether this host starts no requests, keys and leader-only work until a backup has been restored into its cluster. So no
+    /// key starts without its checkpoint. Locks, enqueueing and the replicas of <c>AddWork</c> do not wait. Set it on all hosts.
+    /// </summary>
+    /// <value>Default: false.</value>
+    public bool WaitsForRestore { get; set; }
+
+    /// <summary>
     /// Gets or sets the name of this machine. It is shown in lists of nodes and used by constraints for <c>node.hostname</c>.
     /// </summary>
     /// <value>Default: empty. The node then uses the name from the operating system.</value>

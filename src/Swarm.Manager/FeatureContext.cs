@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Manager.Internal;
+using Swarm.Store;
 
 namespace Swarm.Manager;
 
@@ -21,6 +22,9 @@ internal sealed record FeatureContext : ManagerContext
 
     /// <summary>Gets or sets the part that renews the leases of hosts.</summary>
     public LeaseRenewals? Leases { get; set; }
+
+    /// <summary>Gets or sets the function that waits for a log entry, and returns the state after it. Null if that is no longer known.</summary>
+    public Func<ulong, CancellationToken, Task<StoreView?>> FindState { get; set; } = static (_, _) => Task.FromResult<StoreView?>(null);
 
     /// <summary>Gets the gRPC services that only the leader executes. The other managers forward their calls.</summary>
     public List<ServerServiceDefinition> LeaderServices { get; } = [];

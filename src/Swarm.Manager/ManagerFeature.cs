@@ -7,6 +7,11 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
+/// <summary>What a restore does with an object that exists. By default it does nothing, because the object is the same as in the backup.</summary>
+/// <param name="Write">Gives the object its data from the backup. Null if it lacks nothing.</param>
+/// <param name="Difference">Names the object, and what it keeps although the backup differs. Null if there is nothing.</param>
+internal readonly record struct RestoreMerge(Action<IStoreTransaction>? Write = null, string? Difference = null);
+
 /// <summary>
 /// Everything that one feature adds to a manager: kinds of resources, rules, controllers, background parts and gRPC services.
 /// <see cref="SwarmManager.AllFeatures"/> lists the features. A feature has no state, so all managers of a process share it. Thread-safe.
@@ -20,11 +25,22 @@ internal abstract class ManagerFeature
     /// <summary>Gets the kinds of resources that only this feature writes. Users cannot change them.</summary>
     public virtual IReadOnlyList<string> ResourceKinds => [];
 
-    /// <summary>Gets those of the <see cref="ResourceKinds"/> that backups contain. A restore never replaces such a resource.</summary>
+    /// <summary>Gets those of the <see cref="ResourceKinds"/> that backups contain.</summary>
     public virtual IReadOnlyList<string> BackupKinds => [];
 
     /// <summary>Gets the form in which a backup contains a resource of the <see cref="BackupKinds"/>. Null omits the resource.</summary>
     public virtual Resource? ToBackup(Resource resource) => resource;
+
+    /// <summary>Gets the place of a resource of the <see cref="BackupKinds"/> in a restore that needs several entries. Lower ones come first.</summary>
+    public virtual long GetRestoreOrder(Resource resource) => 0;
+
+    /// <summary>Decides what a restore does with a resource of the <see cref="BackupKinds"/> that the cluster has already created.</summary>
+    /// <exception cref="SwarmException">The backup does not fit into this cluster.</exception>
+    public virtual RestoreMerge Merge(Resource stored, Resource restored) =>
+        Equals(stored.Payload, restored.Payload) ? default : new RestoreMerge(Difference: $"{stored.Annotations.Name} has changed");
+
+    /// <summary>Runs in the transaction that completes a restore.</summary>
+    public virtual void OnRestored(IStoreTransaction tx, IStoreReader backup) { }
 
     /// <summary>Gets a factory for each controller. These controllers run after <see cref="OrchestrationControllers"/>.</summary>
     /// <param name="admission">The only way for a controller to change the spec of a service.</param>

@@ -22,6 +22,9 @@ internal static class ReservedKinds
             _ => InBackups.ContainsKey(o.Name) ? o : null,
         };
 
+    /// <summary>Gets the feature of a resource that backups contain. Null for the resources of users.</summary>
+    public static ManagerFeature? FindFeature(Resource resource) => InBackups.GetValueOrDefault(resource.Kind);
+
     /// <summary>Checks whether only the managers write the resources of a kind.</summary>
     /// <param name="kind">The kind. Upper and lower case do not matter.</param>
     public static bool Contains(string kind) => Kinds.Contains(kind, StringComparer.OrdinalIgnoreCase);

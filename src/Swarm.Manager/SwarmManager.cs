@@ -31,6 +31,7 @@ public sealed class SwarmManager : IAsyncDisposable
     private readonly NetworksService _networks;
     private readonly ManagerGroup _group;
     private readonly LeaseRenewals _leases;
+    private readonly StateCheck _stateCheck;
     private readonly CertificateIssuer _issuer;
     private readonly bool _hasPeers;
     private readonly Mailbox _mailbox;
@@ -89,6 +90,7 @@ public sealed class SwarmManager : IAsyncDisposable
         _networks = AddNetworks(features);
         AddFeatures(features);
         _leases = features.Leases!;
+        _stateCheck = AddStateCheck(features);
         AddLeaderParts(features, bootstrap);
         LocalServices = BindServices(features);
         RemoteServices = _group.ToRemoteServices(LocalServices);
@@ -140,6 +142,11 @@ public sealed class SwarmManager : IAsyncDisposable
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string QuorumAdvice => _group.QuorumAdvice;
+
+    /// <summary>Says why the state of this manager cannot be trusted, and what to do. Empty if the last checks have found nothing.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string StateProblem => _stateCheck.Problem;
 
     /// <summary>Knows whether this new cluster has taken the place of a member of another cluster.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -213,7 +220,7 @@ public sealed class SwarmManager : IAsyncDisposable
         {
             WorkerClients.Full => CallerRole.Client,
             WorkerClients.ReadOnly => CallerRole.ReadOnlyClient,
-            _ when _hasPeers && node?.IsPeer() == true => CallerRole.Client,
+            "" when _hasPeers && node?.IsPeer() == true => CallerRole.Client,
             _ => GatewayLabels.IsAllowedOn(node) ? CallerRole.ReadOnlyClient : CallerRole.None,
         };
     }
@@ -235,6 +242,8 @@ public sealed class SwarmManager : IAsyncDisposable
         _started = true;
         _parts.Start();
         _health.SetCheck(HealthService.Raft, () => _group.IsWorking);
+        _health.SetCheck(HealthService.Vote, () => !_group.IsRepairing);
+        bool wasRepairing = _group.IsRepairing;
         Task following = _mailbox.RunAsync(WaitForClusterAsync);
         Writer.Start();
         _group.OnStarted();
@@ -244,7 +253,7 @@ public sealed class SwarmManager : IAsyncDisposable
         }
 
         await following;
-        await _group.WaitForVoteAsync(cancellationToken);
+        await _group.WaitForVoteAsync(wasRepairing, cancellationToken);
         _health.SetCheck(HealthService.ControlApi, () => _group.HasLeader);
     }
 
@@ -428,6 +437,20 @@ public sealed class SwarmManager : IAsyncDisposable
         manager.LeaderServices.Add(Dispatcher.BindService(_dispatcher));
         manager.LeaderServices.Add(Ext.Departure.BindService(new NodeShutdownService(_dispatcher)));
         manager.OwnServices.Add(_dispatcher.UseGroup(_group));
+    }
+
+    private StateCheck AddStateCheck(FeatureContext manager)
+    {
+        var check = new StateCheck(
+            Consensus,
+            Writer,
+            manager.FindState,
+            manager.CreateMailbox("state-check"),
+            manager.CreateLogger<SwarmManager>()
+        );
+        manager.Parts.Add(check.Start, check.DisposeAsync);
+        manager.OwnServices.Add(Ext.StateHashes.BindService(check));
+        return check;
     }
 
     private NetworksService AddNetworks(FeatureContext manager)

@@ -42,7 +42,7 @@ public sealed class MethodRolesTests
             ("DashboardLinks", _) => Readers | AllowedCallers.ExceptWorkers,
             ("Claims", "Write") => Nodes | Writers,
             ("Claims", "List" or "ListWork") => Nodes | Readers,
-            ("SharedData" or "SharedKeys", _) => Nodes,
+            ("SharedData" or "SharedKeys", _) or ("ManagerLocator", "Exchange") => Nodes,
             ("Departure", _) or ("Claims", "Renew" or "Follow") or ("Networks", "Follow") => AllowedCallers.Worker | AllowedCallers.Manager,
             ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "NodeStream" or "Scaling", _) => Nodes,
             ("Control", var name) => name.StartsWith("Get", StringComparison.Ordinal) || name.StartsWith("List", StringComparison.Ordinal)
@@ -54,14 +54,12 @@ public sealed class MethodRolesTests
             ("Exec", "Start") or ("Recovery", _) or ("Gateways", "Renew") => Writers | AllowedCallers.ExceptWorkers,
 
 
-            ("CA" or "Health" or "Raft" or "RaftMembership" or "ServedNodes", _)
+            ("CA" or "Health" or "Raft" or "RaftMembership" or "ServedNodes" or "StateHashes", _)
             or
             ("RaftLink", "Messages")
             or
             ("Backup", "Save" or "Restore")
-            or
-            ("Clients", "Create" or "List" or "Revoke")
-            or ("ManagerLocator", "Exchange") => AllowedCallers.Manager,
+            or ("Clients", "Create" or "List" or "Revoke") => AllowedCallers.Manager,
             _ => AllowedCallers.None,
         };
     }

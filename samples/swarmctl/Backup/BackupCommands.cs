@@ -64,8 +64,25 @@ internal static class BackupCommands
                     $"{resumed}{restored.Restored} objects restored from cluster {from}, {restored.Present} already existed"
                 )
             );
+            await WarnAboutSkippedAsync(run, restored);
             await WarnAboutConstraintsAsync(run, restored.Backup);
         });
+    }
+
+    private static async Task WarnAboutSkippedAsync(Invocation run, RestoreSummary restored)
+    {
+        foreach (string difference in restored.Differences)
+        {
+            await run.Cli.Error.WriteLineAsync($"Warning: not restored, because {difference}.");
+        }
+
+        if (restored.Skipped > 0)
+        {
+            await run.Cli.Error.WriteLineAsync(
+                $"Warning: the cluster keeps {Human.Count((int)restored.Skipped, "object")} of its own. To get the checkpoints of the backup, "
+                    + "restore it into a new cluster whose hosts start with the option WaitsForRestore."
+            );
+        }
     }
 
     // A restore does not create nodes, so their labels are lost.
@@ -110,6 +127,7 @@ internal static class BackupCommands
         fields.AddIfSet("By", backup.Program);
         fields.Add("Encrypted", backup.IsEncrypted ? "yes" : "no");
         fields.Add("Size", Human.Bytes(backup.Bytes));
+        fields.Add("Memory for a restore", Human.Bytes(backup.RequiredMemory));
         fields.Add(
             "Objects",
             backup.Counts.Count == 0 ? "none" : string.Join(", ", backup.Counts.Select(static c => Human.Count(c.Value, c.Key)))

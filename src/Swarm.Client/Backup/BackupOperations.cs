@@ -133,7 +133,11 @@ public class BackupOperations
             }
 
             RestoreResponse answer = await call.ResponseAsync;
-            return new RestoreSummary(summary, answer.Restored, answer.Present, answer.Resumed);
+            return new RestoreSummary(summary, answer.Restored, answer.Present, answer.Resumed)
+            {
+                Skipped = answer.Skipped,
+                Differences = [.. answer.Differences.Select(ForeignText.Clean)],
+            };
         }
         catch (RpcException e)
         {

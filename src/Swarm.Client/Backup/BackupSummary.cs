@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -23,4 +24,8 @@ public sealed record BackupSummary(
     long Bytes,
     IReadOnlyList<KeyValuePair<string, int>> Counts,
     IReadOnlyList<Node> Nodes
-);
+)
+{
+    /// <summary>Gets the bytes that .NET must be able to use on the leader for a restore. In a container, it can use 75 % of the limit.</summary>
+    public long RequiredMemory => ClaimSpace.GetMemoryForRestore(Bytes);
+}

@@ -31,6 +31,12 @@ public readonly record struct ClaimSpace(long? Memory)
     /// <summary>Gets whether more memory would give more space.</summary>
     public bool IsLimitedByMemory => Bytes < MaxBytes;
 
+    /// <summary>Gets the size of the largest backup that fits into the memory. The backup of full queues and keys does.</summary>
+    public long MaxRestoreBytes => Memory is { } memory ? Math.Max((memory - BaseMemory) / MemoryPerByte, MinBytes) / 2 * 3 : long.MaxValue;
+
+    /// <summary>Gets the memory with which a backup of a size can be restored.</summary>
+    public static long GetMemoryForRestore(long bytes) => BaseMemory + (((bytes / 3) + 1) * 2 * MemoryPerByte);
+
     /// <summary>Gets the space of a cluster.</summary>
     public static ClaimSpace Of(IEnumerable<Node> managers) => new(managers.Min(ReadMemory));
 

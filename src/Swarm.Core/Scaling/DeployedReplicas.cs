@@ -24,6 +24,9 @@ public static class DeployedReplicas
     /// <summary>The label of a service that a program has declared.</summary>
     public const string DeclarationLabel = "swarm.ext.v1.declaration";
 
+    /// <summary>The label of a declared service with the start time of the application that wrote it.</summary>
+    public const string DeclarationStartLabel = "swarm.ext.v1.declaration-start";
+
     private const string SettingPrefix = "swarm.scale.";
 
     /// <summary>Gets the spec to store for a deployment.</summary>

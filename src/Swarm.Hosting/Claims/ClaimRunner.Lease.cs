@@ -26,6 +26,9 @@ internal sealed partial class ClaimRunner
     private bool _isUnsupported;
     private int _unsupportedCount;
 
+    /// <summary>Gets or sets whether this host takes no work, because its cluster has not reported a restore yet.</summary>
+    public bool WaitsForRestore { get; set; }
+
     // Work cannot end without a thread. After the request to stop, it would then run nowhere, so the host waits much shorter.
     private bool MustGiveUpLease =>
         Load?.Current.Last.PoolDelay >= (_phase == Phase.Running ? LoadMachine.MaxStandstill : LoadMachine.MaxStandstillAtStop)
@@ -140,7 +143,7 @@ internal sealed partial class ClaimRunner
         var request = new RenewLeaseRequest
         {
             LeaseId = _lease.LeaseId,
-            IsStarting = !HostStarted.IsCancellationRequested || !_hasEnoughManagers,
+            IsStarting = !HostStarted.IsCancellationRequested || !_hasEnoughManagers || WaitsForRestore,
             IsStopping = IsStopping,
             Release = _phase == Phase.Releasing,
             Web = FindWebEndpoint(),
@@ -219,6 +222,7 @@ internal sealed partial class ClaimRunner
         }
 
         _clusterProblems = response.Problems;
+        WaitsForRestore &= !response.IsRestored;
 
         if (response.Rejection.Length > 0 && response.Rejection != _rejection)
         {
@@ -278,6 +282,14 @@ internal sealed partial class ClaimRunner
                 "the application has not started after a minute, so this host runs no requests, keys or leader-only work yet. "
                 + "A hosted service is still in StartAsync, or the program has not called Run";
             problems.Add(("start", Text));
+        }
+
+        if (WaitsForRestore)
+        {
+            const string Text =
+                "this host runs no requests, keys or leader-only work until a backup is restored. Run 'swarmctl restore', "
+                + "or start the host without the option WaitsForRestore";
+            problems.Add(("restore", Text));
         }
 
         Problems.Report(problems, _clock.Now);

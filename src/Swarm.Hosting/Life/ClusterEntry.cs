@@ -76,6 +76,11 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
         _bootstrap = null;
         _isNewCluster = false;
         HasTemporaryCertificate = false;
+        if (CanReplaceLostKeys())
+        {
+            Dependencies.ManagerState.ReplaceKeys();
+        }
+
         if (Dependencies.ManagerState.HasKeys)
         {
             // A locked node also reports its address.
@@ -205,6 +210,22 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
                         : e.Message;
                 HostingLog.WorkNotRemoved(context.Logger, executor.RuntimeName, reason);
             }
+        }
+    }
+
+    private bool CanReplaceLostKeys()
+    {
+        try
+        {
+            return !context.ForcesNewCluster
+                && Dependencies.ManagerState.HasLostKeys()
+                && Dependencies.Identity.Load(Token) is { } known
+                && Dependencies.ManagerState.FindRaftIdAmongOthers(known.NodeId) != 0;
+        }
+        catch (SwarmException)
+        {
+            // On a locked manager, the lost keys also encrypt the private key of the node. The start reports the first of these errors.
+            return false;
         }
     }
 

@@ -112,11 +112,13 @@ internal sealed class ManagerLifeMachine(NodeRole role, bool hasData, bool reque
     public bool MustWork => Role == NodeRole.Manager && _data != Data.OfRemovedMember;
 
     /// <summary>
-    /// Gets whether a manager can never continue with its log: the log lost entries, or a part of it is damaged. Other failures of the
-    /// disk can end, for example if it was full.
+    /// Gets whether a manager can never continue with its log: it contradicts the leader, or no start could repair it. The next start
+    /// repairs lost entries, and other failures of the disk can end, for example if it was full.
     /// </summary>
     public static bool NeedsNewLog(Exception failure) =>
-        (failure is SwarmException ? failure.InnerException : failure) is RaftStateException or LogCorruptedException;
+        (failure is SwarmException ? failure.InnerException : failure)
+            is RaftStateException { HasLostEntries: false }
+                or LogCorruptedException;
 
     /// <summary>Processes an event of the manager part, of the certificate or of the agent. Ignores other inputs.</summary>
     public void Process(NodeLifeInput input, DateTimeOffset now)

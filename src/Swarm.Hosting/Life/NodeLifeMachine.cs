@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
+using Swarm.Raft;
 using Swarm.Raft.Storage;
 
 namespace Swarm.Hosting.Life;
@@ -354,7 +355,8 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
     private bool CanContinueAfter(NodeLifeInput.ManagerFailed failed)
     {
         bool isLogFailure =
-            !_enter.ForcesNewCluster && (ManagerLifeMachine.NeedsNewLog(failed.Error) || failed.Error.InnerException is LogIOException);
+            !_enter.ForcesNewCluster
+            && (ManagerLifeMachine.NeedsNewLog(failed.Error) || failed.Error.InnerException is LogIOException or RaftStateException);
         bool isLate = _enter.WaitsForCluster && failed.Error is SwarmException { Code: SwarmErrorCode.DeadlineExceeded };
         bool worksWithOthers = _origin switch
         {

@@ -254,7 +254,7 @@ internal sealed class NodeLifeRunner : IDisposable
                 _context.Mailbox.Observe(StopPartAsync(StopManagerAsync, new NodeLifeInput.ManagerStopped()));
                 break;
             case NodeLifeOutput.DeleteManagerData:
-                _context.Mailbox.Observe(RunAsync(DeleteManagerData, static e => new NodeLifeInput.ManagerDataDeleted(e)));
+                _context.Mailbox.Observe(RunAsync(DeleteManagerDataAsync, static e => new NodeLifeInput.ManagerDataDeleted(e)));
                 break;
             case NodeLifeOutput.CancelAll:
                 _stopping.Cancel();
@@ -380,10 +380,20 @@ internal sealed class NodeLifeRunner : IDisposable
         await _manager.StopAsync();
     }
 
-    private Task<NodeLifeInput> DeleteManagerData()
+    private async Task<NodeLifeInput> DeleteManagerDataAsync()
     {
+        await KeepLogUnlessRemovedAsync();
         _keys.DeleteManagerData();
-        return Task.FromResult<NodeLifeInput>(new NodeLifeInput.ManagerDataDeleted());
+        return new NodeLifeInput.ManagerDataDeleted();
+    }
+
+    private async Task KeepLogUnlessRemovedAsync()
+    {
+        ManagerStateDirectory directory = _context.Dependencies.ManagerState;
+        if (directory.HasKeys && await _manager.FindReasonToKeepLogAsync() is { } reason && directory.KeepLog(reason) is { } path)
+        {
+            HostingLog.LogKept(_context.Logger, _context.Current.NodeId, path, reason);
+        }
     }
 
     private async Task DemoteAsync()
@@ -434,6 +444,11 @@ internal sealed class NodeLifeRunner : IDisposable
         _renewer = null;
         await _addressWatching;
         bool isRemoved = !deletesState && await _handover.TryRemoveNodeAsync(Router.Others);
+        if (deletesState && State != SwarmNodeState.Leaving)
+        {
+            await KeepLogUnlessRemovedAsync();
+        }
+
         await Router.CloseAsync();
         _keys.Close();
         if (deletesState || isRemoved)

@@ -40,6 +40,9 @@ internal sealed class ManagerRunner(
     /// <summary>The name of the setting for the address on which a manager listens.</summary>
     public const string RemoteAddressSetting = "--listen-remote-api (in C#: SwarmNodeOptions.Listen)";
 
+    private const string Repairing =
+        "the log of this manager was damaged. It does not vote until it has received the log again. This needs a quorum of the other managers";
+
     private const ulong FirstManagerStream = 1000;
 
     // If the successor has just ended, the other managers elect a leader as usual.
@@ -49,6 +52,10 @@ internal sealed class ManagerRunner(
     private StartedManager? _part;
     private volatile StartedManager? _running;
     private ulong _starts;
+
+    // What the last manager part knew when it stopped.
+    private bool _wasDemoted;
+    private string? _contradiction;
 
     /// <summary>Gets the manager part. Null if it is not running. Thread-safe.</summary>
     public SwarmManager? Manager => _running?.Manager;
@@ -103,6 +110,12 @@ internal sealed class ManagerRunner(
         Dependencies.Manager.Managers = context.Options.Managers;
         Dependencies.Manager.HasPeers = context.Peers is not null;
         ManagerDisk disk = isNewCluster ? _logs.Create() : await OpenLogAsync(stopping, cancellationToken);
+        if (disk.Initial.HardState.IsRepairing)
+        {
+            telemetry.ManagerProblem = Repairing;
+            context.ReportWait(Repairing);
+        }
+
         StartedManager part = Create(bootstrap, disk, stopping);
         _part = part;
         bool isSaving = false;
@@ -176,6 +189,11 @@ internal sealed class ManagerRunner(
             return;
         }
 
+        _wasDemoted =
+            part.Consensus.Members.IsRemoved(part.Consensus.RaftId)
+            || part.Manager.Writer.Committed.Get<Node>(context.Current.NodeId)?.Spec?.DesiredRole == NodeRole.Worker;
+        _contradiction = part.Failure is RaftStateException { HasLostEntries: false } failure ? failure.Message : null;
+        _logs.KnownDamage = part.Failure is RaftStateException { HasLostEntries: true } loss ? loss.Message : null;
         _part = null;
         _running = null;
         address.Forget();
@@ -187,6 +205,35 @@ internal sealed class ManagerRunner(
         }
 
         await part.DisposeAsync();
+    }
+
+    /// <summary>
+    /// Finds out why the log must be kept, although this node is no longer a manager. Null if the group of this log has committed the demotion.
+    /// A certificate does not prove this: it can come from a manager that was forced to continue alone, and lacks acknowledged writes.
+    /// </summary>
+    public async Task<string?> FindReasonToKeepLogAsync()
+    {
+        bool wasDemoted = _wasDemoted;
+        string? contradiction = _contradiction;
+        _wasDemoted = false;
+        _contradiction = null;
+        if (wasDemoted || contradiction is not null)
+        {
+            return contradiction;
+        }
+
+        bool isRemoved = false;
+        if (Dependencies.ManagerState.FindRaftIdAmongOthers(context.Current.NodeId) is > 0 and var raftId)
+        {
+            var probe = new ManagerProbe(context.CreateConnector(), context.Time);
+            Task<bool>[] calls = [.. managers.Others.Select(at => probe.IsRemovedByQuorumAsync(raftId, at))];
+            foreach (Task<bool> call in calls)
+            {
+                isRemoved |= await call;
+            }
+        }
+
+        return isRemoved ? null : "no quorum of its managers has confirmed its removal";
     }
 
     private static async Task BeginAsync(StartedManager part, CancellationToken cancellationToken)

@@ -169,7 +169,7 @@ internal sealed class NodeTelemetry : IDisposable
             CertificateRemaining = credentials?.NotAfter - _context.Time.GetUtcNow(),
             CertificateLifetime = credentials is null ? TimeSpan.Zero : credentials.NotAfter - credentials.NotBefore,
             CertificateProblem = _renewalProblem,
-            ManagerProblem = manager?.SecondCluster.Problem is { Length: > 0 } refusal ? refusal : ManagerProblem,
+            ManagerProblem = FindManagerProblem(manager),
             AgentProblem = Agent()?.Problem ?? "",
             Managers = State is SwarmNodeState.Worker or SwarmNodeState.Manager
                 ? ManagerAddresses()
@@ -186,6 +186,16 @@ internal sealed class NodeTelemetry : IDisposable
             UnhandledError = UnhandledError,
             OwnAddress = options.Advertise.Length > 0 ? options.Advertise : options.Listen,
         };
+    }
+
+    private string FindManagerProblem(SwarmManager? manager)
+    {
+        if (manager?.SecondCluster.Problem is { Length: > 0 } rejection)
+        {
+            return rejection;
+        }
+
+        return manager?.StateProblem is { Length: > 0 } problem ? problem : ManagerProblem;
     }
 
     /// <summary>Keeps the first unhandled exception of the node. Returns false if there already was one.</summary>

@@ -23,7 +23,7 @@ internal sealed class ServiceDeclaration
     /// The label with the start time of the program that wrote the service, in milliseconds since 1970. It exists only where versions do not
     /// decide which program wins.
     /// </summary>
-    public const string StartLabel = "swarm.ext.v1.declaration-start";
+    public const string StartLabel = DeployedReplicas.DeclarationStartLabel;
 
     private readonly ServiceSpec _declared;
     private readonly ApplicationVersion _version;

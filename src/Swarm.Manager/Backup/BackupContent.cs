@@ -16,13 +16,17 @@ namespace Swarm.Manager;
 internal static class BackupContent
 {
     /// <summary>Returns the objects. Each object comes after the objects that it refers to.</summary>
-    public static IEnumerable<IStoreObject> GetObjects(IStoreReader state) =>
+    public static IEnumerable<IStoreObject> GetObjects(IStoreReader state, bool inRestoreOrder = false) =>
         Enumerable
             .Empty<IStoreObject>()
             .Concat(state.All<Cluster>().Select(GetClusterSettings))
             .Concat(state.All<Node>().Select(GetNodeSummary))
             .Concat(state.All<Extension>().Select(ReservedKinds.ToBackup).OfType<IStoreObject>())
-            .Concat(state.All<Resource>().Select(ReservedKinds.ToBackup).OfType<IStoreObject>())
+            .Concat(
+                (inRestoreOrder ? state.All<Resource>().OrderBy(GetRestoreOrder) : state.All<Resource>())
+                    .Select(ReservedKinds.ToBackup)
+                    .OfType<IStoreObject>()
+            )
             .Concat(state.All<Network>())
             .Concat(state.All<Secret>())
             .Concat(state.All<Config>())
@@ -81,6 +85,8 @@ internal static class BackupContent
             Program = program,
         };
     }
+
+    private static long GetRestoreOrder(Resource resource) => ReservedKinds.FindFeature(resource)?.GetRestoreOrder(resource) ?? 0;
 
     private static void Add(StoreSnapshot chunk, IStoreObject o)
     {

@@ -10,10 +10,12 @@ internal sealed class BackupFeature : ManagerFeature
 
     public override void AddTo(FeatureContext manager)
     {
-        var options = new BackupOptions { MaxEntryBytes = manager.Options.Store.MaxEntryBytes, Admission = manager.Admission };
-
-        // Full queues and keys fit, and so does their memory.
-        options.MaxRestoreBytes = (int)(ClaimSpace.Of(manager.Mailboxes).Bytes * 3 / 2);
+        var options = new BackupOptions
+        {
+            MaxEntryBytes = manager.Options.Store.MaxEntryBytes,
+            MaxRestoreBytes = ClaimSpace.Of(manager.Mailboxes).MaxRestoreBytes,
+            Admission = manager.Admission,
+        };
         string program = $"Swarm.Manager {SwarmManager.Version}";
         var service = new BackupService(
             manager.Writer,

@@ -6,9 +6,6 @@ namespace Swarm.Manager;
 /// <summary>Options for backup and restore.</summary>
 internal sealed class BackupOptions
 {
-    /// <summary>The value of <see cref="MaxRestoreBytes"/> on a manager with enough memory.</summary>
-    public const int LargestRestore = 384 * 1024 * 1024;
-
     /// <summary>The approximate maximum size of one part of a backup in bytes. A larger object gets its own part.</summary>
     /// <value>From 1 KiB to 2 MiB. Default: 256 KiB.</value>
     public int MaxPartBytes { get; set; } = 256 * 1024;
@@ -17,8 +14,8 @@ internal sealed class BackupOptions
     /// The maximum size of a backup to restore, in bytes of its objects. The manager loads the complete backup into memory before it
     /// writes.
     /// </summary>
-    /// <value>From 1 KiB to 2 GiB - 1. Default: 384 MiB. <see cref="BackupFeature"/> lowers it on a manager with little memory.</value>
-    public int MaxRestoreBytes { get; set; } = LargestRestore;
+    /// <value>At least 1 KiB. Default: no limit. <see cref="BackupFeature"/> derives it from the memory of the manager.</value>
+    public long MaxRestoreBytes { get; set; } = long.MaxValue;
 
     /// <summary>
     /// The maximum size of one log entry in bytes, as in <see cref="StoreWriterOptions.MaxEntryBytes"/>. A backup that fits into one entry
@@ -35,7 +32,7 @@ internal sealed class BackupOptions
     public void Validate()
     {
         OptionCheck.Range(MaxPartBytes, 1024, 2 * 1024 * 1024, nameof(MaxPartBytes));
-        OptionCheck.Range(MaxRestoreBytes, 1024, int.MaxValue, nameof(MaxRestoreBytes));
+        OptionCheck.Range(MaxRestoreBytes, 1024, long.MaxValue, nameof(MaxRestoreBytes));
         OptionCheck.Range(MaxEntryBytes, 1024, 3 * 512 * 1024, nameof(MaxEntryBytes));
     }
 }

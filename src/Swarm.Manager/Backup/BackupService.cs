@@ -124,7 +124,7 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
             StoreView state = await _read(context.CancellationToken);
             var run = new RestoreRun(_writer, _options.Admission, set, settings?.Merge ?? false, _options.MaxEntryBytes);
             RestoreResponse response = await run.ExecuteAsync(state);
-            BackupLog.Restored(_logger, DescribeCaller(context), response.Restored, response.Present);
+            BackupLog.Restored(_logger, DescribeCaller(context), response.Restored, response.Present, response.Skipped);
             return response;
         }
         finally
@@ -156,7 +156,7 @@ internal static partial class BackupLog
     [LoggerMessage(
         EventId = 241,
         Level = LogLevel.Warning,
-        Message = "{Caller} restored a backup: {Restored} objects were created, {Present} objects already existed"
+        Message = "{Caller} restored a backup: {Restored} objects were restored, {Present} objects already existed, {Skipped} differ and were skipped"
     )]
-    public static partial void Restored(ILogger logger, string caller, ulong restored, ulong present);
+    public static partial void Restored(ILogger logger, string caller, ulong restored, ulong present, ulong skipped);
 }

@@ -26,7 +26,12 @@ internal static class RestoreObjects
             return true;
         }
 
-        // Running applications create the same kinds, work and keys. Their state is newer than that of the backup.
+        // Running applications create the same services, kinds, work and keys. RestoreRun merges them with those of the backup.
+        if (DeclaredServices.FindSuccessor(state, o) is not null)
+        {
+            return true;
+        }
+
         if (ReservedKinds.Contains(o))
         {
             return o is Extension ? state.GetByName<Extension>(o.Name) is not null : Find(state, o) is not null;

@@ -10,25 +10,28 @@ namespace Swarm.Manager;
 /// <summary>
 /// Writes the objects of a backup to the store. If they fit into one log entry, the restore is one transaction. Otherwise, the first entry
 /// sets a label on the cluster that names the backup. The next entries create the objects, services last. The last entry writes the cluster
-/// settings and removes the label. After an interruption, the same restore can continue. It does not change objects that already exist.
+/// settings and removes the label. After an interruption, the same restore can continue. It does not change objects that users have created.
+/// Objects that a new cluster creates itself, such as shards and declared services, receive their data if they have none of their own yet.
 /// </summary>
 internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission, RestoreSet set, bool merge, int maxEntryBytes)
 {
     /// <summary>The label of a cluster whose restore is not complete. Its value identifies the backup.</summary>
     public const string UnfinishedLabel = "swarm.restore.unfinished";
 
+    private const int MaxDifferences = 100;
     private const string NoCluster = "this manager has no cluster yet. Try again in a moment";
 
     /// <summary>Executes the restore.</summary>
     /// <exception cref="SwarmException">The restore failed. The message says how many objects were restored.</exception>
     public async Task<RestoreResponse> ExecuteAsync(StoreView state)
     {
-        IStoreObject[] missing = [.. set.Objects.Where(o => !RestoreObjects.Exists(state, o))];
         Cluster cluster = state.All<Cluster>().FirstOrDefault() ?? throw new SwarmException(SwarmErrorCode.Unavailable, NoCluster);
         bool resumes = GetUnfinishedBackupId(cluster) == set.BackupId;
-        var response = new RestoreResponse { Present = (ulong)(set.Objects.Count - missing.Length), Resumed = resumes };
+        var response = new RestoreResponse { Resumed = resumes };
+        IStoreObject[] missing = FindMissing(state, cluster, response);
         if (missing.Length == 0 && set.Objects.Count > 0 && !resumes)
         {
+            await writer.SubmitAsync("restore", Complete);
             return response;
         }
 
@@ -45,6 +48,59 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         }
 
         return await ExecuteInChunksAsync(response, chunks, missing.Length, withSettings);
+    }
+
+    // Returns the objects that the cluster lacks, completely or in part. Counts the others.
+    private IStoreObject[] FindMissing(StoreView state, Cluster cluster, RestoreResponse response)
+    {
+        var missing = new List<IStoreObject>();
+        foreach (IStoreObject o in set.Objects)
+        {
+            RestoreMerge? existing = RestoreObjects.Exists(state, o) ? Merge(state, cluster, o) : null;
+            if (existing is not { Write: null })
+            {
+                missing.Add(o);
+            }
+
+            if (existing?.Difference is { } difference && ++response.Skipped <= MaxDifferences)
+            {
+                response.Differences.Add(difference);
+            }
+
+            response.Present += existing is { Write: null, Difference: null } ? 1UL : 0;
+        }
+
+        return [.. missing];
+    }
+
+    private RestoreMerge Merge(IStoreReader state, Cluster cluster, IStoreObject o)
+    {
+        RestoreMerge result = default;
+        if (DeclaredServices.FindSuccessor(state, o) is { } successor)
+        {
+            result = DeclaredServices.Merge(successor, (Service)o, admission);
+        }
+        else if (o is Resource resource && ReservedKinds.FindFeature(resource) is { } feature)
+        {
+            result = feature.Merge(state.Get<Resource>(o.Id)!, resource);
+        }
+        else if (o is Secret { Internal: true } secret && state.GetByName<Secret>(o.Name)?.Spec.Data != secret.Spec.Data)
+        {
+            result = new RestoreMerge(Difference: $"the managers have created another secret {o.Name}");
+        }
+
+        // The cluster of the backup has changed the object on purpose.
+        return result.Write is not null && cluster.Id == set.ClusterId
+            ? new RestoreMerge(Difference: $"{o.Id} has changed since the backup")
+            : result;
+    }
+
+    private void Complete(IStoreTransaction tx)
+    {
+        foreach (ManagerFeature feature in SwarmManager.AllFeatures)
+        {
+            feature.OnRestored(tx, set.State!);
+        }
     }
 
     private async Task<RestoreResponse> ExecuteInChunksAsync(
@@ -93,6 +149,16 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
                     Create(tx, o);
                     made++;
                 }
+                else if (Merge(tx, cluster, o).Write is { } write)
+                {
+                    write(tx);
+                    made++;
+                }
+            }
+
+            if (isLast)
+            {
+                Complete(tx);
             }
 
             if (withSettings)
@@ -164,7 +230,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
             );
         }
 
-        if (state.Count<Service>() is > 0 and var services)
+        if (state.All<Service>().Count(static service => !DeclaredServices.IsDeclared(service)) is > 0 and var services)
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
@@ -187,6 +253,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
             );
         }
 
+        missing = Array.FindAll(missing, o => !RestoreObjects.Exists(state, o));
         IEnumerable<StoreAction> removals = missing
             .Select(o => RestoreObjects.FindReplaced(state, o))
             .OfType<Network>()

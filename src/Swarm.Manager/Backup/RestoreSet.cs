@@ -10,7 +10,7 @@ namespace Swarm.Manager;
 
 /// <summary>Receives and checks a backup. The objects are available only after <see cref="Complete"/> succeeded.</summary>
 /// <param name="maxBytes">The maximum size of all objects in bytes.</param>
-internal sealed class RestoreSet(int maxBytes) : IDisposable
+internal sealed class RestoreSet(long maxBytes) : IDisposable
 {
     private readonly BackupCheck _check = new();
     private readonly List<IStoreObject> _objects = [];
@@ -24,6 +24,9 @@ internal sealed class RestoreSet(int maxBytes) : IDisposable
 
     /// <summary>The cluster settings. Null if the backup contains none.</summary>
     public ClusterSpec? Settings { get; private set; }
+
+    /// <summary>The id of the cluster that has made the backup.</summary>
+    public string ClusterId { get; private set; } = "";
 
     /// <summary>Identifies the backup. Derived from the digest of its content.</summary>
     public string BackupId { get; private set; } = "";
@@ -43,8 +46,8 @@ internal sealed class RestoreSet(int maxBytes) : IDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
-                $"the backup is larger than the maximum of {maxBytes.ToString(CultureInfo.InvariantCulture)} bytes. Nothing was restored"
-                    + (maxBytes < BackupOptions.LargestRestore ? ". Give the managers more memory: this raises the maximum" : "")
+                $"the backup is larger than the maximum of {maxBytes.ToString(CultureInfo.InvariantCulture)} bytes. Nothing was restored. "
+                    + "Give the managers more memory: 'swarmctl restore --check' says how much"
             );
         }
 
@@ -76,13 +79,14 @@ internal sealed class RestoreSet(int maxBytes) : IDisposable
         try
         {
             State = StoreView.FromSnapshot(_check.Head!.Index, content);
-            Objects = [.. BackupContent.GetObjects(State)];
+            Objects = [.. BackupContent.GetObjects(State, inRestoreOrder: true)];
         }
         catch (SwarmException e)
         {
             throw Incomplete(e.Message);
         }
 
+        ClusterId = _check.Head.ClusterId;
         BackupId = Convert.ToHexStringLower(_check.Digest().AsSpan(0, 16));
     }
 

@@ -24,6 +24,13 @@ internal sealed class ClaimFeature : ManagerFeature
     // Holders and locks belong to running hosts.
     public override Resource? ToBackup(Resource resource)
     {
+        // Otherwise the hosts would start at the beginning of the next restore.
+        if (ClaimRecords.ReadCounters(resource) is { IsRestored: true } counters)
+        {
+            counters.IsRestored = false;
+            return resource.WithPayload(Payloads.Pack(counters));
+        }
+
         if (ClaimRecords.ReadClaim(resource) is not { } claim)
         {
             return resource;
@@ -46,6 +53,12 @@ internal sealed class ClaimFeature : ManagerFeature
         claim.LostLeaseIds.Clear();
         return resource.WithPayload(Payloads.Pack(claim));
     }
+
+    public override long GetRestoreOrder(Resource resource) => ClaimRestore.GetOrder(resource);
+
+    public override RestoreMerge Merge(Resource stored, Resource restored) => ClaimRestore.Merge(stored, restored);
+
+    public override void OnRestored(IStoreTransaction tx, IStoreReader backup) => ClaimRestore.Complete(tx, backup);
 
     public override void AddTo(FeatureContext manager)
     {

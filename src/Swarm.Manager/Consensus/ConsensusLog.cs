@@ -90,6 +90,20 @@ internal static partial class ConsensusLog
     public static partial void DataRemoved(ILogger logger, string loss);
 
     [LoggerMessage(
+        EventId = 225,
+        Level = LogLevel.Error,
+        Message = "The log of this manager cannot be used: {Reason}. The manager receives the log from the others, and does not vote until then. "
+            + "Check the disk, and delete the old files when the cluster is healthy"
+    )]
+    public static partial void LogDamaged(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 226, Level = LogLevel.Information, Message = "This manager has received the log again, and can vote")]
+    public static partial void LogRepaired(ILogger logger);
+
+    [LoggerMessage(EventId = 227, Level = LogLevel.Critical, Message = "{Problem}")]
+    public static partial void StateNotTrusted(ILogger logger, string problem);
+
+    [LoggerMessage(
         EventId = 701,
         Level = LogLevel.Warning,
         Message = "The snapshot for manager {NodeId} at {Address} was not sent: {Error}"

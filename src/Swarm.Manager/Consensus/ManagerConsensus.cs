@@ -272,6 +272,11 @@ public sealed class ManagerConsensus : IAsyncDisposable
         {
             ConsensusLog.DataRemoved(_logger, loss);
         }
+
+        if (disk.RepairReason.Length > 0)
+        {
+            ConsensusLog.LogDamaged(_logger, disk.RepairReason);
+        }
     }
 
     private RaftTransport CreateTransport(IMailboxFactory mailboxes, ILoggerFactory loggers) =>

@@ -16,20 +16,25 @@ namespace Swarm.Manager;
 internal sealed class ManagerGroup : IOtherManagers
 #pragma warning restore CA1001
 {
+    private static readonly TimeSpan RepairCheckInterval = TimeSpan.FromMilliseconds(100);
+
     private readonly ManagerConsensus _consensus;
     private readonly LeaderForwarding _forwarding;
     private readonly ManagerMembership _membership;
     private readonly string _address;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
     private ulong _otherLeader;
 
     public ManagerGroup(ManagerConsensus consensus, ManagerContext context)
     {
         _consensus = consensus;
         _address = context.Options.AdvertiseAddress;
-        ILogger logger = context.CreateLogger<SwarmManager>();
+        _time = context.Time;
+        _logger = context.CreateLogger<SwarmManager>();
         var leaders = new RaftLeaderResolver(consensus.Node, consensus.Members, context.Writer, consensus.Proposer);
         consensus.Proposer.LeaderHasChanged += OnLeaderChanged;
-        _membership = CreateMembership(context, logger);
+        _membership = CreateMembership(context, _logger);
         _forwarding = new LeaderForwarding(
             leaders,
             consensus.Connector,
@@ -44,12 +49,12 @@ internal sealed class ManagerGroup : IOtherManagers
             context.Writer,
             leaders,
             context.CreateVitalMailbox("roster"),
-            logger
+            _logger
         );
         _forwarding.GetQuorumAdvice = () => statuses.QuorumAdvice;
         context.Parts.Add(statuses.Start, statuses.DisposeAsync);
 
-        var search = new ManagerSearch(consensus, _address, context.CreateMailbox("manager-search"), logger)
+        var search = new ManagerSearch(consensus, _address, context.CreateMailbox("manager-search"), _logger)
         {
             IsDemoted = () => context.Writer.Committed.Get<Api.Objects.Node>(context.NodeId)?.Spec?.DesiredRole == Api.NodeRole.Worker,
         };
@@ -74,14 +79,27 @@ internal sealed class ManagerGroup : IOtherManagers
     /// <summary>Gets whether the log works. If it has failed, this manager must stop.</summary>
     public bool IsWorking => _consensus.Proposer.Failure is null;
 
+    /// <inheritdoc cref="Raft.HardState.IsRepairing"/>
+    public bool IsRepairing => _consensus.Node.IsRepairing;
+
     /// <summary>Sets an action to run if the log fails. It must return immediately.</summary>
     public void OnFailure(Action action) => _consensus.Proposer.HasFailed += (_, _) => action();
 
     public void OnStarted() => _consensus.OnStarted();
 
-    /// <summary>Waits until this manager can vote. A new manager must first receive the log.</summary>
-    public async Task WaitForVoteAsync(CancellationToken cancellationToken)
+    /// <summary>Waits until this manager can vote. A new manager must first receive the log, and so must one whose log was damaged.</summary>
+    public async Task WaitForVoteAsync(bool wasRepairing, CancellationToken cancellationToken)
     {
+        while (IsRepairing)
+        {
+            await Task.Delay(RepairCheckInterval, _time, cancellationToken);
+        }
+
+        if (wasRepairing)
+        {
+            ConsensusLog.LogRepaired(_logger);
+        }
+
         var canVote = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         void OnMembersChanged(object? sender, EventArgs e)
         {

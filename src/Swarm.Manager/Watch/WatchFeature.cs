@@ -11,6 +11,7 @@ internal sealed class WatchFeature : ManagerFeature
         var options = new WatchOptions { MaxHistoryBytes = ClaimSpace.Of(manager.Mailboxes).Bytes / 4 };
         var watch = new WatchService(manager.Writer, manager.CreateMailbox("watch"), options, manager.Group.ReadAsync);
         manager.Parts.Add(watch);
+        manager.FindState = watch.FindStateAsync;
         manager.Group.OnFailure(watch.End);
         manager.OwnServices.Add(Api.Watch.BindService(watch));
     }

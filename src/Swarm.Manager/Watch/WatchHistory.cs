@@ -20,6 +20,7 @@ internal sealed class WatchHistory(int maxChanges, long maxBytes = long.MaxValue
     // The history has all changes after the first of these log indexes, up to the second.
     private ulong _startIndex;
     private ulong _lastIndex;
+    private StoreView? _startState;
     private bool _hasStarted;
     private readonly List<TaskCompletionSource> _waiters = [];
 
@@ -34,6 +35,7 @@ internal sealed class WatchHistory(int maxChanges, long maxBytes = long.MaxValue
                 _changes = 0;
                 _bytes = 0;
                 _startIndex = item.Index;
+                _startState = item.View;
             }
             else if (item.Changes.Count > 0)
             {
@@ -46,6 +48,7 @@ internal sealed class WatchHistory(int maxChanges, long maxBytes = long.MaxValue
                     _changes -= oldest.Changes.Count;
                     _bytes -= GetBytes(oldest);
                     _startIndex = oldest.Index;
+                    _startState = oldest.View;
                 }
             }
 
@@ -74,6 +77,15 @@ internal sealed class WatchHistory(int maxChanges, long maxBytes = long.MaxValue
 
             steps = after < _startIndex ? null : [.. _items.Where(i => i.Index > after && i.Index <= upTo)];
             return isReached;
+        }
+    }
+
+    /// <summary>Gets a state with the objects after an entry that the history has reached. Null if the history begins later.</summary>
+    public StoreView? FindState(ulong index)
+    {
+        lock (_lock)
+        {
+            return index < _startIndex ? null : _items.LastOrDefault(item => item.Index <= index)?.View ?? _startState;
         }
     }
 

@@ -104,7 +104,7 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
         await _following;
     }
 
-    /// <summary>Waits until the history has reached an index. For tests.</summary>
+    /// <summary>Waits until the history has reached an index.</summary>
     internal async Task WaitForHistoryAsync(ulong index, CancellationToken cancellation)
     {
         while (true)
@@ -115,8 +115,18 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
                 return;
             }
 
-            await moved.Task.WaitAsync(cancellation);
+            using (cancellation.Register(() => moved.TrySetCanceled(cancellation)))
+            {
+                await moved.Task;
+            }
         }
+    }
+
+    /// <summary>Waits until an entry is applied, and gets a state with the objects after it. Null if the history begins later.</summary>
+    internal async Task<StoreView?> FindStateAsync(ulong index, CancellationToken cancellation)
+    {
+        await WaitForHistoryAsync(index, cancellation);
+        return _history.FindState(index);
     }
 
     private async Task SendChangesAsync(

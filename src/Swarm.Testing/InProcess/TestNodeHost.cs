@@ -52,6 +52,7 @@ internal sealed class TestNodeHost : IAsyncDisposable
                 node.Listen = options.Listen;
                 node.JoinAddress = options.JoinAddress;
                 node.JoinToken = options.JoinToken;
+                node.ForceNewCluster = options.ForceNewCluster;
             })
         );
         _services = services.BuildServiceProvider();

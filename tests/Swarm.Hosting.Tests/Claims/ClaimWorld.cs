@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
+using Grpc.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Agent.Internal;
 using Swarm.Agent.Networking.Tests.Following;
@@ -93,7 +94,7 @@ internal sealed class ClaimWorld : IDisposable
         return host;
     }
 
-    public void Start(SimulatedMachine machine, string joinAddress = "")
+    public void Start(SimulatedMachine machine, string joinAddress = "", bool forcesNewCluster = false)
     {
         SimulatedHost host = Loop.AddHost(machine.Name, machine.ClockOffset);
         machine.Host = host;
@@ -123,6 +124,7 @@ internal sealed class ClaimWorld : IDisposable
             Hostname = machine.Name,
             Listen = $"{machine.Address}:4242",
             JoinAddress = joinAddress,
+            ForceNewCluster = forcesNewCluster,
             JoinToken = joinAddress.Length > 0 ? _joinToken : "",
         };
         machine.Program = new TestNodeHost(options, dependencies, node =>
@@ -202,6 +204,39 @@ internal sealed class ClaimWorld : IDisposable
         };
         return this;
     }
+
+    public List<BackupPart> SaveBackup() => Call(0, static async c =>
+        {
+            using AsyncServerStreamingCall<BackupPart> call = new Backup.BackupClient(c.Node.Client.Invoker).Save(new());
+            List<BackupPart> parts = [];
+            while (await call.ResponseStream.MoveNext(default))
+            {
+                parts.Add(call.ResponseStream.Current);
+            }
+
+            return parts;
+        });
+
+    public RestoreResponse Restore(List<BackupPart> parts) => Call(0, async c =>
+        {
+            using AsyncClientStreamingCall<RestoreRequest, RestoreResponse> call = new Backup.BackupClient(c.Node.Client.Invoker).Restore();
+            try
+            {
+                await call.RequestStream.WriteAsync(new RestoreRequest { Settings = new RestoreSettings() });
+                foreach (BackupPart part in parts)
+                {
+                    await call.RequestStream.WriteAsync(new RestoreRequest { Part = part });
+                }
+
+                await call.RequestStream.CompleteAsync();
+            }
+            catch (InvalidOperationException)
+            {
+                // The manager has ended the call. The response has the reason.
+            }
+
+            return await call;
+        });
 
     public Claim[] Claims(string work) =>
         [.. State.ResourcesByKind(ClaimRecords.ClaimKind).Select(ClaimRecords.ReadClaim).OfType<Claim>().Where(c => c.Work == work)];

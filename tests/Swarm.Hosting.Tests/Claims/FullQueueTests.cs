@@ -172,20 +172,10 @@ public sealed class FullQueueTests : IDisposable
         Start(static _ => { }).Call(0, static c => c.Jobs.PauseAsync<Mail>());
         while (TryEnqueue(count: 100, bytes: 20_000) is null) { }
 
-        List<BackupPart> parts = _world.Call(0, static async c =>
-        {
-            using Grpc.Core.AsyncServerStreamingCall<BackupPart> call = new Backup.BackupClient(c.Node.Client.Invoker).Save(new());
-            List<BackupPart> parts = [];
-            while (await call.ResponseStream.MoveNext(default))
-            {
-                parts.Add(call.ResponseStream.Current);
-            }
-
-            return parts;
-        });
+        List<BackupPart> parts = _world.SaveBackup();
         using ClaimWorld other = new ClaimWorld(seed: 2) { MemoryLimit = Memory }.Start(hosts: 1);
 
-        Exception? error = Record.Exception(() => other.Call(0, c => RestoreAsync(c.Node, parts)));
+        Exception? error = Record.Exception(() => other.Restore(parts));
 
         Assert.Equal(advice is null ? _world.Claims("job/mail").Length : 0, other.Claims("job/mail").Length);
         Assert.Contains(advice ?? "none", error?.Message ?? "none", StringComparison.Ordinal);
@@ -222,29 +212,6 @@ public sealed class FullQueueTests : IDisposable
         Assert.Contains("too little memory to become a manager", small.Health.Description, StringComparison.Ordinal);
         Assert.Equal(3, _world.Leader.Node.Consensus!.Members.All.Count);
         RequireOtherWork();
-    }
-
-    private static async Task<RestoreResponse> RestoreAsync(SwarmNode node, List<BackupPart> parts)
-    {
-        using Grpc.Core.AsyncClientStreamingCall<RestoreRequest, RestoreResponse> call = new Backup.BackupClient(
-            node.Client.Invoker
-        ).Restore();
-        try
-        {
-            await call.RequestStream.WriteAsync(new RestoreRequest { Settings = new RestoreSettings() });
-            foreach (BackupPart part in parts)
-            {
-                await call.RequestStream.WriteAsync(new RestoreRequest { Part = part });
-            }
-
-            await call.RequestStream.CompleteAsync();
-        }
-        catch (InvalidOperationException)
-        {
-            // The manager has ended the call. The response has the reason.
-        }
-
-        return await call;
     }
 
     private ClaimWorld Start(Action<JobOptions> configure, int hosts = 1)

@@ -67,6 +67,11 @@ internal enum HostFaultKind
 
     /// <summary>One job fills its queue. The callers get an error, the hosts warn, and the other work continues.</summary>
     FillQueue,
+
+    /// <summary>
+    /// One file of a manager is damaged. Often, a second manager is behind, and the third one is off for a while. Nothing that was acknowledged is lost.
+    /// </summary>
+    DamageFile,
 }
 
 internal enum HostFaultGroup
@@ -74,6 +79,7 @@ internal enum HostFaultGroup
     Machines,
     Load,
     Jobs,
+    Disks,
 }
 
 /// <summary>A fault of <see cref="SimulatedHosts"/>.</summary>
@@ -136,6 +142,7 @@ internal sealed record HostFault(
         {
             HostFaultGroup.Load => LoadKinds,
             HostFaultGroup.Jobs => JobKinds,
+            HostFaultGroup.Disks => [HostFaultKind.DamageFile],
             _ => Kinds,
         };
         HostFaultKind kind = kinds[random.Next(kinds.Length)];

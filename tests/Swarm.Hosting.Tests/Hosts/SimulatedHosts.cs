@@ -153,6 +153,9 @@ internal sealed partial class SimulatedHosts : IDisposable
         Application.Load += _random.Next(SimulatedApplication.LoadPerReplica / 2);
         switch (fault.Kind)
         {
+            case HostFaultKind.DamageFile:
+                DamageFile(fault);
+                break;
             case >= HostFaultKind.PoisonJob:
                 BurdenWithJobs(machine, fault);
                 break;
@@ -345,13 +348,21 @@ internal sealed partial class SimulatedHosts : IDisposable
         TurnOff(machine);
     }
 
-    private void TurnOff(SimulatedMachine machine, bool? silently = null)
+    private void TurnOff(SimulatedMachine machine, bool? silently = null, bool cutsPower = true)
     {
         if (!machine.IsOff)
         {
             machine.Host.Crash();
             _connections.Crash(machine.Name, silently ?? Pick(true, false));
-            machine.Directory.Disk.CutPower();
+            if (cutsPower)
+            {
+                machine.Directory.Disk.CutPower();
+            }
+            else
+            {
+                machine.Directory.Disk.KillProcess();
+            }
+
             Application.Crash(machine.Name);
         }
     }

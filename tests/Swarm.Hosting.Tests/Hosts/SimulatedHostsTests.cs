@@ -59,10 +59,10 @@ public sealed class SimulatedHostsTests
     }
 
     [Fact]
-    public void Manager_StartsWithAnOlderDirectory_GetsANewLog() =>
+    public void Manager_StartsWithAnOlderDirectory_RepairsItsLog() =>
         Run(
             ThreeHosts,
-            "The node requests its demotion",
+            "This manager has received the log again",
             new HostFault(HostFaultKind.RestoreOlderDirectory, 2, Length: TimeSpan.FromMinutes(1))
         );
 

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Raft.Storage;
 
@@ -42,7 +41,7 @@ public sealed class ManagerFailureTests : IAsyncDisposable
         });
 
     [Fact]
-    public Task DiskLostTheEndOfTheLog_MessageNamesTheCommands_AndTheyHelp() =>
+    public Task DirectoryIsAnOlderCopy_TheLeaderShowsTheLoss_AndTheManagerRepairsItself() =>
         _kit.RunAsync(async () =>
         {
             ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
@@ -56,18 +55,13 @@ public sealed class ManagerFailureTests : IAsyncDisposable
             places[damaged].Disk = before;
 
             SwarmNode node = await _kit.StartAsync(places[damaged]);
-            await _kit.WaitUntilAsync("it logs what to do", () =>
-                _kit.Lines.Any(l => l.StartsWith("Critical: ", StringComparison.Ordinal))
-            );
 
-            string line = Assert.Single(_kit.Lines, static l => l.StartsWith("Critical: ", StringComparison.Ordinal));
-            Assert.Contains($"swarmctl node demote {node.NodeId}", line, StringComparison.Ordinal);
-            Assert.Contains($"swarmctl node promote {node.NodeId}", line, StringComparison.Ordinal);
-            Assert.Contains($"swarmctl node demote {node.NodeId}", node.Status.ManagerProblem, StringComparison.Ordinal);
-            await ManagerKit.SetRoleAsync(leader, node, NodeRole.Worker);
-            await _kit.WaitUntilAsync("it is a worker", () => node.Role == NodeRole.Worker && places[damaged].Left.Count == 0);
-            await ManagerKit.SetRoleAsync(leader, node, NodeRole.Manager);
-            await _kit.WaitUntilAsync("it has the entry again", () => node.Manager is not null && HasLabel(node, leader, "lost"));
+            await _kit.WaitUntilAsync("it has the entry again, and is healthy", () =>
+                HasLabel(node, leader, "lost") && node.Status is { HasLeader: true, ManagerProblem: "" }
+            );
+            Assert.Contains(_kit.Lines, static l =>
+                l.StartsWith("Error: The log of this manager cannot be used", StringComparison.Ordinal)
+            );
         });
 
     private static Task LabelAsync(SwarmNode node, string label) =>

@@ -283,7 +283,8 @@ public sealed class BackupServiceTests
 
         RestoreResponse response = await to.RestoreAsync(await from.SaveAsync(), merge: true);
 
-        Assert.Equal((1UL, 1UL), (response.Restored, response.Present));
+        Assert.Equal((1UL, 0UL, 1UL), (response.Restored, response.Present, response.Skipped));
+        Assert.Contains("https:shop.example", Assert.Single(response.Differences), StringComparison.Ordinal);
         Assert.Equal("renewed", to.State.All<Secret>().Single().Spec.Data.ToStringUtf8());
     }
 

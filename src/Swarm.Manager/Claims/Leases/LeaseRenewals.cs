@@ -122,6 +122,7 @@ internal sealed class LeaseRenewals : IStartable
             Rejection = lease?.Rejection ?? "",
             Term = term,
             Problems = { GetProblems() },
+            IsRestored = request.IsStarting && ClaimRecords.GetCounters(_writer.Committed).IsRestored,
         };
     }
 

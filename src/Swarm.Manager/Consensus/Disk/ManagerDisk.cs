@@ -39,6 +39,9 @@ public sealed class ManagerDisk : IDisposable
     /// <summary>One line for each damaged or incomplete part of the log that was removed at the start.</summary>
     internal IReadOnlyList<string> Losses { get; init; } = [];
 
+    /// <summary>The damage and the place of the old files, if this start has begun a repair. Otherwise empty.</summary>
+    internal string RepairReason { get; set; } = "";
+
     /// <summary>The encryption keys of the log.</summary>
     internal ManagerKeys Keys { get; }
 

@@ -13,10 +13,11 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The state of one manager on disk. <c>raft/</c> contains the log and the snapshots, <c>manager-keys</c> their encryption keys, and
-/// <c>raft-members</c> the addresses of the other managers. Not thread-safe. Only one manager at a time can use the directory.
+/// The state of one manager on disk. <c>raft/</c> contains the log and the snapshots, <c>manager-keys</c> their encryption keys,
+/// <c>raft-members</c> the addresses of the other managers, and <c>old-logs/</c> the logs that the manager could not use or delete.
+/// Not thread-safe. Only one manager at a time can use the directory.
 /// </summary>
-public sealed class ManagerStateDirectory
+public sealed partial class ManagerStateDirectory
 {
     private const string LogName = "raft";
     private const string JoiningName = "raft-joining";
@@ -136,17 +137,7 @@ public sealed class ManagerStateDirectory
     public ManagerDisk? OpenLog(ManagerKeys keys)
     {
         ArgumentNullException.ThrowIfNull(keys);
-        return TranslateErrors(() =>
-        {
-            if (!HasLog())
-            {
-                return null;
-            }
-
-            RaftRecovery found = RaftDisk.Inspect(LogPath, keys.Cipher, _files);
-            bool isEmpty = found.State.Entries.IsEmpty && found.State.Snapshot.Index == 0 && found.State.HardState.Term == 0;
-            return isEmpty && !_members.Exists ? null : Open(keys, found.Identity, _members.LoadInto);
-        });
+        return TranslateErrors(() => OpenExisting(keys, acceptsLostEnd: false));
     }
 
     /// <summary>Reads the store from the log of a stopped manager. Changes no files.</summary>
@@ -172,6 +163,7 @@ public sealed class ManagerStateDirectory
     /// Opens an existing log and makes its manager the only member of the Raft group. Use this after the permanent loss of a majority. The
     /// manager keeps all entries of its log, including entries that were not committed yet. After a crash, <see cref="OpenLog"/> opens either
     /// the old or the new group. The other managers must never start again with their old state. Each call removes all other members again.
+    /// If the last segment of the log is damaged or missing, the manager continues without the entries from there on.
     /// </summary>
     /// <param name="keys">The keys of the manager.</param>
     /// <param name="address">The address at which other nodes will reach this manager, as HOST:PORT.</param>
@@ -183,7 +175,8 @@ public sealed class ManagerStateDirectory
     public ManagerDisk? ForceNewCluster(ManagerKeys keys, string address)
     {
         ArgumentException.ThrowIfNullOrEmpty(address);
-        ManagerDisk? found = OpenLog(keys);
+        ArgumentNullException.ThrowIfNull(keys);
+        ManagerDisk? found = TranslateErrors(() => OpenExisting(keys, acceptsLostEnd: true));
         try
         {
             return found is null ? null : TranslateErrors(() => RemoveOtherMembers(found, address));
@@ -298,6 +291,16 @@ public sealed class ManagerStateDirectory
 
     private ManagerDisk RemoveOtherMembers(ManagerDisk found, string address)
     {
+        if (found.Initial.HardState.IsRepairing)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"the manager in {Path} cannot become the only manager: its log was damaged, and it has not received the log again. Use another "
+                    + $"manager. If none is left, replace {LogName} and {ManagerKeys.FileName} by those of the newest directory in {OldLog.ParentName}, "
+                    + "and try again. Or start a new cluster, and restore a backup"
+            );
+        }
+
         ulong self = found.Identity.Member;
         RaftMemberTable members = ReadMembers(found);
         RaftInitialState state;
@@ -372,11 +375,30 @@ public sealed class ManagerStateDirectory
 
     private bool HasLog() => _files.List(LogPath).Any(static name => name != "lock");
 
-    private ManagerDisk Open(ManagerKeys keys, LogIdentity identity, Action<RaftMemberTable> fill, RaftInitialState? state = null)
+    private ManagerDisk? OpenExisting(ManagerKeys keys, bool acceptsLostEnd)
+    {
+        if (!HasLog())
+        {
+            return null;
+        }
+
+        RaftRecovery found = RaftDisk.Inspect(LogPath, keys.Cipher, _files, acceptsLostEnd);
+        return found.IsNew && !_members.Exists ? null : Open(keys, found.Identity, _members.LoadInto, acceptsLostEnd: acceptsLostEnd);
+    }
+
+    private ManagerDisk Open(
+        ManagerKeys keys,
+        LogIdentity identity,
+        Action<RaftMemberTable> fill,
+        RaftInitialState? state = null,
+        bool acceptsLostEnd = false
+    )
     {
         var members = new RaftMemberTable();
         fill(members);
-        RaftDisk log = RaftDisk.Open(LogOptions(LogPath), identity, out RaftRecovery recovered, keys.Cipher, _files);
+        RaftDiskOptions options = LogOptions(LogPath);
+        options.AcceptsLostEnd = acceptsLostEnd;
+        RaftDisk log = RaftDisk.Open(options, identity, out RaftRecovery recovered, keys.Cipher, _files);
         return new ManagerDisk(log, identity, state ?? recovered.State, keys, _members, members) { Losses = recovered.Losses };
     }
 

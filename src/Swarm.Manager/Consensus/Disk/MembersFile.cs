@@ -2,8 +2,8 @@
 using System.Globalization;
 using System.Text;
 using Swarm.Api;
-using Swarm.Core;
 using Swarm.Manager.Internal;
+using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
 
 namespace Swarm.Manager;
@@ -16,6 +16,7 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
 {
     public const string Name = "raft-members";
     private const string ByQuorum = "by-majority";
+    private const string Checksum = "crc32c ";
     private const int MaxSize = 1024 * 1024;
 
     // Existing files contain this name for RaftPeerKind.Native.
@@ -41,10 +42,10 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
             text.Append(CultureInfo.InvariantCulture, $"removed {id:x}{suffix}\n");
         }
 
-        ManagerKeys.Replace(files, path, Encoding.UTF8.GetBytes(text.ToString()));
+        ManagerKeys.Replace(files, path, Encoding.UTF8.GetBytes($"{GetChecksumLine(text.ToString())}\n{text}"));
     }
 
-    /// <summary>Loads the file into the table. Does nothing if the file does not exist.</summary>
+    /// <summary>Loads the file into the table. Does nothing if the file is missing or damaged, because the log has the members, too.</summary>
     public void LoadInto(RaftMemberTable members)
     {
         if (!Exists)
@@ -85,11 +86,7 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
             }
             else
             {
-                throw new SwarmException(
-                    SwarmErrorCode.FailedPrecondition,
-                    $"{path} contains an invalid line: '{line}'. If the log of this manager exists, delete the file. "
-                        + "It is created again from the log"
-                );
+                return;
             }
         }
 
@@ -102,6 +99,9 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
     }
 
     public void Remove() => files.Delete(path);
+
+    private static string GetChecksumLine(string text) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Checksum}{Crc32C.Append(Crc32C.Start, Encoding.UTF8.GetBytes(text)):x8}");
 
     private static string ToText(RaftPeerKind kind) => kind == RaftPeerKind.Native ? NativeKind : kind.ToString();
 
@@ -116,6 +116,12 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
         using IBlockFile file = files.Open(path, writable: false);
         byte[] bytes = new byte[(int)Math.Min(file.Length, MaxSize)];
         int read = file.ReadAt(0, bytes);
-        return Encoding.UTF8.GetString(bytes, 0, read).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        string text = Encoding.UTF8.GetString(bytes, 0, read);
+        if (text.StartsWith(Checksum, StringComparison.Ordinal))
+        {
+            text = text.Split('\n', 2) is [var first, var rest] && first == GetChecksumLine(rest) ? rest : "";
+        }
+
+        return text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 }

@@ -24,6 +24,9 @@ internal sealed class HealthService : Api.Health.HealthBase
     /// </summary>
     public const string ControlApi = "ControlAPI";
 
+    /// <summary>The part that does not serve while the manager repairs its log. SwarmKit managers do not have it.</summary>
+    public const string Vote = "swarm.ext.v1.Vote";
+
     private readonly ConcurrentDictionary<string, Func<Serving>> _parts = new(StringComparer.Ordinal)
     {
         [""] = static () => Serving.Serving,

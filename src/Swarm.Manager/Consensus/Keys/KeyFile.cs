@@ -18,6 +18,8 @@ internal static class KeyFile
 {
     internal const int MaxSize = 16 * 1024;
     private const ulong Magic = 0x7965_4b6d_7261_7753;
+    internal const string DamagedReason = "manager-keys-damaged";
+
     private const uint FormatVersion = 1;
     private const uint EncryptedFlag = 1;
     private const int HeaderBytes = 32;
@@ -119,5 +121,8 @@ internal static class KeyFile
             $"the key file of this manager, {path}, is damaged: {what}. Restore it from a backup of the state directory. "
                 + "Without this file, the log cannot be read. If a majority of the other managers is running, you can also remove this manager "
                 + "from the cluster, delete its state directory and join again. No data is lost then"
-        );
+        )
+        {
+            Reason = DamagedReason,
+        };
 }

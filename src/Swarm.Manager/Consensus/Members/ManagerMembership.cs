@@ -349,14 +349,17 @@ internal sealed class ManagerMembership : IManagerMembership
 
     // Checks whether a known member has lost its log. The member responds at the given address, which can be new. With only two voters, the
     // leader could not commit the removal of the other voter without its vote. Both voters also have all committed entries. So the member
-    // keeps its id in that case.
+    // keeps its id in that case. Among our managers, each voter has had a log, also if this leader has never heard of it.
     private async Task<bool> HasLostLogAsync(RaftMember member, string address)
     {
         RaftStatus status = await _node.GetStatusAsync();
         bool isNeeded = status.Configuration.Voters.Count <= 2 && status.Configuration.Voters.Contains(member.RaftId);
         return member.RaftId != _node.Id
             && !isNeeded
-            && status.Members.Any(m => m.Id == member.RaftId && m.Match > 0)
+            && (
+                status.Members.Any(m => m.Id == member.RaftId && m.Match > 0)
+                || (status.Configuration.IsVoter(member.RaftId) && AreOthersNative())
+            )
             && await _probe.HasNoLogAsync(member, address);
     }
 

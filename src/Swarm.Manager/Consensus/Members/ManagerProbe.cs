@@ -94,6 +94,42 @@ public sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
         }
     }
 
+    /// <summary>Returns whether a manager says that it cannot vote, because it repairs its log.</summary>
+    internal async Task<bool> IsRepairingAsync(string nodeId, string address)
+    {
+        await using IRpcConnection connection = connector.Connect(address, nodeId);
+        try
+        {
+            HealthCheckResponse response = await new Health.HealthClient(connection.Invoker).CheckAsync(
+                new HealthCheckRequest { Service = HealthService.Vote },
+                deadline: Deadline
+            );
+            return response.Status == HealthCheckResponse.Types.ServingStatus.NotServing;
+        }
+        catch (RpcException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Returns whether the manager at an address knows that a quorum has removed a member.</summary>
+    public async Task<bool> IsRemovedByQuorumAsync(ulong raftId, string address)
+    {
+        try
+        {
+            await using IRpcConnection connection = connector.Connect(address, SwarmRoleNames.Manager);
+            Api.Ext.ExchangeResponse response = await new Api.Ext.ManagerLocator.ManagerLocatorClient(connection.Invoker).ExchangeAsync(
+                new Api.Ext.ExchangeRequest { RaftId = raftId },
+                deadline: time.GetUtcNow().UtcDateTime + ShortTimeout
+            );
+            return response.RemovedByQuorum;
+        }
+        catch (Exception e) when (e is RpcException or SwarmException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Returns whether the manager of a member responds, but does not know its own Raft id.</summary>
     internal async Task<bool> HasNoLogAsync(RaftMember member, string address)
     {

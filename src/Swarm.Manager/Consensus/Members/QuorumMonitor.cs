@@ -64,6 +64,7 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
         RaftMember[] members = [.. consensus.Members.All.Where(m => !learners.Contains(m.RaftId))];
         Task<bool>[] checks = [.. members.Select(m => m.RaftId == consensus.RaftId ? Task.FromResult(true) : IsReachableAsync(m))];
         var unreachable = new List<RaftMember>();
+        var repairing = new List<RaftMember>();
         foreach ((RaftMember member, Task<bool> check) in members.Zip(checks))
         {
             // A removed manager also finds no leader, although the other managers are running. They reject it, so they are reachable.
@@ -72,19 +73,16 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
             {
                 unreachable.Add(member);
             }
+            else if (await IsRepairingAsync(member))
+            {
+                repairing.Add(member);
+            }
         }
 
         _isChecking = false;
-        int reachable = members.Length - unreachable.Count;
+        int reachable = members.Length - unreachable.Count - repairing.Count;
         int needed = (members.Length / 2) + 1;
-        string missing = string.Join(", ", unreachable.Select(GetName));
-
-        // A manager that reaches nobody cannot know on which side the fault is.
-        string advice =
-            reachable == 1 && members.Length > 2
-                ? $"This manager reaches no other manager: {missing}. If they are running, they may have a leader: restore the network of this machine. "
-                    + $"Otherwise, start them. {LeaderForwarding.HowToRecover}"
-                : $"Start these managers, or restore their network: {missing}. {LeaderForwarding.HowToRecover}";
+        string advice = GetAdvice(members.Length, unreachable, repairing);
         _unreachable = _since == since ? [.. unreachable.Select(static m => m.RaftId)] : _unreachable;
         if (!_isStopped && _since == since && reachable < needed && _advice != advice)
         {
@@ -92,6 +90,37 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
             ConsensusLog.QuorumLost(logger, reachable, members.Length, needed, mailbox.Time.GetUtcNow() - (_clock.Now - since), advice);
         }
     }
+
+    private string GetAdvice(int managers, List<RaftMember> unreachable, List<RaftMember> repairing)
+    {
+        string advice = "";
+        if (repairing.Count > 0)
+        {
+            advice =
+                $"The log of {string.Join(", ", repairing.Select(GetName))} was damaged, and only a quorum of the other managers can repair it. ";
+        }
+
+        // A manager that reaches nobody cannot know on which side the fault is.
+        string missing = string.Join(", ", unreachable.Select(GetName));
+        if (managers > 2 && unreachable.Count == managers - 1)
+        {
+            advice +=
+                $"This manager reaches no other manager: {missing}. If they are running, they may have a leader: restore the network of this machine. "
+                + "Otherwise, start them. ";
+        }
+        else if (unreachable.Count > 0)
+        {
+            advice += $"Start these managers, or restore their network: {missing}. ";
+        }
+
+        return advice + LeaderForwarding.HowToRecover;
+    }
+
+    private async Task<bool> IsRepairingAsync(RaftMember member) =>
+        member.RaftId == consensus.RaftId
+            ? consensus.Node.IsRepairing
+            : consensus.Members.Find(member.RaftId) is { Kind: RaftPeerKind.Native } peer
+                && await new ManagerProbe(consensus.Connector, mailbox.Time).IsRepairingAsync(member.NodeId, peer.Address);
 
     // A new host can have the address of a lost manager.
     private async Task<bool> IsReachableAsync(RaftMember member) =>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
-using Swarm.Core;
 using Swarm.Manager.Internal;
 using Swarm.Raft.Storage;
 
@@ -52,7 +51,7 @@ public sealed class MembersFileTests
         using IBlockFile saved = _disk.Open(Path, writable: false);
         byte[] bytes = new byte[saved.Length];
         saved.ReadAt(0, bytes);
-        Assert.Equal(Text, Encoding.UTF8.GetString(bytes));
+        Assert.EndsWith($"\n{Text}", Encoding.UTF8.GetString(bytes), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -75,7 +74,7 @@ public sealed class MembersFileTests
     [InlineData("removed")]
     [InlineData("removed -1")]
     [InlineData("nonsense")]
-    public void LoadInto_LineThatIsNone_IsRejectedWithFileAndLine(string line)
+    public void LoadInto_InvalidLine_LeavesTheMembersToTheLog(string line)
     {
         using (IBlockFile file = _disk.Create(Path))
         {
@@ -83,9 +82,24 @@ public sealed class MembersFileTests
         }
 
         var members = new RaftMemberTable();
-        SwarmException rejected = Assert.Throws<SwarmException>(() => new MembersFile(Path, _disk).LoadInto(members));
-        Assert.Equal(SwarmErrorCode.FailedPrecondition, rejected.Code);
-        Assert.Contains($"{Path} contains an invalid line: '{line}'", rejected.Message, StringComparison.Ordinal);
+        new MembersFile(Path, _disk).LoadInto(members);
+        Assert.Empty(members.RemovedIds);
+    }
+
+    // One changed digit would turn the id of a removed member into the id of another member.
+    [Fact]
+    public void LoadInto_ChangedByte_LeavesTheMembersToTheLog()
+    {
+        var saved = new RaftMemberTable();
+        saved.Reset([ManagerOnDisk.MemberOf(1)], [7]);
+        new MembersFile(Path, _disk).Save(saved);
+        using (IBlockFile file = _disk.Open(Path, writable: true))
+        {
+            file.WriteAt(file.Length - 2, "1"u8);
+        }
+
+        var members = new RaftMemberTable();
+        new MembersFile(Path, _disk).LoadInto(members);
         Assert.Empty(members.RemovedIds);
     }
 

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Restores the services that applications declare. A new cluster has already created them, with other ids. Pure.</summary>
+internal static class DeclaredServices
+{
+    public static bool IsDeclared(Service service) => GetDeclaration(service) is not null;
+
+    /// <summary>Finds the service of this cluster that takes the place of a declared service of the backup.</summary>
+    public static Service? FindSuccessor(IStoreReader state, IStoreObject restored) =>
+        restored is Service service
+        && IsDeclared(service)
+        && state.GetByName<Service>(restored.Name) is { } stored
+        && stored.Id != service.Id
+        && IsDeclared(stored)
+            ? stored
+            : null;
+
+    /// <summary>Gives a successor the changes that operators have made to the same declaration, such as its replicas.</summary>
+    public static RestoreMerge Merge(Service stored, Service restored, ServiceAdmission admission)
+    {
+        string name = stored.Spec.Annotations.Name;
+        if (GetDeclaration(stored) != GetDeclaration(restored))
+        {
+            return new RestoreMerge(Difference: $"the application declares the service {name} in another version or with other settings");
+        }
+
+        // Another counter would start a run of a job, and an earlier start would let an earlier application win.
+        ServiceSpec spec = restored.Spec.Clone();
+        spec.Task.ForceUpdate = stored.Spec.Task.ForceUpdate;
+        spec.Annotations.Labels.Remove(DeployedReplicas.DeclarationStartLabel);
+        if (stored.Spec.Annotations.Labels.TryGetValue(DeployedReplicas.DeclarationStartLabel, out string? start))
+        {
+            spec.Annotations.Labels.Add(DeployedReplicas.DeclarationStartLabel, start);
+        }
+
+        if (spec.Equals(stored.Spec))
+        {
+            return default;
+        }
+
+        return stored.PreviousSpec is null
+            ? new RestoreMerge(tx => admission.Write(tx, new SpecRequest(SpecCause.Update, stored, spec)))
+            : new RestoreMerge(Difference: $"the service {name} was changed in this cluster");
+    }
+
+    private static string? GetDeclaration(Service service) =>
+        service.Spec?.Annotations?.Labels.GetValueOrDefault(DeployedReplicas.DeclarationLabel);
+}

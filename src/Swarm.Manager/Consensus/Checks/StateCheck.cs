@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Checks each minute that this manager follows the log, and every ten minutes that it has the same state as the other managers. It is
+/// similar to the corruption check of etcd. A single manager checks nothing. Thread-safe.
+/// </summary>
+/// <param name="consensus">The Raft node and its members.</param>
+/// <param name="writer">The store.</param>
+/// <param name="findState">Waits until the store has applied an entry. Returns the state after it, or null if that is no longer known.</param>
+/// <param name="mailbox">Runs the work. Also provides the clock.</param>
+/// <param name="logger">Receives each new problem.</param>
+internal sealed class StateCheck(
+    ManagerConsensus consensus,
+    StoreWriter writer,
+    Func<ulong, CancellationToken, Task<StoreView?>> findState,
+    Mailbox mailbox,
+    ILogger logger
+) : StateHashes.StateHashesBase, IAsyncDisposable
+{
+    private const int ChecksPerComparison = 10;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private ITimer? _timer;
+    private Task _checking = Task.CompletedTask;
+    private int _checksUntilComparison;
+    private ulong? _indexAtFailedRead;
+    private volatile Standstill? _standstill;
+    private volatile string _difference = "";
+
+    /// <summary>Gets why the state of this manager cannot be trusted, and what to do. Empty if nothing is wrong.</summary>
+    public string Problem => _standstill is { } standstill && writer.Committed.Index == standstill.Index ? standstill.Problem : _difference;
+
+    public void Start() => _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(Check), null, Interval, Interval);
+
+    public override Task<StateHashResponse> Get(StateHashRequest request, ServerCallContext context) =>
+        mailbox.RunAsync(async () =>
+        {
+            StoreView state = await findState(request.Index, context.CancellationToken)
+                ?? throw new RpcException(
+                    new Status(StatusCode.OutOfRange, $"this manager no longer has the state of entry {request.Index}")
+                );
+            return new StateHashResponse { Hash = StateHash.Of(state) };
+        });
+
+    public async ValueTask DisposeAsync()
+    {
+        _timer?.Dispose();
+        await mailbox.RunAsync(async () =>
+        {
+            _stopping.Cancel();
+            await _checking;
+        });
+        _stopping.Dispose();
+    }
+
+    private void Check()
+    {
+        if (_checking.IsCompleted && !_stopping.IsCancellationRequested)
+        {
+            _checking = CheckAsync();
+            mailbox.Observe(_checking);
+        }
+    }
+
+    private async Task CheckAsync()
+    {
+        if (consensus.Members.All.Count < 2 || consensus.Node.Leader == 0)
+        {
+            _indexAtFailedRead = null;
+            _standstill = null;
+            return;
+        }
+
+        try
+        {
+            StoreView state = await consensus.Proposer.ReadAsync(_stopping.Token);
+            _indexAtFailedRead = null;
+            _standstill = null;
+            if (--_checksUntilComparison <= 0)
+            {
+                await CompareAsync(state);
+            }
+        }
+        catch (SwarmException)
+        {
+            OnReadFailed();
+        }
+        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
+        {
+            // The manager is stopping.
+        }
+    }
+
+    // One read can fail in an election, and a manager that catches up is only slow.
+    private void OnReadFailed()
+    {
+        ulong index = writer.Committed.Index;
+        if (_indexAtFailedRead == index && _standstill?.Index != index && !_stopping.IsCancellationRequested)
+        {
+            string problem =
+                $"this manager knows a leader, but no longer follows the log: it has applied nothing after entry {index} for a minute. "
+                + "Check its disk, and whether its messages reach the leader";
+            _standstill = new Standstill(index, problem);
+            ConsensusLog.StateNotTrusted(logger, problem);
+        }
+
+        _indexAtFailedRead = index;
+    }
+
+    private async Task CompareAsync(StoreView state)
+    {
+        // The others keep this state only for a short time, so they are called first.
+        RaftMember[] others = [.. consensus.Members.All.Where(m => m.RaftId != consensus.RaftId)];
+        Task<ByteString?>[] calls = [.. others.Select(member => GetHashAsync(member, state.Index))];
+        ByteString own = StateHash.Of(state);
+        int equal = 0;
+        var different = new List<string>();
+        foreach ((RaftMember member, Task<ByteString?> call) in others.Zip(calls))
+        {
+            ByteString? hash = await call;
+            if (hash == own)
+            {
+                equal++;
+            }
+            else if (hash is not null)
+            {
+                different.Add(state.Get<Api.Objects.Node>(member.NodeId)?.Description?.Hostname ?? member.NodeId);
+            }
+        }
+
+        // The leader can be the one that is wrong, so the majority decides (etcd#14828). If there is none, both sides report it.
+        if (different.Count > equal)
+        {
+            ReportDifference(state.Index, different);
+        }
+        else if (equal > 0)
+        {
+            _difference = "";
+            _checksUntilComparison = ChecksPerComparison;
+        }
+    }
+
+    private void ReportDifference(ulong index, List<string> different)
+    {
+        if (_difference.Length == 0)
+        {
+            string nodeId = consensus.Members.Find(consensus.RaftId)?.NodeId ?? "";
+            _difference =
+                $"the state of this manager differs from that of {string.Join(", ", different)} after entry {index}. Make a backup, and check the "
+                + $"memory of this machine. If the other managers are healthy, run 'swarmctl node demote {nodeId}', and promote this node again";
+            ConsensusLog.StateNotTrusted(logger, _difference);
+        }
+    }
+
+    private async Task<ByteString?> GetHashAsync(RaftMember member, ulong index)
+    {
+        if (consensus.Members.Find(member.RaftId) is not { Kind: RaftPeerKind.Native } peer)
+        {
+            return null;
+        }
+
+        try
+        {
+            await using IRpcConnection connection = consensus.Connector.Connect(peer.Address, member.NodeId);
+            StateHashResponse response = await new StateHashes.StateHashesClient(connection.Invoker).GetAsync(
+                new StateHashRequest { Index = index },
+                deadline: mailbox.Time.GetUtcNow().UtcDateTime + CallTimeout,
+                cancellationToken: _stopping.Token
+            );
+            return response.Hash;
+        }
+        catch (Exception e) when (e is RpcException or SwarmException)
+        {
+            // Unknown is not equal. Without any response, the next check compares again.
+            return null;
+        }
+    }
+
+    private sealed record Standstill(ulong Index, string Problem);
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft.Storage;
+
+namespace Swarm.Hosting.Tests.Hosts;
+
+// Damaged files of managers.
+internal sealed partial class SimulatedHosts
+{
+    private void DamageFile(HostFault fault)
+    {
+        // Only a minority may be damaged, so no earlier fault may still replace a manager.
+        SettleCompletely();
+        string cluster = Leader!.Node.ClusterId;
+        SimulatedMachine[] managers =
+        [
+            .. Machines.Skip(fault.Host).Concat(Machines.Take(fault.Host)).Where(static m => m.Node.Manager is not null),
+        ];
+        SimulatedMachine damaged = managers[0];
+        SimulatedMachine[] behind = HasVolumes && Pick(true, true, false) ? managers[^(managers.Length / 2)..] : [];
+        SimulatedMachine[] intact = managers[1..^behind.Length];
+        SimulatedDisk earlier = damaged.Directory.Disk.Copy(seed: 1);
+
+        // The leader must not replace the managers that are behind.
+        Array.ForEach(behind, machine => TurnOff(machine));
+        Shop.Open();
+        RunFor(TimeSpan.FromSeconds(behind.Length == 0 ? 3 : 15));
+
+        bool cutsPower = Pick(true, false, false);
+        TurnOff(damaged, cutsPower: cutsPower);
+        DiskDamage damage = DiskDamage.Cause(damaged.Directory.Disk, ["/state", "/state/raft"], earlier, cutsPower, _random);
+        Note($"{damaged.Name}: {damage}");
+        if (behind.Length > 0 && !damage.MayBeUndetectable)
+        {
+            Array.ForEach(intact, machine => TurnOff(machine));
+        }
+
+        Array.ForEach(behind, Start);
+        RunFor(damage.MayBeUndetectable ? 2 * FailoverTime : TimeSpan.Zero);
+        Start(damaged);
+        RunFor(fault.Length);
+        Settle(withSchedule: false);
+        Require(Machines.All(m => m.Node.ClusterId == cluster), "one damaged file has cost the state of the cluster");
+    }
+}

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Hosting.Tests.Claims;
+using Swarm.Hosting.Tests.Hosts;
+using Swarm.Manager;
+using Swarm.Raft.Storage;
+
+namespace Swarm.Hosting.Tests.Life;
+
+/// <summary>Tests managers whose files or whose state are damaged. Nobody selects managers here, as with <c>swarmd</c>. All times are simulated.</summary>
+public sealed class DamagedManagerTests : IDisposable
+{
+    private const string Log = "/state/raft";
+
+    private readonly ClaimWorld _world = new();
+
+    public void Dispose() => _world.Dispose();
+
+    [Theory]
+    [InlineData("last segment", FileDamage.Shortened)]
+    [InlineData("last segment", FileDamage.Deleted)]
+    [InlineData("last segment", FileDamage.OlderVersion)]
+    [InlineData("/state/manager-keys", FileDamage.FlippedBit)]
+    [InlineData("/state/manager-keys", FileDamage.Deleted)]
+    public void OneIsBehind_OneIsOff_OneIsDamaged_TheClusterWaitsAndSaysWhy_AndThenHealsWithAllRequests(string file, FileDamage damage)
+    {
+        (SimulatedMachine intact, SimulatedMachine damaged, SimulatedMachine behind) = StoreOnTwo(out SimulatedDisk earlier);
+        _world.Stop(damaged);
+        _world.Kill(intact);
+        damaged.Directory.Disk.Damage(file.StartsWith('/') ? file : LastSegment(damaged), damage, earlier);
+
+        _world.Start(damaged);
+        _world.Start(behind);
+        _world.RunFor(30);
+        Assert.False(behind.Node.Status.HasLeader);
+        Assert.Contains("the log of this manager was damaged", damaged.Health.Description, StringComparison.Ordinal);
+        Assert.Contains("The log of host-2 (10.0.0.2:4242) was damaged", behind.Health.Description, StringComparison.Ordinal);
+
+        _world.Start(intact);
+        UntilHealthy();
+        _world.Kill(intact);
+        _world.RunFor(10);
+        Assert.Equal(20, _world.Call(1, static c => c.Jobs.ListAsync<Mail>(JobRequestState.Waiting)).Count);
+        Assert.Equal((1, 1), (_world.Logged("The old files are in"), _world.Logged("has received the log again, and can vote")));
+    }
+
+    [Fact]
+    public void Repair_OfAFollower_CostsNoLeaseOfAnotherHost()
+    {
+        _world.Start().Call(0, static c => c.Locks.AcquireAsync("import"));
+        SimulatedMachine damaged = _world.Hosts[2];
+        _world.Kill(damaged);
+        damaged.Directory.Disk.Delete(LastSegment(damaged));
+
+        _world.Start(damaged);
+        double seconds = _world.Until(() => damaged.Node.Manager is not null);
+
+        Assert.InRange(seconds, 0, 2);
+        Assert.Equal((_world.Hosts[0], 0), (_world.Leader, _world.Hosts.Sum(static host => host.LostLeases)));
+    }
+
+    [Theory]
+    [InlineData(FileDamage.FlippedBit)]
+    [InlineData(FileDamage.Shortened)]
+    [InlineData(FileDamage.Deleted)]
+    public void ListOfMembers_IsDamaged_TheManagerTakesItFromItsLog(FileDamage damage)
+    {
+        SimulatedMachine damaged = _world.Start().Hosts[2];
+        _world.Kill(damaged);
+        damaged.Directory.Disk.Damage("/state/raft-members", damage, damaged.Directory.Disk);
+
+        _world.Start(damaged);
+        UntilHealthy();
+
+        Assert.Equal(_world.Leader.Node.Consensus!.Members.All, damaged.Node.Consensus!.Members.All);
+        Assert.Equal(0, _world.Logged("The old files are in"));
+    }
+
+    [Fact]
+    public void OnlyManager_HasLostTheEndOfItsLog_DoesNotStart_UntilItIsForced()
+    {
+        SimulatedMachine host = _world.Start(hosts: 1).Hosts[0];
+        _world.Kill(host);
+        host.Directory.Disk.Open(LastSegment(host), writable: true).SetLength(4096);
+
+        _world.Start(host);
+        Exception? error = Record.Exception(() => _world.Await(host.Started));
+        _world.Kill(host);
+        _world.Start(host, forcesNewCluster: true);
+
+        Assert.Contains("start once with --force-new-cluster", error?.Message, StringComparison.Ordinal);
+        UntilHealthy();
+        Assert.Equal(1, _world.Logged("The writes from there on are lost"));
+    }
+
+    [Fact]
+    public void RecoveryOnTheManagerThatWasBehind_AReturningManagerKeepsItsNewerLog_AndSaysSo()
+    {
+        (SimulatedMachine intact, SimulatedMachine other, SimulatedMachine behind) = StoreOnTwo(out _);
+        _world.Kill(intact);
+        _world.Kill(other);
+        _world.Start(behind, forcesNewCluster: true);
+        _world.RunFor(10);
+
+        _world.Start(intact);
+        _world.Until(() => _world.Logged("keeps its log in") == 1);
+        _world.RunFor(5);
+
+        var old = new ManagerStateDirectory("/state/old-logs/1", intact.Directory.Disk);
+        using ManagerKeys keys = old.OpenKeys(unlockKey: null);
+        Assert.InRange(old.ReadStore(keys).ResourcesByKind(ClaimRecords.ClaimKind).Count(), 19, 20);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void DemotedManager_KeepsNoCopyOfItsLog_AlsoIfItWasOff(bool isOff)
+    {
+        SimulatedMachine demoted = _world.Start().Hosts[2];
+        SwarmNode node = demoted.Node;
+        if (isOff)
+        {
+            _world.Kill(demoted);
+        }
+
+        _world.Call(0, c => ManagerKit.SetRoleAsync(c.Node, node, NodeRole.Worker));
+        _world.RunFor(10);
+        if (isOff)
+        {
+            _world.Start(demoted);
+        }
+
+        _world.Until(() => !demoted.Directory.Disk.Exists("/state/manager-keys"));
+        Assert.Equal(0, demoted.Directory.Disk.Bytes);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void StateOfOneManagerDiffers_OnlyThisOneIsUnhealthy_AlsoIfItLeads(int index)
+    {
+        _world
+            .Start()
+            .Call(0, static c => c.Node.Client.Configs.CreateAsync(
+                    new ConfigSpec
+                    {
+                        Annotations = new() { Name = "a" },
+                        Data = ByteString.CopyFromUtf8("1"),
+                    }
+                ));
+        _world.RunFor(65);
+        SimulatedMachine wrong = _world.Hosts[index];
+
+        wrong.Node.Manager!.Writer.Committed.All<Config>().Single().Spec.Data = ByteString.CopyFromUtf8("2");
+        _world.RunFor(11 * 60);
+
+        Assert.Equal([wrong], _world.Hosts.Where(static host => host.Health.Status != HealthStatus.Healthy));
+        Assert.StartsWith("the state of this manager differs from that of host-", wrong.Health.Description, StringComparison.Ordinal);
+        Assert.Equal(1, _world.Logged("the state of this manager differs"));
+    }
+
+    [Fact]
+    public void ManagerAppliesNothing_ItIsUnhealthy_UntilItFollowsTheLogAgain()
+    {
+        SimulatedMachine stalled = _world.Start().Hosts[2];
+        stalled.Host.Load.DiskDelay = TimeSpan.FromMinutes(4);
+        _world.Enqueue("a");
+
+        _world.Until(() => stalled.Health.Description!.Contains("no longer follows the log", StringComparison.Ordinal));
+        Assert.Equal(HealthStatus.Unhealthy, stalled.Health.Status);
+
+        stalled.Host.Load.Reset();
+        UntilHealthy();
+    }
+
+    private static string LastSegment(SimulatedMachine host) =>
+        $"{Log}/{host.Directory.Disk.List(Log).Last(static name => name.EndsWith(".log", StringComparison.Ordinal))}";
+
+    private void UntilHealthy() => _world.Until(() => _world.Hosts.TrueForAll(static host => host.Health.Status == HealthStatus.Healthy));
+
+    // Stores 20 requests while the third manager is off.
+    private (SimulatedMachine, SimulatedMachine, SimulatedMachine) StoreOnTwo(out SimulatedDisk earlierOfSecond)
+    {
+        _world.Start().Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        _world.RunFor(1);
+        _world.Kill(_world.Hosts[2]);
+        earlierOfSecond = _world.Hosts[1].Directory.Disk.Copy(seed: 1);
+        for (int i = 0; i < 20; i++)
+        {
+            _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail(new string('x', 5_000))));
+        }
+
+        return (_world.Hosts[0], _world.Hosts[1], _world.Hosts[2]);
+    }
+}
