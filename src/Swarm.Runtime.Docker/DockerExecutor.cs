@@ -66,7 +66,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         _services = new DockerServices(
             options,
             access,
-            new EngineEvents(access, options, clock, _logger, OnConnectedAsync) { OnContainerStarted = ended.Check },
+            new EngineEvents(access, options, clock, _logger, OnEventsConnectedAsync) { OnContainerStarted = ended.Check },
             new ImagePuller(access, options, clock, _logger),
             new TaskFiles(options.SecretsDirectory, access.Endpoint.Scheme == "unix", new TaskSockets(access.Endpoint, options.ApiSocket)),
             clock,
@@ -116,6 +116,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
                 (client, token) => client.System.GetSystemInfoAsync(token),
                 either.Token
             );
+            _services.LogLimit.DefaultDriver = info.LoggingDriver ?? "";
             _services.Description = EngineDescriptions.Of(info, await ListLocalVolumesAsync(either.Token));
             cancellationToken.ThrowIfCancellationRequested();
         }
@@ -260,6 +261,12 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     {
         OnControllerClosed(taskId);
         _services.Ended.Remove(taskId);
+    }
+
+    private Task OnEventsConnectedAsync(CancellationToken cancellationToken)
+    {
+        _services.LogLimit.OnConnected();
+        return OnConnectedAsync(cancellationToken);
     }
 
     private async Task OnConnectedAsync(CancellationToken cancellationToken)

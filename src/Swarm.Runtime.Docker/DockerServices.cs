@@ -4,6 +4,7 @@ using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Docker.Networks;
@@ -42,6 +43,9 @@ internal sealed record DockerServices(
 
     /// <summary>Limits the number of containers that start at the same time.</summary>
     public SemaphoreSlim Starts { get; } = new(Options.MaxConcurrentStarts);
+
+    /// <summary>Limits the logs of new containers.</summary>
+    public LogLimit LogLimit { get; } = new();
 
     /// <summary>The last description of the machine from the engine.</summary>
     public NodeDescription? Description { get; set; }

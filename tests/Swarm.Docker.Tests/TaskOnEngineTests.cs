@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
+using System.Text.Json.Nodes;
 using Docker.DotNet.Models;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
@@ -193,6 +194,36 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
         await KillAsync(on, Assert.Single(await on.ContainersAsync()));
 
         Assert.Equal(137, (await Assert.ThrowsAsync<TaskExitException>(() => wait)).ExitCode);
+    }
+
+    [Fact]
+    public async Task Log_NeitherTaskNorEngineLimitsIt_GetsALimit()
+    {
+        await using EngineUnderTest on = await EngineUnderTest.StartAsync();
+        Assert.Equal("20m", await GetLimitAsync("task1", null));
+        Assert.Equal("1g", await GetLimitAsync("task2", new Api.Driver { Options = { ["max-size"] = "1g" } }));
+        Assert.Null(await GetLimitAsync("task3", new Api.Driver { Name = "none" }));
+
+        await on.Engine.StopAsync(Cancel);
+        string path = Path.Combine(on.Engine.Root, "daemon.json");
+        JsonNode settings = JsonNode.Parse(await File.ReadAllTextAsync(path, Cancel))!;
+        settings["log-opts"] = new JsonObject { ["max-size"] = "3m" };
+        await File.WriteAllTextAsync(path, settings.ToJsonString(), Cancel);
+        await on.Engine.StartAgainAsync(Cancel);
+        await on.RestartExecutorAsync();
+
+        Assert.Equal("3m", await GetLimitAsync("task4", null));
+        Assert.Equal(4, (await on.ContainersAsync()).Length);
+
+        async Task<string?> GetLimitAsync(string id, Api.Driver? driver)
+        {
+            await on.Executor.DescribeAsync(Cancel);
+            ClusterTask task = EngineUnderTest.TaskOf(id);
+            task.LogDriver = driver;
+            await on.Controller(task).PrepareAsync(Cancel);
+            IDictionary<string, string>? options = (await on.InspectAsync($"web.1.{id}")).HostConfig!.LogConfig!.Config;
+            return options?.TryGetValue("max-size", out string? limit) == true ? limit : null;
+        }
     }
 
     [Fact]

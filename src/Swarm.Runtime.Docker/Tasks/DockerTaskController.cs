@@ -51,6 +51,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 ContainerPlan plan = await PlanAsync(stop);
                 IReadOnlyList<ContainerNetwork> networks = await GetNetworksAsync(stop);
                 await services.Puller.EnsureAsync(plan.Image, plan.RegistryAuth, stop);
+                await services.LogLimit.AddAsync(plan.Create, _task.NodeId, services, stop);
                 await services.EndFormerWorkAsync(stop);
                 services.Files.Write(plan, _task);
                 using EngineNetworkLease lease = await services.Networks.AcquireAsync(networks, _task.NodeId, stop);
