@@ -162,11 +162,6 @@ public sealed record ServiceProgress(
         return others.Length == 0 ? "" : $"the update starts when {string.Join(" and ", others)} has completed";
     }
 
-    // If an update does not change the work of a task, the task keeps its old version.
     internal static bool IsCurrent(Service service, ClusterTask task) =>
-        (task.SpecVersion?.Index ?? 0) == (service.SpecVersion?.Index ?? 0)
-        || (
-            SpecForm.HasSameWork(task.Spec, service.Spec.Task)
-            && Equals(task.Endpoint?.Spec ?? new EndpointSpec(), service.Spec.Endpoint ?? new EndpointSpec())
-        );
+        (task.SpecVersion?.Index ?? 0) == (service.SpecVersion?.Index ?? 0) || SpecForm.HasCurrentWork(task, service);
 }

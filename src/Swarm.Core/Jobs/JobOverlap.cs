@@ -7,7 +7,7 @@ public enum JobOverlap
     /// <summary>The planned run is skipped.</summary>
     Skip,
 
-    /// <summary>The planned run starts when the previous run has ended, if this is before its deadline.</summary>
+    /// <summary>The planned run starts when the previous run has ended. If the next planned time comes first, only that one waits.</summary>
     Wait,
 
     /// <summary>The previous run is stopped, and the planned run starts.</summary>

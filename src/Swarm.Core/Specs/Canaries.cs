@@ -43,7 +43,7 @@ public static class Canaries
 
     /// <summary>Gets whether the tasks of one spec can stay for another spec, on any node. Such a change needs no canaries.</summary>
     public static bool HasSameTasks(this ServiceSpec spec, ServiceSpec other) =>
-        SpecForm.HasSameWork(WithoutCredentials(spec.Task), WithoutCredentials(other.Task))
+        SpecForm.HasSameWork(SpecForm.WithoutPullOptions(spec.Task), SpecForm.WithoutPullOptions(other.Task))
         && (spec.Task?.Placement ?? new()).Equals(other.Task?.Placement ?? new())
         && (spec.Endpoint ?? new()).Equals(other.Endpoint ?? new())
         && GatewayPort.Of(spec) == GatewayPort.Of(other);
@@ -101,7 +101,4 @@ public static class Canaries
             );
         }
     }
-
-    private static TaskSpec? WithoutCredentials(TaskSpec? spec) =>
-        spec?.Container?.PullOptions is null ? spec : spec.WithContainer(spec.Container.WithPullOptions(null));
 }

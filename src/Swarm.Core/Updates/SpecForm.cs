@@ -3,6 +3,7 @@ using System.ComponentModel;
 using Google.Protobuf.Collections;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
@@ -13,6 +14,8 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SpecForm
 {
+    private static readonly EndpointSpec NoEndpoint = new();
+
     /// <summary>Gives the parts of a spec that have the same meaning the same form as in the stored spec.</summary>
     /// <param name="spec">The new spec of a service. It changes.</param>
     /// <param name="stored">The spec that the cluster has. It does not change.</param>
@@ -75,6 +78,38 @@ public static class SpecForm
             && first.Container?.Image == second.Container?.Image
             && WithDefaults(first.WithPlacement(null)).Equals(WithDefaults(second.WithPlacement(null)))
         );
+
+    /// <summary>Gets whether a task does the work that its service requests now, with the same ports. Its placement does not count.</summary>
+    /// <param name="task">The task. If an update does not change its work, it keeps its old version.</param>
+    /// <param name="service">The service of the task.</param>
+    /// <returns>False if an update must replace the task.</returns>
+    public static bool HasCurrentWork(ClusterTask task, Service service)
+    {
+        if (task.SpecVersion is { } version && version.Equals(service.SpecVersion))
+        {
+            return true;
+        }
+
+        if (
+            !(task.Endpoint?.Spec ?? NoEndpoint).Equals(service.Spec?.Endpoint ?? NoEndpoint)
+            || GatewayPort.Of(task) != GatewayPort.Of(service.Spec)
+        )
+        {
+            return false;
+        }
+
+        // The credentials no longer matter after the image was pulled.
+        bool hasImage = task.ObservedState() is >= TaskState.Ready and <= TaskState.Complete;
+        return hasImage && !Equals(task.Spec?.Container?.PullOptions, service.Spec?.Task?.Container?.PullOptions)
+            ? HasSameWork(WithoutPullOptions(task.Spec), WithoutPullOptions(service.Spec?.Task))
+            : HasSameWork(task.Spec, service.Spec?.Task);
+    }
+
+    /// <summary>Gets a spec without the credentials for its registry.</summary>
+    /// <param name="spec">The spec, or null. It does not change.</param>
+    /// <returns>The spec, or a copy.</returns>
+    public static TaskSpec? WithoutPullOptions(TaskSpec? spec) =>
+        spec?.Container?.PullOptions is null ? spec : spec.WithContainer(spec.Container.WithPullOptions(null));
 
     private static void Keep(ContainerSpec spec, ContainerSpec stored)
     {

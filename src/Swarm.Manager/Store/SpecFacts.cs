@@ -9,8 +9,6 @@ namespace Swarm.Manager;
 /// <remarks>These answers follow from the stored objects alone. So they do not depend on the features of the present leader.</remarks>
 internal static class SpecFacts
 {
-    private static readonly EndpointSpec NoEndpoint = new();
-
     /// <summary>Gets whether the managers have chosen the number of replicas, and not a user.</summary>
     public static bool HasChosenReplicas(this ServiceSpec spec) =>
         LabelValues.Find(spec.Annotations, ScaledReplicas.ChosenLabel) is not null;
@@ -18,8 +16,4 @@ internal static class SpecFacts
     /// <summary>Gets whether the update of a service also monitors the tasks that replace no older task.</summary>
     public static bool TestsAllNewTasks(this Service service) =>
         Canaries.AreActive(service) || service.UpdateStatus?.Message == StatusMarkers.UpdateFromZero;
-
-    /// <summary>Gets whether a task has the ports that a spec needs: the published ones, and the one for gateways.</summary>
-    public static bool HasPortsOf(this ClusterTask task, ServiceSpec? spec) =>
-        (task.Endpoint?.Spec ?? NoEndpoint).Equals(spec?.Endpoint ?? NoEndpoint) && GatewayPort.Of(task) == GatewayPort.Of(spec);
 }

@@ -34,6 +34,18 @@ public sealed class ServiceProgressTests
     }
 
     [Fact]
+    public void Of_OnlyTheTokenOfTheRegistryIsNew_IsConverged()
+    {
+        Service old = TestObjects.Service();
+        Service service = TestObjects.Service().WithSpecVersion(new ObjectVersion { Index = 6 });
+        service.Spec.Task.Container.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = "new" };
+
+        ServiceProgress progress = ServiceProgress.Of(service, [TestObjects.Task("a", old), TestObjects.Task("b", old, 2)]);
+
+        Assert.Equal(ServicePhase.Converged, progress.Phase);
+    }
+
+    [Fact]
     public void Of_OneWaits_SaysWhy()
     {
         Service service = TestObjects.Service();

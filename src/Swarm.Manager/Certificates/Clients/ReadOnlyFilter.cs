@@ -4,6 +4,7 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
@@ -101,12 +102,9 @@ internal sealed class ReadOnlyFilter : Interceptor
     private static Service WithoutCredentials(Service service) =>
         service.WithSpec(WithoutCredentials(service.Spec)).WithPreviousSpec(WithoutCredentials(service.PreviousSpec));
 
-    private static ServiceSpec? WithoutCredentials(ServiceSpec? spec) => spec?.WithTask(WithoutCredentials(spec.Task));
+    private static ServiceSpec? WithoutCredentials(ServiceSpec? spec) => spec?.WithTask(SpecForm.WithoutPullOptions(spec.Task));
 
-    private static ClusterTask WithoutCredentials(ClusterTask task) => task.WithSpec(WithoutCredentials(task.Spec));
-
-    private static TaskSpec? WithoutCredentials(TaskSpec? spec) =>
-        spec?.Container?.PullOptions is null ? spec : spec.WithContainer(spec.Container.WithPullOptions(null));
+    private static ClusterTask WithoutCredentials(ClusterTask task) => task.WithSpec(SpecForm.WithoutPullOptions(task.Spec));
 
     private sealed class FilteredWriter<T>(IServerStreamWriter<T> inner) : IServerStreamWriter<T>
     {

@@ -41,38 +41,13 @@ public static class TaskFreshness
             return false;
         }
 
-        if (!task.HasPortsOf(service.Spec))
+        if (!SpecForm.HasCurrentWork(task, service))
         {
             return true;
         }
 
-        TaskSpec? current = task.Spec,
-            desired = service.Spec?.Task;
-        if (ReferenceEquals(current, desired) || Equals(current, desired))
-        {
-            return false;
-        }
-
-        // A new image is the most frequent change, and needs no copies of the specs.
-        if (current is null || desired is null || current.Container?.Image != desired.Container?.Image)
-        {
-            return true;
-        }
-
-        // The pull options no longer matter after the image was pulled.
-        if (task.ObservedState() is >= TaskState.Ready and <= TaskState.Complete)
-        {
-            current = WithoutPullOptions(current);
-            desired = WithoutPullOptions(desired);
-        }
-
-        return !SpecForm.HasSameWork(current, desired)
-            || (
-                !(current.Placement ?? NoPlacement).Equals(desired.Placement ?? NoPlacement)
-                && (node is null || !NodeFit.Allows(desired, node))
-            );
+        return service.Spec?.Task is { } desired
+            && !(task.Spec?.Placement ?? NoPlacement).Equals(desired.Placement ?? NoPlacement)
+            && (node is null || !NodeFit.Allows(desired, node));
     }
-
-    private static TaskSpec WithoutPullOptions(TaskSpec spec) =>
-        spec.Container?.PullOptions is null ? spec : spec.WithContainer(spec.Container.WithPullOptions(null));
 }
