@@ -160,7 +160,10 @@ internal sealed class NextRunPlan
         {
             next = history.GetNext(planned);
             bool wasBusy = planned <= busyUntil && (runs || !(planned < _job.LastRun?.Start));
-            if (FindObstacle(schedule, planned, wasBusy, isLate: planned <= tooLate || next <= _now) is ({ } outcome, { } reason))
+
+            // The time for which a run must wait for the previous one does not make it late.
+            DateTimeOffset possible = wasBusy && schedule.Overlap == JobOverlap.Wait ? busyUntil : planned;
+            if (FindObstacle(schedule, planned, wasBusy, isLate: possible <= tooLate || next <= _now) is ({ } outcome, { } reason))
             {
                 PlannedRun entry = history.Add(planned, outcome, reason);
                 if (count >= ScheduleRecords.MaxCount && next < tooLate)
@@ -171,7 +174,7 @@ internal sealed class NextRunPlan
             }
             else if (_job.LacksHost || (runs && schedule.Overlap == JobOverlap.Wait))
             {
-                Due = next < planned + schedule.Deadline ? next : planned + schedule.Deadline;
+                Due = !_job.LacksHost || next < possible + schedule.Deadline ? next : possible + schedule.Deadline;
                 WaitsForEnd = true;
                 return planned;
             }

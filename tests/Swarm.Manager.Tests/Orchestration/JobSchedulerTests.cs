@@ -53,16 +53,17 @@ public sealed class JobSchedulerTests : IAsyncDisposable
         Assert.Equal(nextRun, _world.Service(Id).JobStatus.LastExecution.ToDateTimeOffset().Minute);
     }
 
-    [Fact]
-    public void Schedule_PreviousRunIsTooLong_SkipsTheRunAfterItsDeadline()
+    [Theory]
+    [InlineData(26)]
+    [InlineData(46)]
+    public void Schedule_PreviousRunEndsAfterTheDeadline_TheLastPlannedRunStartsThen(int minute)
     {
         Create(JobOverlap.Wait);
-        _world.Advance((26 * Minute) + 2); // The run of 0:20 can start until 0:25.
+        _world.Advance((minute * Minute) + 2);
         _world.Report(Assert.Single(_world.Tasks(Id)).Id, TaskState.Complete);
         _world.Advance(2 * Minute);
-        Assert.Equal([0UL], Runs());
-        _world.Advance(2 * Minute);
         Assert.Equal([0UL, 1], Runs());
+        Assert.Equal(minute, _world.Service(Id).JobStatus.LastExecution.ToDateTimeOffset().Minute);
     }
 
     [Theory]
