@@ -45,6 +45,7 @@ internal static class NodeConfiguration
         [nameof(SwarmNodeOptions.MinFencingToken)] = static (options, key) => options.MinFencingToken = ReadLargeNumber(key),
         [nameof(SwarmNodeOptions.MinPeers)] = static (options, key) => options.MinPeers = ReadNumber(key),
         [nameof(SwarmNodeOptions.Peers)] = static (options, key) => options.Peers = ReadPeers(key),
+        [nameof(SwarmNodeOptions.ClusterName)] = static (options, key) => options.ClusterName = ReadText(key),
         [nameof(SwarmNodeOptions.PreviousSecret)] = static (options, key) => options.PreviousSecret = ReadText(key),
         [nameof(SwarmNodeOptions.Rebalance)] = static (options, key) => options.Rebalance = ReadWord<RebalanceMode>(key),
         [nameof(SwarmNodeOptions.Secret)] = static (options, key) => options.Secret = ReadText(key),

@@ -95,6 +95,16 @@ public sealed class SwarmNodeOptions
     public string? PreviousSecret { get; set; }
 
     /// <summary>
+    /// Gets or sets a name that <see cref="Peers"/> must prove together with the secret, for example that of the environment. So a host never
+    /// joins another cluster with the same secret, also if a host of that cluster has got the address of a peer.
+    /// </summary>
+    /// <value>
+    /// Default: empty. Case-sensitive. To give a running cluster of ephemeral hosts its first name, also set <see cref="PreviousSecret"/> to its
+    /// secret for one deployment.
+    /// </value>
+    public string ClusterName { get; set; } = "";
+
+    /// <summary>
     /// Gets or sets how many addresses the DNS name in <see cref="Peers"/> must have before the hosts create a cluster. It has no effect on a
     /// cluster that exists.
     /// </summary>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography;
+using System.Text;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
@@ -15,13 +16,20 @@ namespace Swarm.Hosting;
 /// TLS verified the server, so a man in the middle cannot use it. It also contains a random value of each side, so it cannot be
 /// replayed. Thread-safe.
 /// </summary>
-internal sealed class FormationCalls(string secret, IRpcTransport transport, CertificateIssuer issuer, TimeProvider time)
+internal sealed class FormationCalls(
+    string secret,
+    IRpcTransport transport,
+    CertificateIssuer issuer,
+    TimeProvider time,
+    string clusterName = ""
+)
 {
     private const byte Caller = 1;
     private const byte Server = 2;
     private const int MaxProblemLength = 300;
     private const string OtherSecret =
-        "it has another secret. Set the same SwarmNodeOptions.Secret on all machines. To change it, set PreviousSecret to the old one";
+        "it has another secret, or another cluster name. Set the same SwarmNodeOptions.Secret and ClusterName on all machines. "
+        + "To change the secret, set PreviousSecret to the old one";
 
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WaitAfterManager = TimeSpan.FromMilliseconds(500);
@@ -30,7 +38,9 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
     private static readonly TimeSpan MaxClockDifference = ClusterCa.Backdate / 2;
 
     // A false server receives a proof, and can test guesses with it. The derivation makes each guess expensive.
-    private readonly Lazy<byte[]> _key = new(() => issuer.DeriveKey(secret, "swarm.ext.v1.Formation"u8));
+    private readonly Lazy<byte[]> _key = new(() =>
+        issuer.DeriveKey(secret, Encoding.UTF8.GetBytes("swarm.ext.v1.Formation" + clusterName))
+    );
 
     /// <summary>Creates the service for other peers.</summary>
     /// <param name="credentials">The credentials of the server.</param>
@@ -196,7 +206,7 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
         private ByteString CreateChallenge(long issued, ServerCallContext context)
         {
             byte[] stamp = BitConverter.GetBytes(issued);
-            byte[] message = [.. stamp, .. System.Text.Encoding.UTF8.GetBytes(context.GetCaller().RemoteAddress)];
+            byte[] message = [.. stamp, .. Encoding.UTF8.GetBytes(context.GetCaller().RemoteAddress)];
             return ByteString.CopyFrom([.. stamp, .. HMACSHA256.HashData(challengeKey, message)]);
         }
 

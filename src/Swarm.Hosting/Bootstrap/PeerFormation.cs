@@ -37,10 +37,13 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     // Caches of DNS usually keep a response for up to 30 s.
     private static readonly TimeSpan MaxDnsAge = TimeSpan.FromMinutes(1);
 
-    private readonly FormationCalls _calls = CreateCalls(context, context.Options.Secret!);
-    private readonly FormationCalls? _previousCalls = string.IsNullOrWhiteSpace(context.Options.PreviousSecret)
-        ? null
-        : CreateCalls(context, context.Options.PreviousSecret);
+    private readonly FormationCalls _calls = CreateCalls(context, context.Options.Secret!, context.Options.ClusterName);
+
+    // The cluster may not have had a name before.
+    private readonly FormationCalls[] _previousCalls =
+        context.Options.PreviousSecret is { } previous && !string.IsNullOrWhiteSpace(previous)
+            ? [.. new[] { context.Options.ClusterName, "" }.Distinct().Select(name => CreateCalls(context, previous, name))]
+            : [];
     private volatile PeerStateResponse _state = new();
     private long _started;
     private int _joins;
@@ -164,24 +167,29 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         }
     }
 
-    private static FormationCalls CreateCalls(NodeContext context, string secret) =>
-        new(secret.Trim(), context.Dependencies.Transport, context.Dependencies.Issuer, context.Time);
+    private static FormationCalls CreateCalls(NodeContext context, string secret, string? clusterName) =>
+        new(secret.Trim(), context.Dependencies.Transport, context.Dependencies.Issuer, context.Time, clusterName?.Trim() ?? "");
 
     // The previous secret only finds a cluster. It never creates one.
     private async Task<IReadOnlyList<PeerReply>> FindManagersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken)
     {
         IReadOnlyList<PeerReply> replies = await _calls.FindManagersAsync(peers, cancellationToken);
-        if (_previousCalls is null || replies.Any(static r => r.State?.JoinToken.Length > 0))
+        foreach (FormationCalls previous in _previousCalls)
         {
-            return replies;
+            if (replies.Any(static r => r.State?.JoinToken.Length > 0))
+            {
+                break;
+            }
+
+            string[] rejecting = [.. replies.Where(static r => r.IsMistake).Select(static r => r.Address)];
+            IReadOnlyList<PeerReply> again = await previous.FindManagersAsync(rejecting, cancellationToken);
+            replies =
+            [
+                .. replies.Select(reply => again.FirstOrDefault(r => r.Address == reply.Address && r.State?.ClusterId.Length > 0) ?? reply),
+            ];
         }
 
-        string[] rejecting = [.. replies.Where(static r => r.IsMistake).Select(static r => r.Address)];
-        IReadOnlyList<PeerReply> again = await _previousCalls.FindManagersAsync(rejecting, cancellationToken);
-        return
-        [
-            .. replies.Select(reply => again.FirstOrDefault(r => r.Address == reply.Address && r.State?.ClusterId.Length > 0) ?? reply),
-        ];
+        return replies;
     }
 
     private async Task<string> WaitForOwnEntryAsync(CancellationToken cancellationToken)

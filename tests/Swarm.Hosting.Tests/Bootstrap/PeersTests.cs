@@ -65,6 +65,23 @@ public sealed class PeersTests : IAsyncDisposable
         await OneClusterAsync(first, Start(2, Peers(2), identity));
     }
 
+    [Theory]
+    [InlineData("production", false)]
+    [InlineData("", true)]
+    public async Task Peer_OfAClusterWithAnotherName_DoesNotJoin_ExceptWhileTheClusterGetsItsFirstName(string name, bool joins)
+    {
+        SwarmNode first = Start(1, Peers(2), configure: options => options.ClusterName = name);
+        SwarmNode second = Start(2, Peers(2), configure: options => options.ClusterName = name);
+        await OneClusterAsync(first, second);
+
+        SwarmNode other = Start(3, Peers(3), configure: static options => options.ClusterName = "staging");
+        await WaitsAsync(other, "10.0.0.1:4242: it has another secret, or another cluster name");
+        await other.StopAsync();
+        other = Start(3, Peers(3), configure: static options => (options.ClusterName, options.PreviousSecret) = ("staging", Secret));
+
+        await (joins ? OneClusterAsync(first, other) : WaitsAsync(other, "another cluster name"));
+    }
+
     [Fact]
     public async Task DnsName_WithTooFewAddresses_Waits_AndCreatesOneClusterWithThree()
     {
