@@ -2,6 +2,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
@@ -211,6 +212,7 @@ public sealed class HostLifeTests : IDisposable
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         builder
             .Services.AddSingleton(_probe)
+            .AddSingleton<CertificateIssuer>(TestIssuer.Instance)
             .AddSwarmNode(node => node.StateDirectory = _temporary.At("node"))
             .AddJob<Work, Handler>(static job => (job.ShutdownGrace, job.Retries) = (TimeSpan.FromSeconds(0.2), 0))
             .AddLocks();
