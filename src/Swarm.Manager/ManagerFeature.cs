@@ -36,7 +36,7 @@ internal abstract class ManagerFeature
 
     /// <summary>Decides what a restore does with a resource of the <see cref="BackupKinds"/> that the cluster has already created.</summary>
     /// <exception cref="SwarmException">The backup does not fit into this cluster.</exception>
-    public virtual RestoreMerge Merge(Resource stored, Resource restored) =>
+    public virtual RestoreMerge Merge(IStoreReader state, Resource stored, Resource restored) =>
         Equals(stored.Payload, restored.Payload) ? default : new RestoreMerge(Difference: $"{stored.Annotations.Name} has changed");
 
     /// <summary>Runs in the transaction that completes a restore.</summary>

@@ -82,7 +82,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         }
         else if (o is Resource resource && ReservedKinds.FindFeature(resource) is { } feature)
         {
-            result = feature.Merge(state.Get<Resource>(o.Id)!, resource);
+            result = feature.Merge(state, state.Get<Resource>(o.Id)!, resource);
         }
         else if (o is Secret { Internal: true } secret && state.GetByName<Secret>(o.Name)?.Spec.Data != secret.Spec.Data)
         {

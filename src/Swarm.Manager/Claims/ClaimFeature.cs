@@ -24,13 +24,6 @@ internal sealed class ClaimFeature : ManagerFeature
     // Holders and locks belong to running hosts.
     public override Resource? ToBackup(Resource resource)
     {
-        // Otherwise the hosts would start at the beginning of the next restore.
-        if (ClaimRecords.ReadCounters(resource) is { IsRestored: true } counters)
-        {
-            counters.IsRestored = false;
-            return resource.WithPayload(Payloads.Pack(counters));
-        }
-
         if (ClaimRecords.ReadClaim(resource) is not { } claim)
         {
             return resource;
@@ -56,7 +49,8 @@ internal sealed class ClaimFeature : ManagerFeature
 
     public override long GetRestoreOrder(Resource resource) => ClaimRestore.GetOrder(resource);
 
-    public override RestoreMerge Merge(Resource stored, Resource restored) => ClaimRestore.Merge(stored, restored);
+    public override RestoreMerge Merge(IStoreReader state, Resource stored, Resource restored) =>
+        ClaimRestore.Merge(state, stored, restored);
 
     public override void OnRestored(IStoreTransaction tx, IStoreReader backup) => ClaimRestore.Complete(tx, backup);
 

@@ -31,15 +31,14 @@ internal static class ClaimRecords
 
     public static HostLease? ReadLease(Resource? resource) => Read(resource, LeaseKind, HostLease.Parser);
 
-    public static ClaimCounters? ReadCounters(Resource? resource) => Read(resource, CountersKind, ClaimCounters.Parser);
-
     public static Claim? FindClaim(IStoreReader state, string id) => ReadClaim(state.Get<Resource>(id));
 
     public static WorkStatus? FindWork(IStoreReader state, string work) => ReadWork(state.Get<Resource>(GetWorkId(work)));
 
     public static HostLease? FindLease(IStoreReader state, string leaseId) => ReadLease(state.Get<Resource>(GetLeaseId(leaseId)));
 
-    public static ClaimCounters GetCounters(IStoreReader state) => ReadCounters(state.Get<Resource>(CountersId)) ?? new();
+    public static ClaimCounters GetCounters(IStoreReader state) =>
+        Read(state.Get<Resource>(CountersId), CountersKind, ClaimCounters.Parser) ?? new();
 
     public static IEnumerable<WorkStatus> GetAllWork(IStoreReader state) =>
         state.ResourcesByKind(WorkKind).Select(ReadWork).OfType<WorkStatus>();

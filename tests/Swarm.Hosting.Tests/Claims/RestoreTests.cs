@@ -129,6 +129,32 @@ public sealed class RestoreTests : IDisposable
         _old.Call(0, static c => c.Jobs.RunAsync(new Mail("a")));
     }
 
+    [Fact]
+    public void SecondRestore_DoesNotPauseAJobAgain_AndSaysSo()
+    {
+        Start(_old).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        List<BackupPart> backup = _old.SaveBackup();
+        Start(_new).Restore(backup);
+        _new.Call(0, static c => c.Jobs.ResumeAsync<Mail>());
+
+        Assert.Equal(["work/job/mail has changed since the backup"], _new.Restore(backup).Differences);
+
+        _new.Call(0, static c => c.Jobs.RunAsync(new Mail("a")));
+    }
+
+    [Fact]
+    public void ClockOfTheNewClusterIsBehind_NewRequestsStillComeLast()
+    {
+        Start(_old).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        _old.RunFor(120);
+        Enqueue(_old, "old", bytes: 1, group: "one");
+        Start(_new).Restore(_old.SaveBackup());
+
+        Enqueue(_new, "new", bytes: 1, group: "one");
+
+        Assert.Equal(["old", "new"], _new.Claims("job/mail").OrderBy(static c => c.Position).Select(static c => c.Key));
+    }
+
     private static ClaimWorld Start(ClaimWorld world, bool waits = false, int hosts = 1, int shards = Shards)
     {
         world.Application = node =>
