@@ -15,6 +15,7 @@ public sealed class LostDirectoryTests
     public async Task Member_WithADamagedFile_LosesNothing_AndVotesAgainWithoutACommand(string file, int? length)
     {
         await using CounterHosts hosts = await CounterHosts.StartAsync(1, 2, 3);
+        await hosts.AddAsync(3, 0);
         await hosts.StopAsync(3);
         for (int i = 0; i < 10; i++)
         {

@@ -23,9 +23,6 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
 
     private static readonly TimeSpan JoinDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>Gets or sets the proof of the leader that the log has lost entries. The next start repairs it. Null if there is none.</summary>
-    public string? KnownDamage { get; set; }
-
     private ManagerStateDirectory State => context.Dependencies.ManagerState;
 
     /// <summary>Creates the log of a new cluster.</summary>
@@ -90,14 +87,11 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
             return alone;
         }
 
-        ManagerDisk? disk = State.OpenOrRepairLog(opened, context.Current.Organization, context.Current.NodeId, KnownDamage);
-        KnownDamage = null;
-        return disk ?? throw CreateLogLostError();
+        return State.OpenOrRepairLog(opened, context.Current.Organization, context.Current.NodeId) ?? throw CreateLogLostError();
     }
 
     private ManagerDisk CreateJoined(JoinResponse joined, UnlockKey? key, ulong version, Action isNewlyLocked)
     {
-        KnownDamage = null;
         ManagerKeys opened = keys.Open();
         opened.SetUnlockKey(key, version);
         ManagerDisk disk = State.CreateJoined(opened, context.Current.Organization, joined);

@@ -55,7 +55,6 @@ internal sealed class ManagerRunner(
 
     // What the last manager part knew when it stopped.
     private bool _wasDemoted;
-    private string? _contradiction;
 
     /// <summary>Gets the manager part. Null if it is not running. Thread-safe.</summary>
     public SwarmManager? Manager => _running?.Manager;
@@ -192,8 +191,11 @@ internal sealed class ManagerRunner(
         _wasDemoted =
             part.Consensus.Members.IsRemoved(part.Consensus.RaftId)
             || part.Manager.Writer.Committed.Get<Node>(context.Current.NodeId)?.Spec?.DesiredRole == NodeRole.Worker;
-        _contradiction = part.Failure is RaftStateException { HasLostEntries: false } failure ? failure.Message : null;
-        _logs.KnownDamage = part.Failure is RaftStateException { HasLostEntries: true } loss ? loss.Message : null;
+        if (part.Failure is RaftStateException problem)
+        {
+            Dependencies.ManagerState.SaveProblem(problem);
+        }
+
         _part = null;
         _running = null;
         address.Forget();
@@ -214,9 +216,8 @@ internal sealed class ManagerRunner(
     public async Task<string?> FindReasonToKeepLogAsync()
     {
         bool wasDemoted = _wasDemoted;
-        string? contradiction = _contradiction;
+        string? contradiction = Dependencies.ManagerState.FindContradiction();
         _wasDemoted = false;
-        _contradiction = null;
         if (wasDemoted || contradiction is not null)
         {
             return contradiction;

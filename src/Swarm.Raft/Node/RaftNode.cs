@@ -457,7 +457,7 @@ public sealed class RaftNode : IAsyncDisposable
                 SendRun(messages[from..i]);
                 from = i + 1;
                 SnapshotMetadata snapshot = messages[i].Snapshot!;
-                _transport.SendSnapshot(messages[i], () => _storage.OpenSnapshot(snapshot));
+                _transport.SendSnapshot(messages[i], () => Snapshots.OpenForFollower(snapshot));
             }
         }
 

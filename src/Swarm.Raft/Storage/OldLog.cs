@@ -15,15 +15,21 @@ public sealed class OldLog
     public const string ParentName = "old-logs";
 
     private const string ReasonName = "reason.txt";
+    private const string EarlierSuffix = ".earlier";
     private const int MaxCopies = 5;
+    private const int ChunkBytes = 64 * 1024;
 
     private readonly IBlockFileSystem _files;
     private readonly string _logPath;
+    private readonly bool _isComplete;
 
-    /// <summary>Selects the first free directory. If all are used, it empties the last one.</summary>
+    /// <summary>
+    /// Selects the first free directory. If all are used, it empties the last one. If the log has no files, an earlier attempt may have moved
+    /// them. Then it selects the directory of that attempt, and does not change it.
+    /// </summary>
     /// <param name="files">The file system.</param>
     /// <param name="parent">The directory that contains <c>old-logs</c>.</param>
-    /// <param name="subdirectory">The place of the files of the log in the new directory. Can be empty.</param>
+    /// <param name="subdirectory">The place of the files of the log, in the parent and in the new directory. Can be empty.</param>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public OldLog(IBlockFileSystem files, string parent, string subdirectory)
     {
@@ -33,11 +39,20 @@ public sealed class OldLog
         do
         {
             number++;
-            Path = System.IO.Path.Combine(parent, ParentName, number.ToString(CultureInfo.InvariantCulture));
+            Path = GetPath(parent, number);
         } while (number < MaxCopies && files.Exists(ReasonPath));
 
         _logPath = System.IO.Path.Combine(Path, subdirectory);
-        if (files.Exists(ReasonPath))
+        bool isUsed = files.Exists(ReasonPath);
+        bool wasInterrupted = !isUsed && ListLog(_logPath).Length > 0;
+        if (number > 1 && !wasInterrupted && ListLog(System.IO.Path.Combine(parent, subdirectory)).Length == 0)
+        {
+            Path = isUsed ? Path : GetPath(parent, number - 1);
+            _isComplete = true;
+            return;
+        }
+
+        if (isUsed)
         {
             DeleteFiles(_logPath);
             DeleteFiles(Path);
@@ -51,17 +66,30 @@ public sealed class OldLog
 
     private string ReasonPath => System.IO.Path.Combine(Path, ReasonName);
 
-    /// <summary>Copies a small file into the directory, if it exists here and not there.</summary>
+    /// <summary>Copies a file that belongs to the log, if it exists. A copy of an earlier attempt is kept, too.</summary>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public void Copy(string file)
     {
         string copy = System.IO.Path.Combine(Path, System.IO.Path.GetFileName(file));
-        if (_files.Exists(file) && !_files.Exists(copy))
+        if (_isComplete || !_files.Exists(file))
         {
-            using IBlockFile original = _files.Open(file, writable: false);
-            byte[] bytes = new byte[original.Length];
-            Write(copy, bytes.AsSpan(0, original.ReadAt(0, bytes)));
+            return;
         }
+
+        if (_files.Exists(copy) && !_files.Exists(copy + EarlierSuffix))
+        {
+            _files.Rename(copy, copy + EarlierSuffix);
+        }
+
+        Copy(file, copy);
+    }
+
+    /// <summary>Copies the files of a closed log into the directory, and completes it.</summary>
+    /// <exception cref="LogIOException">The disk failed.</exception>
+    public void CopyLog(string directory, string reason)
+    {
+        Array.ForEach(ListLog(directory), name => Copy(System.IO.Path.Combine(directory, name), System.IO.Path.Combine(_logPath, name)));
+        Complete(directory, reason);
     }
 
     /// <summary>Moves the files of a closed log into the directory, and completes it. What remains is damaged, and never looks like a new log.</summary>
@@ -69,18 +97,10 @@ public sealed class OldLog
     public void Move(string directory, string reason)
     {
         LogEnd.Discarded.Replace(_files, directory);
-        foreach (
-            string name in _files
-                .List(directory)
-                .Where(static name => FileNames.IsSegment(name, out _) || FileNames.IsSnapshot(name, out _, out _))
-        )
-        {
-            _files.Rename(System.IO.Path.Combine(directory, name), System.IO.Path.Combine(_logPath, name));
-        }
-
-        _files.SyncDirectory(_logPath);
-        _files.SyncDirectory(directory);
-        Write(ReasonPath, Encoding.UTF8.GetBytes(reason + "\n"));
+        Array.ForEach(ListLog(directory), name =>
+            _files.Rename(System.IO.Path.Combine(directory, name), System.IO.Path.Combine(_logPath, name))
+        );
+        Complete(directory, reason);
     }
 
     /// <summary>Lets a directory count as new, after <see cref="Move"/>.</summary>
@@ -104,6 +124,12 @@ public sealed class OldLog
         new WriteAheadLog(_files, options, cipher ?? NoCipher.Instance, identity, HardState.Repair).Dispose();
     }
 
+    private static string GetPath(string parent, int number) =>
+        System.IO.Path.Combine(parent, ParentName, number.ToString(CultureInfo.InvariantCulture));
+
+    private string[] ListLog(string directory) =>
+        [.. _files.List(directory).Where(static name => FileNames.IsSegment(name, out _) || FileNames.IsSnapshot(name, out _, out _))];
+
     private void DeleteFiles(string directory)
     {
         foreach (string name in _files.List(directory))
@@ -114,11 +140,34 @@ public sealed class OldLog
         _files.SyncDirectory(directory);
     }
 
-    private void Write(string path, ReadOnlySpan<byte> content)
+    private void Complete(string directory, string reason)
+    {
+        if (!_isComplete)
+        {
+            _files.SyncDirectory(_logPath);
+            _files.SyncDirectory(directory);
+            Write(ReasonPath, file => file.WriteAt(0, Encoding.UTF8.GetBytes(reason + "\n")));
+        }
+    }
+
+    private void Copy(string from, string to)
+    {
+        using IBlockFile original = _files.Open(from, writable: false);
+        Write(to, copy =>
+        {
+            byte[] chunk = new byte[ChunkBytes];
+            for (long offset = 0; offset < original.Length; offset += ChunkBytes)
+            {
+                copy.WriteAt(offset, chunk.AsSpan(0, original.ReadAt(offset, chunk)));
+            }
+        });
+    }
+
+    private void Write(string path, Action<IBlockFile> write)
     {
         using (IBlockFile file = _files.Create(path + FileNames.UnfinishedSuffix))
         {
-            file.WriteAt(0, content);
+            write(file);
             file.Flush();
         }
 

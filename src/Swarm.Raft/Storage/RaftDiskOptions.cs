@@ -62,8 +62,8 @@ public sealed class RaftDiskOptions
     public int KeepOldSnapshots { get; set; }
 
     /// <summary>
-    /// Gets or sets whether a log is opened although its last segment is damaged or missing. False by default. <b>Acknowledged writes and
-    /// votes can be lost.</b> So use it only before <see cref="RaftInitialState.ForceNewCluster"/>, if no other member has the log.
+    /// Gets or sets whether a log is opened although its entries after the last snapshot end in a damaged or missing part of the last segment.
+    /// False by default. <b>Acknowledged writes and votes can be lost.</b> So use it only before <see cref="RaftInitialState.ForceNewCluster"/>, if no other member has the log.
     /// </summary>
     public bool AcceptsLostEnd { get; set; }
 

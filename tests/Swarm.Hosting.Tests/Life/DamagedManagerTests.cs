@@ -94,6 +94,42 @@ public sealed class DamagedManagerTests : IDisposable
         Assert.Contains("start once with --force-new-cluster", error?.Message, StringComparison.Ordinal);
         UntilHealthy();
         Assert.Equal(1, _world.Logged("The writes from there on are lost"));
+        Assert.NotEmpty(host.Directory.Disk.List("/state/old-logs/1/raft"));
+    }
+
+    [Theory]
+    [InlineData(FileDamage.FlippedBit)]
+    [InlineData(FileDamage.Deleted)]
+    public void SnapshotOfTheLeader_IsDamaged_TheLeaderWritesItAgainForAManagerThatNeedsIt(FileDamage damage)
+    {
+        (SimulatedMachine leader, _, SimulatedMachine behind) = StoreOnTwo(out _);
+        leader.Node.Consensus!.Node.SetSnapshots(entries: 10_000, keepEntries: 0);
+        leader.Node.Consensus.Node.TakeSnapshot();
+        _world.RunFor(1);
+        SimulatedDisk disk = leader.Directory.Disk;
+        disk.Damage($"{Log}/{disk.List(Log).Single(static name => name.EndsWith(".snap", StringComparison.Ordinal))}", damage, disk);
+
+        _world.Start(behind);
+
+        Assert.InRange(_world.Until(() => behind.Health.Status == HealthStatus.Healthy), 0, 30);
+    }
+
+    [Fact]
+    public void LeaderHasShownALoss_TheProcessEndsBeforeTheRepair_TheManagerStillDoesNotVote()
+    {
+        (SimulatedMachine intact, SimulatedMachine damaged, SimulatedMachine behind) = StoreOnTwo(out SimulatedDisk earlier);
+        _world.Kill(damaged);
+        damaged.Directory = damaged.Directory with { Disk = earlier };
+        _world.Start(damaged);
+        _world.Until(() => earlier.Exists("/state/raft-problem"));
+        _world.Kill(damaged);
+        _world.Kill(intact);
+
+        _world.Start(damaged);
+        _world.Start(behind);
+        _world.RunFor(30);
+
+        Assert.False(behind.Node.Status.HasLeader);
     }
 
     [Fact]

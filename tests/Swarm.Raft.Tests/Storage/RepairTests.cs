@@ -110,6 +110,32 @@ public sealed class RepairTests : DiskTestBase
         Assert.Equal("damage 7\n"u8.ToArray(), Disk.ReadAll(Home + "old-logs/5/reason.txt"));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(4)]
+    public void BeginRepair_DiskIsTooFullForTheNewLog_FurtherAttemptsKeepTheOldFiles(int earlierRepairs)
+    {
+        for (int i = 0; i < earlierRepairs; i++)
+        {
+            RaftDisk.BeginRepair(Options, Me, "earlier", null, Disk);
+        }
+
+        Open().Dispose();
+        string[] kept = [.. Files(".log")];
+        Disk.Fault = static (operation, path, _) =>
+            operation == DiskOperation.Write && path.Contains("next.", StringComparison.Ordinal) ? 28 : 0;
+        for (int i = 0; i < 7; i++)
+        {
+            Assert.Throws<LogIOException>(() => RaftDisk.BeginRepair(Options, Me, "a test", null, Disk));
+        }
+
+        Disk.Fault = null;
+        string path = RaftDisk.BeginRepair(Options, Me, "a test", null, Disk);
+
+        Assert.Equal($"{earlierRepairs + 1}", Path.GetFileName(path));
+        Assert.Equal([.. kept, "reason.txt"], Disk.List(path));
+    }
+
     [Fact]
     public void DirectoryOfAnotherMember_IsNoCaseForARepair()
     {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using System.Text;
 using Swarm.Core;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
@@ -11,7 +12,42 @@ namespace Swarm.Manager;
 /// <content>Damaged files, and logs that must not be deleted. Both are moved to <c>old-logs</c>, with the layout of a state directory.</content>
 public sealed partial class ManagerStateDirectory
 {
+    // A file with a problem that the files of the log do not show. It starts with one of two words.
+    private const string ProblemName = "raft-problem";
+    private const string Lost = "lost: ";
+    private const string Contradicted = "contradicted: ";
+    private const int MaxProblemBytes = 4096;
+
+    // The content of this file, while the disk is too full for it.
+    private string? _unsavedProblem;
+
     private string KeysPath => System.IO.Path.Combine(Path, ManagerKeys.FileName);
+
+    private string ProblemPath => System.IO.Path.Combine(Path, ProblemName);
+
+    /// <summary>Stores that the leader has shown the log to be wrong. The next start repairs lost entries. Any other such log is never deleted.</summary>
+    /// <param name="problem">The reason why the Raft node has stopped.</param>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void SaveProblem(RaftStateException problem)
+    {
+        ArgumentNullException.ThrowIfNull(problem);
+        string text = (problem.HasLostEntries ? Lost : Contradicted) + problem.Message;
+        try
+        {
+            SaveProblem(text);
+        }
+        catch (LogIOException)
+        {
+            _unsavedProblem = text;
+        }
+    }
+
+    /// <summary>Gets how the log has contradicted a leader. Null if it has not.</summary>
+    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string? FindContradiction() => TranslateErrors(() => FindProblem(Contradicted));
 
     /// <summary>Gets the Raft id of a node from the list of members. 0 if the list does not have it, or has no other member.</summary>
     /// <param name="nodeId">The id of this node.</param>
@@ -33,22 +69,23 @@ public sealed partial class ManagerStateDirectory
     /// <param name="keys">The keys of the manager.</param>
     /// <param name="clusterId">The id of the cluster.</param>
     /// <param name="nodeId">The id of this node.</param>
-    /// <param name="knownDamage">Damage that only the leader could show. Null if there is none.</param>
     /// <returns>The log. Null if there is none, and no other manager is known.</returns>
     /// <exception cref="SwarmException">As for <see cref="OpenLog"/>.</exception>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public ManagerDisk? OpenOrRepairLog(ManagerKeys keys, string clusterId, string nodeId, string? knownDamage)
+    public ManagerDisk? OpenOrRepairLog(ManagerKeys keys, string clusterId, string nodeId)
     {
         ArgumentNullException.ThrowIfNull(keys);
         ulong raftId = FindRaftIdAmongOthers(nodeId);
         var identity = new LogIdentity(clusterId, raftId);
         return TranslateErrors(() =>
         {
+            string? knownDamage = FindProblem(Lost);
             try
             {
                 if (raftId == 0)
                 {
+                    DeleteProblem();
                     return OpenExisting(keys, acceptsLostEnd: false);
                 }
 
@@ -61,15 +98,15 @@ public sealed partial class ManagerStateDirectory
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"the log of this manager cannot be used: {e.File} is damaged at offset {e.Offset}: {e.Finding}. It knows no other manager that "
-                        + "could repair it. Restore a backup into a new cluster. If only the last segment is damaged, you can continue without the "
-                        + "last changes: copy the directory, then start once with --force-new-cluster (in C#: SwarmNodeOptions.ForceNewCluster)",
+                    $"the log of this manager cannot be used: {Describe(e)}. It knows no other manager that could repair it. "
+                        + "Restore a backup into a new cluster. If only the last changes are damaged, you can continue without them: "
+                        + "start once with --force-new-cluster (in C#: SwarmNodeOptions.ForceNewCluster). This fails if more is damaged",
                     e
                 );
             }
             catch (LogCorruptedException e) when (e.CanRepair)
             {
-                knownDamage = $"{e.File} is damaged at offset {e.Offset}: {e.Finding}";
+                knownDamage = Describe(e);
             }
             catch (LogKeyException e) when (raftId != 0)
             {
@@ -134,10 +171,55 @@ public sealed partial class ManagerStateDirectory
             return old.Path;
         });
 
+    private static string Describe(LogCorruptedException e) => $"{e.File} is damaged at offset {e.Offset}: {e.Finding}";
+
+    private ManagerDisk? OpenWithoutLostEnd(ManagerKeys keys)
+    {
+        try
+        {
+            return OpenExisting(keys, acceptsLostEnd: false);
+        }
+        catch (LogCorruptedException e) when (e.CanRepair)
+        {
+            RaftDisk.Inspect(LogPath, keys.Cipher, _files, acceptsLostEnd: true);
+            CopyKeysAndMembers().CopyLog(LogPath, Describe(e));
+
+            // From now on the log looks intact. After a crash, it must not vote in its old group.
+            SaveProblem(Lost + Describe(e));
+            return OpenExisting(keys, acceptsLostEnd: true);
+        }
+    }
+
+    private void SaveProblem(string text) => ManagerKeys.Replace(_files, ProblemPath, Encoding.UTF8.GetBytes(text));
+
+    private string? FindProblem(string kind)
+    {
+        string text = _unsavedProblem ?? "";
+        if (text.Length == 0 && _files.Exists(ProblemPath))
+        {
+            using IBlockFile file = _files.Open(ProblemPath, writable: false);
+            byte[] bytes = new byte[MaxProblemBytes];
+            text = Encoding.UTF8.GetString(bytes, 0, file.ReadAt(0, bytes));
+        }
+
+        return text.StartsWith(kind, StringComparison.Ordinal) ? text[kind.Length..] : null;
+    }
+
+    private void DeleteProblem()
+    {
+        _unsavedProblem = null;
+        if (_files.Exists(ProblemPath))
+        {
+            _files.Delete(ProblemPath);
+            _files.SyncDirectory(Path);
+        }
+    }
+
     private ManagerDisk BeginRepair(ManagerKeys keys, LogIdentity identity, string damage)
     {
         OldLog old = CopyKeysAndMembers();
         old.Replace(LogOptions(LogPath), identity, damage, keys.Cipher);
+        DeleteProblem();
         ManagerDisk disk = Open(keys, identity, _members.LoadInto);
         disk.RepairReason = $"{damage}. The old files are in {old.Path}";
         return disk;

@@ -163,7 +163,7 @@ public sealed partial class ManagerStateDirectory
     /// Opens an existing log and makes its manager the only member of the Raft group. Use this after the permanent loss of a majority. The
     /// manager keeps all entries of its log, including entries that were not committed yet. After a crash, <see cref="OpenLog"/> opens either
     /// the old or the new group. The other managers must never start again with their old state. Each call removes all other members again.
-    /// If the last segment of the log is damaged or missing, the manager continues without the entries from there on.
+    /// If only the last entries of the log are damaged or missing, the manager continues without them. It keeps a copy in <c>old-logs</c>.
     /// </summary>
     /// <param name="keys">The keys of the manager.</param>
     /// <param name="address">The address at which other nodes will reach this manager, as HOST:PORT.</param>
@@ -176,7 +176,7 @@ public sealed partial class ManagerStateDirectory
     {
         ArgumentException.ThrowIfNullOrEmpty(address);
         ArgumentNullException.ThrowIfNull(keys);
-        ManagerDisk? found = TranslateErrors(() => OpenExisting(keys, acceptsLostEnd: true));
+        ManagerDisk? found = TranslateErrors(() => OpenWithoutLostEnd(keys));
         try
         {
             return found is null ? null : TranslateErrors(() => RemoveOtherMembers(found, address));
@@ -336,6 +336,7 @@ public sealed partial class ManagerStateDirectory
         RaftMember[] lost = [.. found.Members.All.Concat(members.All).Where(m => m.RaftId != self)];
         found.Members.Reset([own], lost.Select(static m => m.RaftId).Union(members.RemovedIds));
         found.SaveMembers();
+        DeleteProblem();
         return new ManagerDisk(found.Log, found.Identity, state, found.Keys, _members, found.Members)
         {
             Losses = found.Losses,
@@ -406,6 +407,7 @@ public sealed partial class ManagerStateDirectory
     private void RemoveLog()
     {
         _members.Remove();
+        DeleteProblem();
         foreach (string name in _files.List(LogPath))
         {
             _files.Delete(System.IO.Path.Combine(LogPath, name));

@@ -6,7 +6,7 @@ namespace Swarm.Raft;
 /// <list type="bullet">
 /// <item>after <see cref="RaftNodeOptions.SnapshotBytes"/> bytes were applied,</item>
 /// <item>after <see cref="RaftNodeOptions.SnapshotEntries"/> entries were applied, if they are large beside the last snapshot (thesis §5.1.2),</item>
-/// <item>if a new member needs a snapshot that contains this member,</item>
+/// <item>if a new member needs a snapshot that contains this member, or the latest one cannot be read for a member,</item>
 /// <item>if the program calls <see cref="RaftNode.TakeSnapshot"/>, for example for a key rotation.</item>
 /// </list>
 /// One snapshot is in progress at a time. A program with only a <see cref="RawNode"/> asks <see cref="Storage.RaftDisk.IsSnapshotDue"/> instead.
@@ -50,6 +50,34 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
             _isRequestedForFollower = true;
             Request();
         }
+    }
+
+    /// <summary>Opens a snapshot for a member that needs it. If it is damaged or missing, the state in memory replaces it. Thread-safe.</summary>
+    internal Stream? OpenForFollower(SnapshotMetadata snapshot)
+    {
+        Stream? content = null;
+        try
+        {
+            content = storage.OpenSnapshot(snapshot);
+            return content is null ? null : new ObservedStream(content, Replace);
+        }
+        finally
+        {
+            if (content is null)
+            {
+                Replace();
+            }
+        }
+
+        void Replace() =>
+            node.Inbox.Call(() =>
+            {
+                if (core.SnapshotIndex == snapshot.Index && !_isRequestedForFollower)
+                {
+                    _isRequestedForFollower = true;
+                    Request();
+                }
+            });
     }
 
     internal void OnApplied(ReadOnlySpan<LogEntry> entries)
