@@ -5,7 +5,9 @@ using Docker.DotNet.Models;
 namespace Swarm.Runtime.Docker.Containers;
 
 /// <summary>Limits the log of a container, if nobody else does. Otherwise the driver <c>json-file</c> fills the disk. Thread-safe.</summary>
+#pragma warning disable CA1001 // The semaphore never creates a wait handle.
 internal sealed class LogLimit
+#pragma warning restore CA1001
 {
     private const string JsonFile = "json-file";
     private const string MaxSize = "max-size";
