@@ -127,7 +127,7 @@ internal static class BackupCommands
         fields.AddIfSet("By", backup.Program);
         fields.Add("Encrypted", backup.IsEncrypted ? "yes" : "no");
         fields.Add("Size", Human.Bytes(backup.Bytes));
-        fields.Add("Memory needed", Human.Bytes(backup.RequiredMemory));
+        fields.Add("Needs memory", Human.Bytes(backup.RequiredMemory));
         fields.Add(
             "Objects",
             backup.Counts.Count == 0 ? "none" : string.Join(", ", backup.Counts.Select(static c => Human.Count(c.Value, c.Key)))
