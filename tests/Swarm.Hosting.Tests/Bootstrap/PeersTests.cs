@@ -290,7 +290,10 @@ public sealed class PeersTests : IAsyncDisposable
     {
         await _kit.AdvanceUntilAsync(Task.WhenAll(nodes.Select(StartOf)));
         Assert.NotEqual("", Assert.Single(nodes.Select(static n => n.ClusterId).Distinct()));
-        Assert.Single(nodes.Where(static n => n.Role == NodeRole.Manager).Select(static n => n.NodeId).Distinct());
+
+        // The leader can already have promoted further peers.
+        Assert.Contains(nodes, static n => n.Role == NodeRole.Manager);
+        Assert.InRange(nodes.Count(static n => n.Founders > 0), 0, 1);
     }
 
     private sealed class DividedTransport(INodeTransport inner, Func<string, bool> isCut) : INodeTransport
