@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
 
 namespace Swarm.Runtime.Docker.Containers;

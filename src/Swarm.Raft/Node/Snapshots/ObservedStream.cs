@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-// SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
 /// <summary>Reads another stream, and reports each read that fails because of its data or its disk. It closes the other stream.</summary>
