@@ -19,6 +19,7 @@
 #                                        With SWARM_RAFT_SIM_ONLY=WithLostDirectories, it runs only the second kind
 #   rollouts FIRST_SEED SEEDS [ACTIONS]  complete host programs that a model of Kubernetes replaces, adds and removes, under all other faults
 #                                        (default: 20,000 seeds). One seed and ACTIONS: as for managers
+#   two-clusters FIRST_SEED SEEDS        two clusters behind one name, under faults and commands; one of them must stop (default: 200 seeds)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
@@ -85,6 +86,12 @@ simulate_rollouts() {
   export "${large_generation[@]}"
   [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
   build_and_test tests/Swarm.Hosting.Tests --filter-method '*RolloutSimulationTests.RandomActions_*'
+}
+
+simulate_two_clusters() {
+  seeds "${1:-1}" "${2:-200}"
+  export "${large_generation[@]}"
+  build_and_test tests/Swarm.Hosting.Tests --filter-method '*TwoClustersTests.RandomFaultsAndCommands_*'
 }
 
 run_named simulate "$@"

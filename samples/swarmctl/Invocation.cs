@@ -134,5 +134,5 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
     /// <param name="stored">The current spec. Null for a new service.</param>
     /// <returns>Completes when the warnings are printed.</returns>
     public async Task WarnAboutDataAsync(ServiceSpec spec, ServiceSpec? stored) =>
-        await WarnAsync(await Client.Services.FindDataRisksAsync(spec, stored, Cancellation));
+        await WarnAsync(await Client.Services.FindDataRisksAsync(spec, stored, cancellationToken: Cancellation));
 }

@@ -24,6 +24,9 @@ public static class StatusMarkers
     /// <summary>The status message of a node whose session has ended without an announcement.</summary>
     public const string NodeReconnecting = "node is currently trying to find new manager";
 
+    /// <summary>The end of the first sentence of the error with which a node rejects a task whose local volume is gone.</summary>
+    public const string DataIsGone = "with the data of this task no longer exists";
+
     /// <summary>The start of the error of a waiting task whose local volume no longer exists.</summary>
     public const string DataWasOn = "its data was on";
 
@@ -32,6 +35,9 @@ public static class StatusMarkers
 
     /// <summary>The status message of a task whose node no longer meets its constraints.</summary>
     public const string TaskRejected = "task rejected by constraint enforcer";
+
+    /// <summary>The error of a task that has ended with exit code 0 before the last boot. A shutdown ends most programs in this way.</summary>
+    public const string TaskEndedWithMachine = "the task does not run, because its machine has restarted";
 
     /// <summary>The error of a task that ran inside an earlier process of its node.</summary>
     public const string TaskEndedWithNode = "the work does not run, because the program of its node has restarted";

@@ -237,13 +237,11 @@ internal static partial class HostingLog
     )]
     public static partial void NotRemoved(ILogger logger, string reason);
 
-    [LoggerMessage(
-        EventId = 93,
-        Level = LogLevel.Error,
-        Message = "the peer {Peer} is a manager of cluster {Other}, but this node belongs to cluster {Cluster}. Both clusters run the work. "
-            + "Keep one cluster: stop the nodes of the other cluster, empty their state directories, and start them again"
-    )]
-    public static partial void PeerInOtherCluster(ILogger logger, string peer, string other, string cluster);
+    [LoggerMessage(EventId = 93, Level = LogLevel.Error, Message = "There are two clusters: {Problem}")]
+    public static partial void PeerInOtherCluster(ILogger logger, string problem);
+
+    [LoggerMessage(EventId = 67, Level = LogLevel.Information, Message = "The other cluster {Other} is gone, and this cluster works")]
+    public static partial void OtherClusterGone(ILogger logger, string other);
 
     [LoggerMessage(
         EventId = 80,
@@ -327,4 +325,11 @@ internal static partial class HostingLog
             + "can contain changes that the other managers lack. If the cluster has all its data, delete this directory"
     )]
     public static partial void LogKept(ILogger logger, string nodeId, string directory, string reason);
+
+    [LoggerMessage(
+        EventId = 66,
+        Level = LogLevel.Warning,
+        Message = "{Path} was damaged or missing. The node has restored it from its copy"
+    )]
+    public static partial void RestoredFromCopy(ILogger logger, string path);
 }

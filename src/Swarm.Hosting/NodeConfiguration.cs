@@ -43,6 +43,7 @@ internal static class NodeConfiguration
         [nameof(SwarmNodeOptions.Managers)] = static (options, key) =>
             options.Managers = ReadText(key).Length == 0 ? null : ReadNumber(key),
         [nameof(SwarmNodeOptions.MinFencingToken)] = static (options, key) => options.MinFencingToken = ReadLargeNumber(key),
+        [nameof(SwarmNodeOptions.FoundingHosts)] = static (options, key) => options.FoundingHosts = ReadList(key),
         [nameof(SwarmNodeOptions.MinPeers)] = static (options, key) => options.MinPeers = ReadNumber(key),
         [nameof(SwarmNodeOptions.Peers)] = static (options, key) => options.Peers = ReadPeers(key),
         [nameof(SwarmNodeOptions.ClusterName)] = static (options, key) => options.ClusterName = ReadText(key),

@@ -102,6 +102,9 @@ public class SwarmNode : IAsyncDisposable
     /// <inheritdoc cref="NodeContext.IsEphemeral"/>
     internal bool IsEphemeral => _context.IsEphemeral;
 
+    /// <inheritdoc cref="SwarmNodeOptions.WaitsForRestore"/>
+    internal bool WaitsForRestore => _context.Options.WaitsForRestore;
+
     /// <inheritdoc cref="PeerFormation.Founders"/>
     internal int Founders => _context.Peers?.Founders ?? 0;
 

@@ -155,6 +155,12 @@ internal sealed class SwarmNodeHostedService(
             return;
         }
 
+        if (declarer.MustWait(node))
+        {
+            node.Observe(RunUntilStopAsync(declarer.DeclareInBackgroundAsync));
+            return;
+        }
+
         try
         {
             await declarer.WaitForFoundersAsync(node, cancellationToken);

@@ -53,8 +53,8 @@ public sealed class SwarmNodeOptions
     public TimeSpan StateDirectoryTimeout { get; set; } = TimeSpan.FromSeconds(90);
 
     /// <summary>
-    /// Gets or sets whether this host starts no requests, keys and leader-only work until a backup has been restored into its cluster. So no
-    /// key starts without its checkpoint. Locks, enqueueing and the replicas of <c>AddWork</c> do not wait. Set it on all hosts.
+    /// Gets or sets whether this host starts no requests, keys, leader-only work and replicas until a backup has been restored into its
+    /// cluster. So no key starts without its checkpoint. Locks and enqueueing do not wait. Set it on all hosts.
     /// </summary>
     /// <value>Default: false.</value>
     public bool WaitsForRestore { get; set; }
@@ -113,6 +113,14 @@ public sealed class SwarmNodeOptions
     /// A lower number risks a split brain: if DNS lists only new hosts for a moment, they create a second cluster beside the first one.
     /// </remarks>
     public int MinPeers { get; set; } = DefaultMinPeers;
+
+    /// <summary>
+    /// Gets or sets the hosts without which the <see cref="Peers"/> create no cluster, by their <see cref="Hostname"/>. Name hosts with
+    /// volumes, such as the first three pods of a StatefulSet. Then no second cluster starts while one of these volumes has its state, even
+    /// if DNS does not list its host. It has no effect on a cluster that exists.
+    /// </summary>
+    /// <value>Default: none. Needs <see cref="Peers"/>.</value>
+    public IReadOnlyList<string> FoundingHosts { get; set; } = [];
 
     /// <summary>
     /// Gets or sets whether the state directory is deleted with this host, as in a container without a volume. Such a node leaves its cluster
@@ -345,6 +353,7 @@ public sealed class SwarmNodeOptions
         var copy = (SwarmNodeOptions)MemberwiseClone();
         copy.ExternalAuthorities = [.. ExternalAuthorities];
         copy.Peers = [.. Peers];
+        copy.FoundingHosts = [.. FoundingHosts];
         copy.AddressPools = [.. AddressPools];
         copy.EngineLabels = new SortedDictionary<string, string>(EngineLabels, StringComparer.Ordinal);
         copy.GenericResources = [.. GenericResources];
@@ -390,6 +399,10 @@ public sealed class SwarmNodeOptions
         Require(
             MinPeers == DefaultMinPeers || Peers.Count == 1,
             "SwarmNodeOptions.MinPeers has an effect only if Peers is one DNS name. Remove MinPeers, or set Peers to such a name."
+        );
+        Require(
+            FoundingHosts.Count == 0 || Peers.Count > 0,
+            "SwarmNodeOptions.FoundingHosts has no effect without Peers. Set Peers and Secret, or remove FoundingHosts."
         );
         Require(
             IsEphemeral != true || Peers.Count > 0,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Immutable;
 using Swarm.Api;
+using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
@@ -82,6 +83,12 @@ public sealed record SwarmNodeStatus(
     /// <summary>Gets what is wrong with the lease or the claims of this host. Empty if all is well.</summary>
     internal string ClaimProblem { get; init; } = "";
 
+    /// <summary>Gets a second cluster among the peers. Null if there is none.</summary>
+    internal OtherCluster? OtherCluster { get; init; }
+
+    /// <summary>Gets how the clock of this manager differs from those of the others. Empty if it agrees.</summary>
+    internal string ClockProblem { get; init; } = "";
+
     /// <summary>Gets what overloads this host, and what to do. Empty if it is well.</summary>
     internal string LoadProblem { get; init; } = "";
 
@@ -99,8 +106,12 @@ public sealed record SwarmNodeStatus(
 
     /// <summary>
     /// Gets whether the node is ready to run tasks and to accept requests. A ready node is running and has a session. On a manager, the
-    /// cluster must also have a leader.
+    /// cluster must also have a leader. No node is ready while its cluster has stopped for another one.
     /// </summary>
     public bool IsReady =>
-        UnhandledError.Length == 0 && Phase == SwarmNodePhase.Running && SessionManager.Length > 0 && (HasLeader || !HasManager);
+        UnhandledError.Length == 0
+        && Phase == SwarmNodePhase.Running
+        && SessionManager.Length > 0
+        && (HasLeader || !HasManager)
+        && OtherCluster is not { Wins: true };
 }

@@ -36,7 +36,7 @@ internal abstract class ManagerFeature
 
     /// <summary>Decides what a restore does with a resource of the <see cref="BackupKinds"/> that the cluster has already created.</summary>
     /// <exception cref="SwarmException">The backup does not fit into this cluster.</exception>
-    public virtual RestoreMerge Merge(IStoreReader state, Resource stored, Resource restored) =>
+    public virtual RestoreMerge Merge(Resource stored, Resource restored) =>
         Equals(stored.Payload, restored.Payload) ? default : new RestoreMerge(Difference: $"{stored.Annotations.Name} has changed");
 
     /// <summary>Runs in the transaction that completes a restore.</summary>
@@ -64,6 +64,9 @@ internal abstract class ManagerFeature
 
     /// <summary>Gets whether only this feature has changed a service since a version. A user can then still update this version.</summary>
     public virtual bool HasMadeAllChanges(IStoreReader state, Service service, ulong since) => false;
+
+    /// <summary>Finds the slots of a service that have clients or work. If the service has too many slots, the others are removed first.</summary>
+    public virtual IEnumerable<ulong> FindBusySlots(IStoreReader state, Service service) => [];
 
     /// <summary>Adds background parts and gRPC services to a new manager. <see cref="MethodRoles"/> must list each method.</summary>
     public virtual void AddTo(FeatureContext manager) { }

@@ -20,6 +20,7 @@ internal static class OrchestrationControllers
         options.Validate();
         return
         [
+            () => new OtherClusterLabels(),
             () => new DataLocationController(),
             () => new ServiceRemoval(),
             () => new NodeRemoval(),

@@ -32,6 +32,7 @@ public sealed class SwarmManager : IAsyncDisposable
     private readonly ManagerGroup _group;
     private readonly LeaseRenewals _leases;
     private readonly StateCheck _stateCheck;
+    private readonly ClockCheck _clock;
     private readonly CertificateIssuer _issuer;
     private readonly bool _hasPeers;
     private readonly Mailbox _mailbox;
@@ -78,8 +79,12 @@ public sealed class SwarmManager : IAsyncDisposable
         _issuer = issuer;
         _hasPeers = options.HasPeers;
         Consensus = consensus;
+        loggers ??= NullLoggerFactory.Instance;
+        Mailbox store = options.StoreMailbox(mailboxes.CreateVital("store"));
+        _clock = new ClockCheck(consensus, store.Time, mailboxes.CreateVital("clock-check"), loggers.CreateLogger<SwarmManager>());
+        _parts.Add(_clock.Start, _clock.DisposeAsync);
 
-        ManagerContext context = CreateContext(options, nodeId, mailboxes, ids, seed, loggers ?? NullLoggerFactory.Instance);
+        ManagerContext context = CreateContext(options, nodeId, store, mailboxes, ids, seed, loggers);
         Writer = context.Writer;
         SecondCluster = new SecondClusterGuard(Writer, context.Time, context.CreateLogger<SwarmManager>());
         _dispatcher = CreateDispatcher(context);
@@ -147,6 +152,16 @@ public sealed class SwarmManager : IAsyncDisposable
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string StateProblem => _stateCheck.Problem;
+
+    /// <summary>Says that the clock of this manager is wrong. Empty if it agrees with the other managers.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string ClockProblem => _clock.Problem;
+
+    /// <summary>Gets whether a restore of a backup into this cluster has ended.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsRestored => Writer.Committed.IsRestored();
 
     /// <summary>Knows whether this new cluster has taken the place of a member of another cluster.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -385,6 +400,7 @@ public sealed class SwarmManager : IAsyncDisposable
     private ManagerContext CreateContext(
         SwarmManagerOptions options,
         string nodeId,
+        Mailbox store,
         IMailboxFactory mailboxes,
         IIdGenerator ids,
         ulong seed,
@@ -395,14 +411,10 @@ public sealed class SwarmManager : IAsyncDisposable
         var admission = new ServiceAdmission(options.EnabledFeatures, ManagerStatuses);
         Func<IController>[] controllers = GetControllers(options, new OrchestrationOptions { Admission = admission });
         ILogger logger = loggers.CreateLogger<StoreWriter>();
-        var writer = new StoreWriter(
-            options.Store,
-            Consensus.Proposer,
-            controllers,
-            options.StoreMailbox(mailboxes.CreateVital("store")),
-            random.NextUInt64(),
-            logger
-        );
+        var writer = new StoreWriter(options.Store, Consensus.Proposer, controllers, store, random.NextUInt64(), logger)
+        {
+            Clock = _clock.Time,
+        };
         return new ManagerContext(
             options,
             nodeId,
@@ -481,7 +493,9 @@ public sealed class SwarmManager : IAsyncDisposable
             .. manager.Options.Features,
         ];
         manager.OwnServices.Add(Api.Health.BindService(_health));
-        manager.OwnServices.Add(Ext.Peer.BindService(new PeerService(Version, capabilities) { NodeId = manager.NodeId }));
+        manager.OwnServices.Add(
+            Ext.Peer.BindService(new PeerService(Version, capabilities) { NodeId = manager.NodeId, Time = manager.Time })
+        );
         manager.OwnServices.AddRange(manager.Options.Services);
         if (manager.Options.ForceNewCluster is { } forceNewCluster)
         {

@@ -40,6 +40,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     // The node gets another id if it leaves its cluster and joins another one. Containers keep the label with their first id.
     private volatile string[] _nodeIds;
     private volatile string? _networksNodeId;
+    private volatile bool _isFull;
     private bool _disposed;
 
     // The ids for which no old containers are left.
@@ -80,6 +81,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         )
         {
             Logger = _logger,
+            BootId = access.Endpoint.Scheme == "unix" ? options.BootId ?? ReadBootId() : "",
             EndFormerWorkAsync = EndFormerWorkAsync,
             OnControllerClosed = OnControllerClosed,
         };
@@ -117,7 +119,9 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
                 either.Token
             );
             _services.LogLimit.DefaultDriver = info.LoggingDriver ?? "";
-            _services.Description = EngineDescriptions.Of(info, await ListLocalVolumesAsync(either.Token));
+            EngineApiVersion version = (await _services.Access.ConnectAsync(either.Token)).Version;
+            _services.Description = EngineDescriptions.Of(info, await ListLocalVolumesAsync(either.Token), version);
+            _isFull = await _services.Disk.IsFullAsync(info, _nodeIds.LastOrDefault() ?? "", _services, either.Token);
             cancellationToken.ThrowIfCancellationRequested();
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
@@ -130,6 +134,12 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         if (_services.Networks.Problem is { Length: > 0 } problem)
         {
             description.Engine.Labels[NetworkDrivers.ProblemLabel] = problem;
+        }
+
+        if (_isFull)
+        {
+            description.Engine.Labels[NodeProblems.Label] = EngineDisk.Problem;
+            description.Engine.Labels[NodeProblems.EngineFullLabel] = "";
         }
 
         return description;
@@ -228,6 +238,18 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         _services.Networks.Dispose();
         _services.Puller.Dispose();
         _services.Access.Dispose();
+    }
+
+    private static string ReadBootId()
+    {
+        try
+        {
+            return OperatingSystem.IsLinux() ? File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim() : "";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return "";
+        }
     }
 
     // Null means unknown. The node must describe itself also if a broken volume plugin blocks this list.
@@ -355,7 +377,11 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             await _services.StopIfRunningAsync(container, cancellationToken);
 
             // The new cluster does not know which data its user needs from the old one.
-            await _services.RemoveAsync(container, cancellationToken, keepVolumes: !_nodeIds.Contains(nodeId));
+            await (
+                _nodeIds.Contains(nodeId)
+                    ? _services.RemoveAndKeepDataAsync(container, taskId, cancellationToken)
+                    : _services.RemoveAsync(container, cancellationToken, keepVolumes: true)
+            );
             _services.Files.Delete(nodeId, taskId);
             _services.Ended.Remove(taskId);
             DockerLog.UnknownRemoved(_logger, taskId);

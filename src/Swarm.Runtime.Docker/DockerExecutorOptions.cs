@@ -96,6 +96,9 @@ public sealed class DockerExecutorOptions
     /// <summary>The maximum number of images that are pulled at the same time. Others wait. Default: 3. Range: 1 to 100.</summary>
     public int MaxConcurrentPulls { get; set; } = 3;
 
+    /// <summary>Gets or sets the id of the current boot. Null: that of Linux.</summary>
+    internal string? BootId { get; set; }
+
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
     internal void Validate()

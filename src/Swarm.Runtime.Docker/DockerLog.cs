@@ -103,4 +103,19 @@ internal static partial class DockerLog
         Message = "Container {Container} had lost its link to the network {Network}. It is connected again."
     )]
     public static partial void ContainerConnectedAgain(ILogger logger, string container, string network);
+
+    [LoggerMessage(
+        EventId = 617,
+        Level = LogLevel.Warning,
+        Message = "Task {TaskId} has left files in {Path}, which is a volume without a name. No later task gets them. "
+            + "The node keeps the volume {Volume} until you remove it"
+    )]
+    public static partial void VolumeKept(ILogger logger, string taskId, string path, string volume);
+
+    [LoggerMessage(
+        EventId = 618,
+        Level = LogLevel.Warning,
+        Message = "Task {TaskId}: cannot remove its temporary volume {Volume}: {Error}"
+    )]
+    public static partial void VolumeNotRemoved(ILogger logger, string taskId, string volume, string error);
 }

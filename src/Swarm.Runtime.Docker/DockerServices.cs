@@ -47,6 +47,12 @@ internal sealed record DockerServices(
     /// <summary>Limits the logs of new containers.</summary>
     public LogLimit LogLimit { get; } = new();
 
+    /// <summary>Knows whether the disk of the engine is full.</summary>
+    public EngineDisk Disk { get; } = new();
+
+    /// <summary>The id of the current boot of the engine's machine. Empty if it is unknown.</summary>
+    public string BootId { get; init; } = "";
+
     /// <summary>The last description of the machine from the engine.</summary>
     public NodeDescription? Description { get; set; }
 
@@ -100,6 +106,66 @@ internal sealed record DockerServices(
 
         await StopAsync(container, found?.Config?.StopTimeout ?? Options.StopGracePeriod, cancellationToken);
         return found is not null;
+    }
+
+    /// <summary>Creates a container that never starts, reads it, and removes it.</summary>
+    public async Task<ContainerInspectResponse?> ProbeAsync(string name, string image, CancellationToken cancellationToken)
+    {
+        var probe = new CreateContainerParameters
+        {
+            Name = name,
+            Image = image,
+            Cmd = ["true"],
+            NetworkDisabled = true,
+        };
+        await RemoveAsync(name, cancellationToken);
+        await Access.CallAsync<CreateContainerResponse>(
+            (client, token) => client.Containers.CreateContainerAsync(probe, token),
+            cancellationToken
+        );
+        try
+        {
+            return await InspectAsync(name, cancellationToken);
+        }
+        finally
+        {
+            await RemoveAsync(name, CancellationToken.None);
+        }
+    }
+
+    /// <summary>Removes the container of a task, but keeps its unnamed volumes that have files.</summary>
+    public async Task RemoveAndKeepDataAsync(string container, string taskId, CancellationToken cancellationToken)
+    {
+        ContainerInspectResponse? found;
+        try
+        {
+            found = await InspectAsync(container, cancellationToken);
+        }
+        catch (DockerApiException)
+        {
+            await RemoveAsync(container, cancellationToken, keepVolumes: true);
+            return;
+        }
+
+        List<MountPoint> kept = found is null ? [] : await ContainerVolumes.FindUnnamedWithFilesAsync(found, Access, cancellationToken);
+        await RemoveAsync(container, cancellationToken, keepVolumes: kept.Count > 0);
+        if (kept.Count == 0)
+        {
+            return;
+        }
+
+        kept.ForEach(mount => DockerLog.VolumeKept(Logger, taskId, mount.Destination, mount.Name!));
+        foreach (MountPoint other in found!.Mounts.Except(kept).Where(static m => VolumeIdentities.IsAnonymous(m.Name)))
+        {
+            try
+            {
+                await Access.CallAsync((client, token) => client.Volumes.RemoveAsync(other.Name!, force: false, token), cancellationToken);
+            }
+            catch (DockerApiException e)
+            {
+                DockerLog.VolumeNotRemoved(Logger, taskId, other.Name!, EngineAccess.GetMessage(e));
+            }
+        }
     }
 
     /// <summary>

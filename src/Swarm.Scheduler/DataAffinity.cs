@@ -58,6 +58,24 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
             required = node;
         }
 
+        foreach (string source in LocalVolumes.GetFollowed(service, _task.Spec))
+        {
+            if (DataLocationRecords.FindWritten(_task, source, context.Services, context.Get<Resource>) is not { } location)
+            {
+                preferred ??= LocalVolumes.HasOneReplica(service) ? FindExistingVolume(source) : null;
+                continue;
+            }
+
+            NodeInfo? node = FindNode(location);
+            failure = Check(location, node, required);
+            if (failure is not null)
+            {
+                return null;
+            }
+
+            required = node;
+        }
+
         return required ?? preferred;
     }
 
@@ -109,7 +127,8 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
 
         if (DataLocationRecords.IsDeleted(location, node.Node))
         {
-            return Wait($"{StatusMarkers.DataWasOn} {name}, but the volume {location.Volume} no longer exists there");
+            string other = DataLocationRecords.IsReplaced(location, node.Node) ? ": it was deleted, and another one has its name" : "";
+            return Wait($"{StatusMarkers.DataWasOn} {name}, but the volume {location.Volume} no longer exists there{other}");
         }
 
         if (required is not null && required != node)
@@ -118,7 +137,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
         }
 
         // Two databases on one volume would damage it.
-        if (nodes.GetTasksWithVolumes(node).Any(IsStoppingPredecessor))
+        if (nodes.GetTasksWithVolumes(node).Any(other => IsStoppingPredecessor(other, location.Source)))
         {
             return Wait($"{data}, where the previous task still stops", PlacementReason.VolumeNotAvailable);
         }
@@ -135,10 +154,28 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
     }
 
     private static bool IsEmptySuccessor(NodeInfo node, DataLocation location) =>
-        !IsDown(node) && node.Node.Description?.Hostname == location.Hostname && EngineVolumes.Has(node.Node, location.Volume) == false;
+        !IsDown(node)
+        && node.Node.Description?.Hostname == location.Hostname
+        && (EngineVolumes.Has(node.Node, location.Volume) == false || DataLocationRecords.IsReplaced(location, node.Node));
 
-    private bool IsStoppingPredecessor(ClusterTask other) =>
-        other.DesiredState > TaskState.Complete && other.Slot == _task.Slot && other.ServiceAnnotations?.Name == _service;
+    private bool IsStoppingPredecessor(ClusterTask other, string source)
+    {
+        if (!LocalVolumes.GetSources(_task.Spec).Contains(source))
+        {
+            return false;
+        }
+
+        if (other.ServiceAnnotations?.Name == _service)
+        {
+            return other.DesiredState > TaskState.Complete && other.Slot == _task.Slot;
+        }
+
+        // The service has a new name.
+        return LocalVolumes.IsShareable(source)
+            && LocalVolumes.GetSources(other.Spec).Contains(source)
+            && (other.Slot == _task.Slot || !LocalVolumes.HasTemplate(source))
+            && (other.DesiredState == TaskState.Remove || context.Get<Service>(other.ServiceId) is null);
+    }
 
     private static string DescribeState(Node node) =>
         node switch

@@ -27,6 +27,8 @@ public sealed class PlacementContext
     /// <summary>The requirements that the filters of this package check.</summary>
     internal TaskRequirements Requirements { get; }
 
+    internal IEnumerable<Service> Services => _objects?.GetServices() ?? [];
+
     /// <summary>Gets a label of the task's service, as it was when the task was created.</summary>
     /// <param name="name">The name of the label.</param>
     /// <returns>The value. Null if the service does not have the label.</returns>

@@ -235,7 +235,8 @@ public sealed class PlacementQueue
         old switch
         {
             Resource resource => resource.Kind == DataLocationRecords.Kind,
-            Service service => LocalVolumes.GetSources(service.Spec?.Task).Count > 0,
+            Service service => LocalVolumes.GetSources(service.Spec?.Task).Count + LocalVolumes.GetReadSources(service.Spec?.Task).Count
+                > 0,
             ClusterTask task => task.HoldsResources()
                 && (now as ClusterTask)?.HoldsResources() != true
                 && TaskDemands.HasLocalVolumes(task),

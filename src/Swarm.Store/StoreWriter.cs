@@ -32,6 +32,7 @@ public sealed class StoreWriter : IAsyncDisposable
     private readonly MailboxTimer _timer;
     private readonly ITimer _clockCheck;
     private readonly List<TaskCompletionSource> _drains = [];
+    private readonly TimeProvider _time;
     private MonotonicClock _clock;
     private TimeSpan _clockOffset;
     private StoreView _committed;
@@ -70,7 +71,8 @@ public sealed class StoreWriter : IAsyncDisposable
         options.Validate();
         _proposer = proposer;
         _mailbox = mailbox;
-        _clock = new MonotonicClock(mailbox.Time);
+        _time = mailbox.Time;
+        _clock = new MonotonicClock(_time);
         _logger = logger ?? NullLogger.Instance;
         _committed = start ?? StoreView.Empty;
         _machine = new(options.Copy(), [.. controllers], seed, _committed, new ControllerMeter(mailbox.Time));
@@ -89,6 +91,15 @@ public sealed class StoreWriter : IAsyncDisposable
     /// <remarks>Handlers run in the writer's mailbox. They must return immediately and must not throw. Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public event EventHandler<LeadershipChangedEventArgs>? LeadershipChanged;
+
+    /// <summary>Gets the source of the time that commands and controllers see. Default: the clock of the mailbox.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public TimeProvider Clock
+    {
+        get => _time;
+        init => (_time, _clock) = (value, new MonotonicClock(value));
+    }
 
     /// <summary>Gets the latest committed state. Costs one pointer read.</summary>
     public StoreView Committed => Volatile.Read(ref _committed);
@@ -294,12 +305,12 @@ public sealed class StoreWriter : IAsyncDisposable
 
     private DateTimeOffset ReadClock()
     {
-        TimeSpan offset = _mailbox.Time.GetUtcNow() - _clock.Now;
+        TimeSpan offset = _time.GetUtcNow() - _clock.Now;
         TimeSpan step = offset - _clockOffset;
         _clockOffset = offset;
         if (step.Duration() >= MinClockStep)
         {
-            _clock = new MonotonicClock(_mailbox.Time);
+            _clock = new MonotonicClock(_time);
             _clockOffset = TimeSpan.Zero;
             _timer.Set(null);
             StoreLog.ClockStepped(

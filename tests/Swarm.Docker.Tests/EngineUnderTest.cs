@@ -29,6 +29,9 @@ internal sealed class EngineUnderTest : IAsyncDisposable
 
     public DockerExecutor Executor { get; private set; }
 
+    /// <summary>Gets or sets the boot that the next executor sees. Null: the real one.</summary>
+    public string? BootId { get; set; }
+
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     public static async Task<EngineUnderTest> StartAsync(PrivateEngineOptions? options = null) =>
@@ -114,6 +117,7 @@ internal sealed class EngineUnderTest : IAsyncDisposable
             new DockerExecutorOptions
             {
                 Endpoint = Engine.Endpoint,
+                BootId = BootId,
                 ReconnectDelay = TimeSpan.FromMilliseconds(50),
                 CallTimeout = TestLimits.Hang,
                 SecretsDirectory = Path.Combine(Engine.Root, "secrets"),

@@ -119,6 +119,21 @@ public sealed class AdoptionTests : IAsyncDisposable
         Assert.Equal(exitCode, status >> 8);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Adopt_ExitCodeZero_CompletesOnlyInTheSameBoot(bool isSameBoot)
+    {
+        await WaitAsync(await _fixture.StartAsync("exit 0"));
+        await _fixture.DetachAsync();
+        _fixture.Rewrite(old => isSameBoot ? old : old with { BootId = "11111111-2222-3333-4444-555555555555" });
+        _fixture.TakeOver();
+
+        Exception? error = await Record.ExceptionAsync(() => WaitAsync(_fixture.Controller(Shell("exit 0"))));
+
+        Assert.Equal(isSameBoot ? null : "the task does not run, because its machine has restarted", error?.Message);
+    }
+
     [Fact]
     public async Task Adopt_RecordOfAnEarlierBoot_TouchesNothing()
     {

@@ -22,6 +22,7 @@ internal static class ClusterCommands
             ClusterCaCommand.Build(cli, Name()),
             Inspect(cli),
             List(cli),
+            Prefer(cli),
             Recover(cli),
             UnlockKey(cli),
             Update(cli)
@@ -125,6 +126,14 @@ internal static class ClusterCommands
             );
         });
     }
+
+    private static Command Prefer(Cli cli) =>
+        cli.CreateCommand("prefer", "Let this cluster work if its peers have a second one, and stop the other one", [], async run =>
+        {
+            Cluster cluster = await run.Client.Clusters.PreferAsync(run.Cancellation);
+            run.Output.WriteLine($"Cluster {cluster.Id} is preferred. Each other cluster of its peers stops its work.");
+            run.Output.WriteLine("If this cluster has stopped, it continues within a minute. 'swarmctl node ls' shows this.");
+        });
 
     private static Command Recover(Cli cli) =>
         cli.CreateCommand("recover", "Let this manager continue alone, after a majority of the managers is lost forever", [], async run =>

@@ -12,6 +12,9 @@ internal sealed class PruneFlags
 
     private readonly Option<bool> _force = new("--force", "-f") { Description = "Do not ask before the removal" };
 
+    /// <summary>Gets the flag that skips the question, for a command without filters.</summary>
+    public Symbol Force => _force;
+
     /// <summary>Gets all flags.</summary>
     public IEnumerable<Symbol> Symbols => [_filter.Option, _force];
 

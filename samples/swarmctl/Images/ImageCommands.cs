@@ -15,7 +15,7 @@ internal static class ImageCommands
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The group of commands.</returns>
     public static Command Build(Cli cli) =>
-        Cli.CreateGroup("image", "Images on nodes, without a registry", List(cli), Load(cli), Remove(cli));
+        Cli.CreateGroup("image", "Images on nodes, without a registry", List(cli), Load(cli), Prune(cli), Remove(cli));
 
     private static Option<string[]> Nodes() => Flag.List("--node", "Only these nodes (default: all nodes that run containers)", "node");
 
@@ -84,6 +84,55 @@ internal static class ImageCommands
 
             Print(run, flags, found);
         });
+    }
+
+    private static Command Prune(Cli cli)
+    {
+        Option<bool> all = new("--all", "-a") { Description = "Also remove images of which no service uses any version" };
+        Option<string[]> only = Nodes();
+        var flags = new PruneFlags();
+        const string Description = "Remove the old versions of images that no service and no revision in its history uses";
+        return cli.CreateCommand("prune", Description, [all, only, flags.Force], async run =>
+        {
+            NodeImageResults nodes = await NodeImageResults.StartAsync(run, run.Get(only) ?? []);
+            IReadOnlyList<NodeImagesResult> unused = await nodes.ReadAsync(
+                run.Client.Images.ListUnusedAsync(run.Get(all), nodes.Ids, run.Cancellation)
+            );
+            string[] names = [.. unused.SelectMany(static n => n.Images).Select(GetName).Distinct().Order(StringComparer.Ordinal)];
+            if (names.Length == 0)
+            {
+                await run.Cli.Error.WriteLineAsync("Nothing was removed, because no such image is unused.");
+            }
+            else if (await flags.ConfirmAsync(run, $"This will remove these images from the nodes: {string.Join(", ", names)}."))
+            {
+                foreach (var image in unused.SelectMany(static n => n.Images, static (n, i) => (n.NodeId, Image: i)))
+                {
+                    await RemoveUnusedAsync(run, nodes, image.NodeId, image.Image);
+                }
+            }
+
+            nodes.ThrowIfFailed();
+        });
+    }
+
+    private static string GetName(NodeImage image) => image.Names.Concat(image.Digests).FirstOrDefault() ?? ShortId(image.Id);
+
+    // The engine removes an image with its last name, and keeps one that a container uses.
+    private static async Task RemoveUnusedAsync(Invocation run, NodeImageResults nodes, string nodeId, NodeImage image)
+    {
+        foreach (string name in image.Names.Append(image.Id))
+        {
+            await foreach (NodeImagesResult result in run.Client.Images.RemoveAsync(name, force: false, [nodeId], run.Cancellation))
+            {
+                if (result.Error.Length > 0)
+                {
+                    await run.Cli.Error.WriteLineAsync($"{nodes.GetName(nodeId)} keeps {GetName(image)}: {result.Error}");
+                    return;
+                }
+            }
+        }
+
+        await run.Output.WriteLineAsync($"Removed {GetName(image)} from {nodes.GetName(nodeId)}.");
     }
 
     private static Command Remove(Cli cli)

@@ -42,6 +42,11 @@ internal sealed class NodeImageResults
         return new NodeImageResults(run, await run.ReadNamesAsync(), ids);
     }
 
+    /// <summary>Gets the name of a node.</summary>
+    /// <param name="nodeId">Its id.</param>
+    /// <returns>The name.</returns>
+    public string GetName(string nodeId) => _names.Node(nodeId);
+
     /// <summary>Reads results and prints the errors.</summary>
     /// <param name="results">The results of the nodes.</param>
     /// <returns>The results of the nodes without errors.</returns>

@@ -290,7 +290,9 @@ internal static class ServiceCommands
         Argument<string[]> ids = ObjectArguments.Ids("service");
         return cli.CreateCommand("remove", "Remove services", [ids], run => run.ForEachAsync(ids, async id =>
             {
-                await run.Client.Services.RemoveAsync((await run.Client.Services.ResolveAsync(id, run.Cancellation)).Id, run.Cancellation);
+                Service service = await run.Client.Services.ResolveAsync(id, run.Cancellation);
+                await run.WarnAsync(await run.Client.Services.FindUnnamedVolumesAsync(service.Id, run.Cancellation));
+                await run.Client.Services.RemoveAsync(service.Id, run.Cancellation);
                 run.Output.WriteLine(id);
             }));
     }

@@ -85,7 +85,7 @@ internal sealed class WaitFlags
                     )
                 ));
             string[] converged = [.. ids.Where((_, index) => results[index] is null)];
-            results = [.. results, await TryAsync(() => WarnAboutPortsAsync(run, converged))];
+            results = [.. results, await TryAsync(() => WarnAboutTasksAsync(run, converged))];
         }
         catch (OperationCanceledException)
         {
@@ -152,15 +152,13 @@ internal sealed class WaitFlags
         }
     }
 
-    // The tasks run, but clients do not reach them.
-    private static async Task WarnAboutPortsAsync(Invocation run, string[] serviceIds)
+    // The tasks run, but clients do not reach them, or their files would be lost.
+    private static async Task WarnAboutTasksAsync(Invocation run, string[] serviceIds)
     {
         foreach (string id in serviceIds)
         {
-            foreach (string problem in await run.Client.Services.FindPortProblemsAsync(id, run.Cancellation))
-            {
-                await run.Cli.Error.WriteLineAsync($"Warning: {problem}.");
-            }
+            await run.WarnAsync(await run.Client.Services.FindPortProblemsAsync(id, run.Cancellation));
+            await run.WarnAsync(await run.Client.Services.FindUnnamedVolumesAsync(id, run.Cancellation));
         }
     }
 

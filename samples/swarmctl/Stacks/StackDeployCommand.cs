@@ -21,6 +21,10 @@ internal static class StackDeployCommand
         {
             Description = "Remove the services, networks, secrets and configs that the Compose file no longer contains",
         };
+        Option<bool> twoWriters = new("--allow-two-writers")
+        {
+            Description = "Let a service write to the volume of one that the Compose file no longer contains, and that still runs",
+        };
         Option<bool> onlyPlan = new("--dry-run") { Description = "Only print what would change" };
         Option<string?> resolve = Flag.OneOf(
             "--resolve-image",
@@ -33,24 +37,19 @@ internal static class StackDeployCommand
         {
             Description = "Send the credentials of 'docker login' to the nodes, so that they can pull the images",
         };
-        Symbol[] symbols = [name, .. files.Symbols, prune, onlyPlan, resolve, withAuth, .. wait.Symbols];
+        Symbol[] symbols = [name, .. files.Symbols, prune, twoWriters, onlyPlan, resolve, withAuth, .. wait.Symbols];
         return cli.CreateCommand("deploy", "Create or update a stack from a Compose file", symbols, async run =>
         {
             Stack stack = ComposeFile.Load(run.Get(name), files.GetFiles(run), files.GetOptions(run));
             await WarnAsync(run, stack.Warnings.Select(static w => w.ToString()));
             var writer = new ChangeWriter(run.Output);
             DeployedStack deployed = await run.Client.GetStackAsync(stack.Name, run.Cancellation);
-            foreach (ServiceSpec spec in stack.Services)
-            {
-                await run.WarnAboutDataAsync(
-                    spec,
-                    deployed.Services.FirstOrDefault(s => s.Spec.Annotations.Name == spec.Annotations.Name)?.Spec
-                );
-            }
-
+            IReadOnlyList<StackChange> plan = StackPlan.Create(stack, deployed, run.Get(prune), run.Get(twoWriters));
+            await WarnAboutDataAsync(run, stack, deployed, plan);
             if (run.Get(onlyPlan))
             {
-                writer.Write(stack, StackPlan.Create(stack, deployed, run.Get(prune)));
+                WritePlan(run.Output, plan);
+                writer.WriteEnd(stack, plan);
                 return;
             }
 
@@ -58,6 +57,7 @@ internal static class StackDeployCommand
             var options = new StackDeployOptions
             {
                 Prune = run.Get(prune),
+                AllowTwoWriters = run.Get(twoWriters),
                 Images = mode == "never" ? null : run.Cli.Images,
                 ResolveUnchangedImages = mode != "changed",
                 WithRegistryCredentials = run.Get(withAuth),
@@ -85,6 +85,36 @@ internal static class StackDeployCommand
         {
             await run.Cli.Error.WriteLineAsync($"Only a part of stack {stack.Name} is deployed. Solve the problem and repeat the command.");
             throw;
+        }
+    }
+
+    private static async Task WarnAboutDataAsync(Invocation run, Stack stack, DeployedStack deployed, IReadOnlyList<StackChange> plan)
+    {
+        StackChange[] changes = [.. plan.Where(static change => change.Kind == ObjectKind.Service)];
+        string[] removed = [.. changes.Where(static change => change.Action == StackAction.Remove).Select(static change => change.Name)];
+        foreach (StackChange change in changes)
+        {
+            ServiceSpec? stored = deployed.Services.FirstOrDefault(s => s.Id == change.Id)?.Spec;
+            if (change.Action == StackAction.Remove)
+            {
+                await run.WarnAsync(await run.Client.Services.FindUnnamedVolumesAsync(change.Id, run.Cancellation));
+                continue;
+            }
+
+            // The spec in the file lacks the ids that the stored one has, so only the plan knows whether it has changed.
+            ServiceSpec spec = change.Action == StackAction.Keep ? stored! : stack.Services.First(s => s.Annotations.Name == change.Name);
+            await run.WarnAsync(await run.Client.Services.FindDataRisksAsync(spec, stored, removed, run.Cancellation));
+        }
+    }
+
+    private static void WritePlan(TextWriter output, IEnumerable<StackChange> plan)
+    {
+        foreach (StackChange change in plan.Where(static change => change.Action != StackAction.Keep))
+        {
+            // Only the managers know the stored data.
+            bool isUnknown = change is { Kind: ObjectKind.Secret, Action: StackAction.Update };
+            string action = $"{change.Action} {change.Kind}".ToLowerInvariant();
+            output.WriteLine($"Would {action} {change.Name}{(isUnknown ? " and its services, if its data has changed" : "")}");
         }
     }
 
@@ -120,24 +150,6 @@ internal static class StackDeployCommand
                 _hasReported = true;
                 output.WriteLine(value);
             }
-        }
-
-        public void Write(Stack stack, IReadOnlyList<StackChange> changes)
-        {
-            foreach (StackChange change in changes)
-            {
-                if (change is { Kind: ObjectKind.Secret, Action: StackAction.Update })
-                {
-                    // Only the managers know the stored data.
-                    output.WriteLine($"Updating secret {change.Name} and its services, if its data has changed");
-                }
-                else
-                {
-                    Report(change);
-                }
-            }
-
-            WriteEnd(stack, changes);
         }
 
         public void WriteEnd(Stack stack, IReadOnlyList<StackChange> changes)

@@ -73,6 +73,12 @@ internal static class HistoryCommands
             ulong previous =
                 after == history.Current ? history.Previous : history.Revisions.LastOrDefault(r => r.Number < after)?.Number ?? after;
             ulong before = run.Get(from) ?? previous;
+            if (run.Get(from) is null && run.Get(to) is null && before > after)
+            {
+                (before, after) = (after, before);
+                await run.Cli.Error.WriteLineAsync($"This change, from revision {before} to {after}, was rolled back:");
+            }
+
             IReadOnlyList<SpecChange> changes = history.Compare(before, after, await ReadNamesAsync(run, history));
             foreach (SpecChange change in changes)
             {

@@ -17,7 +17,10 @@ internal static class ForgetDataCommand
     {
         Argument<string> id = ObjectArguments.Id("service");
         Option<ulong?> slot = Flag.Number("--slot", "Only the task with this number (default: all tasks that wait)");
-        Option<bool> useCopy = new("--use-copy") { Description = "Let the task stay with the volume of the same name on another node" };
+        Option<bool> useCopy = new("--use-copy")
+        {
+            Description = "Let the task stay with another volume of the same name: your copy, or a restored one",
+        };
         Option<string?> node = new("--node") { Description = "With --use-copy: the node of the copy, if several nodes have one" };
         var wait = new WaitFlags();
         const string Description = "Let tasks that wait for the node with their data start elsewhere, with an empty volume or your copy";

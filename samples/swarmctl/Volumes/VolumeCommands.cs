@@ -102,8 +102,14 @@ internal static class VolumeCommands
 
     private static string DescribeCopy(LocalVolume copy)
     {
-        string node = copy.IsNodeLost ? $"{copy.Node} DOWN" : copy.Node;
-        return copy.Slots.Count == 0 ? node : $"{node} ({string.Join(' ', copy.Slots)})";
+        string state = copy.IsNodeRemoved ? "REMOVED" : "DOWN";
+        string node = copy.IsNodeLost ? $"{copy.Node} {state}" : copy.Node;
+        if (copy.Slots.Except(copy.FormerSlots).ToArray() is { Length: > 0 } slots)
+        {
+            return $"{node} ({string.Join(' ', slots)})";
+        }
+
+        return copy.Slots.Count == 0 ? node : $"{node} (formerly {string.Join(' ', copy.Slots)})";
     }
 
     private static async Task<Volume> ResolveAsync(Invocation run, string reference)

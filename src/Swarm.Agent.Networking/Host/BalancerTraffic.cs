@@ -47,7 +47,10 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
         }
     }
 
-    private async Task<Dictionary<string, long>> CountAsync(IReadOnlyList<ScaledService> services, CancellationToken cancellationToken)
+    private async Task<Dictionary<(string Service, string Backend), long>> CountAsync(
+        IReadOnlyList<ScaledService> services,
+        CancellationToken cancellationToken
+    )
     {
         HashSet<string> closed = [.. services.Where(static s => s.IsClosed).Select(static s => s.ServiceId)];
         state.SetClosed(closed);
@@ -72,8 +75,12 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
         return await Task.Run(() => networking.CountConnections(ids), cancellationToken);
     }
 
-    private Dictionary<string, ServiceTraffic> Describe(IReadOnlyList<ScaledService> services, Dictionary<string, long> open)
+    private Dictionary<string, ServiceTraffic> Describe(
+        IReadOnlyList<ScaledService> services,
+        Dictionary<(string Service, string Backend), long> counts
+    )
     {
+        var open = counts.ToLookup(static count => count.Key.Service);
         Dictionary<string, bool> noticed = networking.Clients.Take();
         _waiting = _waiting
             .Where(w => !noticed.ContainsKey(w.Key) && time.GetElapsedTime(w.Value) < MaxPause)
@@ -83,7 +90,10 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
             static s => s.ServiceId,
             s => new ServiceTraffic
             {
-                OpenConnections = (ulong)open.GetValueOrDefault(s.ServiceId),
+                OpenConnections = (ulong)open[s.ServiceId].Sum(static count => count.Value),
+
+                // The name of a task ends with its id.
+                BusyTaskIds = { open[s.ServiceId].Select(static count => count.Key.Backend.Split('.')[^1]) },
                 WasUsed = noticed.ContainsKey(s.ServiceId) || _waiting.ContainsKey(s.ServiceId),
 
                 // A node that cannot notice clients must assume one. So the service keeps a task.

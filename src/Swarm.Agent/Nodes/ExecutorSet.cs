@@ -81,10 +81,18 @@ internal sealed partial class ExecutorSet(
         Task<NodeDescription?> volumes = DescribeVolumes(limit.Token);
         for (int i = 0; i < calls.Length; i++)
         {
-            if (await calls[i] is { } problem && problem != _entries[i].Problem)
+            Entry entry = _entries[i];
+            if (await calls[i] is not { } error)
             {
-                _entries[i].Problem = problem;
-                OnProblemChanged(_entries[i].Name, problem);
+                continue;
+            }
+
+            entry.Problem = error;
+            string problem = error.Length > 0 ? error : entry.Description?.Engine?.Labels.GetValueOrDefault(NodeProblems.Label) ?? "";
+            if (problem != entry.ReportedProblem)
+            {
+                entry.ReportedProblem = problem;
+                OnProblemChanged(entry.Name, problem);
             }
         }
 
@@ -231,5 +239,8 @@ internal sealed partial class ExecutorSet(
 
         /// <summary>The last reported value of <see cref="Describing"/>.</summary>
         public string? Problem { get; set; }
+
+        /// <summary>The error, or else the problem in the description. Null before the first call has ended.</summary>
+        public string? ReportedProblem { get; set; }
     }
 }

@@ -2,6 +2,7 @@
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Tasks;
 
@@ -29,6 +30,7 @@ internal sealed class RuntimeStatusReader(string taskId, ILogger logger)
                 runtimeStatus = runtimeStatus with { Container = await container.GetContainerStatusAsync(cancellationToken) };
             }
 
+            runtimeStatus = runtimeStatus with { Volumes = (controller as IMountedVolumesSource)?.Volumes };
             if (controller is IPortStatusSource ports)
             {
                 runtimeStatus = runtimeStatus with { Ports = await ports.GetPortStatusAsync(cancellationToken) };
@@ -56,4 +58,5 @@ internal sealed class RuntimeStatusReader(string taskId, ILogger logger)
 /// <summary>The container and ports of a running task, as its controller reports them.</summary>
 /// <param name="Container">The process id and exit code. Null if unknown.</param>
 /// <param name="Ports">The ports that the task listens on. Null if unknown.</param>
-internal readonly record struct TaskRuntimeStatus(ContainerStatus? Container, PortStatus? Ports);
+/// <param name="Volumes">What follows the message of each new state. Null if unknown.</param>
+internal readonly record struct TaskRuntimeStatus(ContainerStatus? Container, PortStatus? Ports, string? Volumes = null);

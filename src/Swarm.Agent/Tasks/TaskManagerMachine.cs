@@ -50,6 +50,7 @@ internal sealed class TaskManagerMachine
     private bool _isAbandoned;
     private DateTimeOffset? _unreachableSince;
     private int _removeAttempts;
+    private string _volumes = "";
     private int _releaseAttempts;
     private ClusterTask? _reassigned;
 
@@ -440,7 +441,7 @@ internal sealed class TaskManagerMachine
         ClusterTaskStatus status = _status.ShallowCopy();
         status.Timestamp = Timestamp.FromDateTimeOffset(now);
         status.State = decision.State;
-        status.Message = decision.Message.Length > 0 || moved ? decision.Message : status.Message;
+        status.Message = decision.Message.Length > 0 || moved ? decision.Message + _volumes : status.Message;
         status.Err = decision.Error;
         _status = status;
         _savePending = true;
@@ -448,6 +449,7 @@ internal sealed class TaskManagerMachine
 
     private void ApplyRuntimeStatus(TaskRuntimeStatus runtimeStatus)
     {
+        _volumes = runtimeStatus.Volumes ?? _volumes;
         bool sameContainer = runtimeStatus.Container is null || runtimeStatus.Container.Equals(_status.Container);
         bool samePorts = runtimeStatus.Ports is null || runtimeStatus.Ports.Equals(_status.PortStatus);
         if (sameContainer && samePorts)

@@ -17,6 +17,7 @@ public static class BackupFile
     /// <exception cref="SwarmException">
     /// NotFound: the file cannot be read. InvalidArgument: the file is not a backup, or it is damaged, incomplete or of another version.
     /// PermissionDenied: the file is encrypted with another key, or it is not encrypted although you set a key.
+    /// FailedPrecondition: an object is too large for a restore.
     /// </exception>
     public static async Task<BackupSummary> CheckAsync(string path, BackupKey? key = null, CancellationToken cancellationToken = default)
     {
@@ -48,7 +49,11 @@ public static class BackupFile
             {
                 for (int i = 0; i < Kinds.Length; i++)
                 {
-                    counts[i] += Kinds[i].Count(slice);
+                    foreach (IStoreObject o in Kinds[i].Select(slice))
+                    {
+                        RequireRestorable(reader.Head!, Kinds[i].Name, o);
+                        counts[i]++;
+                    }
                 }
 
                 nodes.AddRange(slice.Nodes);
@@ -69,14 +74,26 @@ public static class BackupFile
         );
     }
 
-    private static readonly (string Name, Func<StoreSnapshot, int> Count)[] Kinds =
+    private static void RequireRestorable(BackupHead head, string kind, IStoreObject o)
+    {
+        if (head.MaxObjectBytes > 0 && o.CalculateSize() > head.MaxObjectBytes)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"the backup cannot be restored: the {kind} {ForeignText.Clean(o.Name)} has {o.CalculateSize()} bytes, but a restore can write "
+                    + $"at most {head.MaxObjectBytes}. Make it smaller or remove it, and create a new backup"
+            );
+        }
+    }
+
+    private static readonly (string Name, Func<StoreSnapshot, IEnumerable<IStoreObject>> Select)[] Kinds =
     [
-        ("extension", static s => s.Extensions.Count),
-        ("resource", static s => s.Resources.Count),
-        ("network", static s => s.Networks.Count),
-        ("secret", static s => s.Secrets.Count),
-        ("config", static s => s.Configs.Count),
-        ("volume", static s => s.Volumes.Count),
-        ("service", static s => s.Services.Count),
+        ("extension", static s => s.Extensions),
+        ("resource", static s => s.Resources),
+        ("network", static s => s.Networks),
+        ("secret", static s => s.Secrets),
+        ("config", static s => s.Configs),
+        ("volume", static s => s.Volumes),
+        ("service", static s => s.Services),
     ];
 }

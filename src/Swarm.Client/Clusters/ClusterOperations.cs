@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 using static Swarm.Client.Internal.ApiCalls;
 using Filters = Swarm.Api.ListClustersRequest.Types.Filters;
@@ -121,6 +122,24 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
                 // The manager is starting its parts again.
             }
         }
+    }
+
+    /// <summary>
+    /// Decides that this cluster works if its peers have a second one, now or later. Without this, the older cluster works. If this cluster
+    /// has stopped, it continues about 30 s later, when the other one has stopped or no longer responds. The last such decision counts.
+    /// </summary>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The cluster as stored, without its keys.</returns>
+    /// <exception cref="SwarmException">The call failed.</exception>
+    public virtual async Task<Cluster> PreferAsync(CancellationToken cancellationToken = default)
+    {
+        Cluster cluster = await ResolveAsync(SwarmDefaults.ClusterName, cancellationToken);
+        return await UpdateAsync(
+            cluster.Id,
+            spec => OtherCluster.Prefer(spec.Annotations, Calls.Time.GetUtcNow()),
+            null,
+            cancellationToken
+        );
     }
 
     /// <summary>Gets the key that unlocks locked managers when they start.</summary>

@@ -19,7 +19,7 @@ internal sealed class DrainPlanner
     private readonly HashSet<string> _runElsewhere;
     private readonly PlacementForecast _forecast;
     private readonly TimeSpan _deadline;
-    private readonly bool _hasOtherNodes;
+    private readonly string[] _otherNodes;
 
     public DrainPlanner(
         IReadOnlyCollection<string> nodeIds,
@@ -31,7 +31,10 @@ internal sealed class DrainPlanner
     {
         _drained = nodes.Where(n => nodeIds.Contains(n.Id)).ToDictionary(static n => n.Id, StringComparer.Ordinal);
         _deadline = deadline ?? _drained.Values.Min(static n => DrainDeadline.Find(n.Spec)) ?? DrainDeadline.Default;
-        _hasOtherNodes = nodes.Any(n => !_drained.ContainsKey(n.Id) && !n.MustBeEmpty());
+        _otherNodes =
+        [
+            .. nodes.Where(n => !_drained.ContainsKey(n.Id) && !n.MustBeEmpty()).Select(NameText.Of).Order(StringComparer.Ordinal),
+        ];
         ILookup<bool, ClusterTask> isLeaving = tasks.Where(static t => t.MustRun()).ToLookup(t => _drained.ContainsKey(t.NodeId));
         _leaving = isLeaving[true].ToLookup(static t => t.ServiceId);
         _runElsewhere = [.. isLeaving[false].Where(static t => t.ObservedState() == TaskState.Running).Select(static t => t.ServiceId)];
@@ -88,7 +91,7 @@ internal sealed class DrainPlanner
             }
         }
 
-        if (!_hasOtherNodes)
+        if (_otherNodes.Length == 0)
         {
             _withoutNode.AddRange(moving.Select(NameText.Of));
         }
@@ -127,7 +130,9 @@ internal sealed class DrainPlanner
         string[] names = [.. tasks.Select(NameText.Of)];
         if (targets.Count < tasks.Count)
         {
-            _warnings.Add($"{NameText.List(names[targets.Count..])} cannot move: {reason}. {DescribeDeadline()}");
+            _warnings.Add(
+                $"{NameText.List(names[targets.Count..])} cannot move to {NameText.List(_otherNodes)}: {reason}. {DescribeDeadline()}"
+            );
         }
 
         if (targets.Count == 0)
@@ -148,6 +153,7 @@ internal sealed class DrainPlanner
         string[] files =
         [
             .. LocalVolumes.GetSources(tasks[0].Spec).Where(source => !EngineVolumes.IsRemote(node, source)),
+            .. MountedVolumes.GetUnnamed(tasks[0]),
             .. (tasks[0].Spec?.Container?.Mounts ?? []).Where(IsWritableFolder).Select(static m => m.Source),
         ];
         if (files.Length > 0)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text.RegularExpressions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -8,11 +9,11 @@ using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
 namespace Swarm.Client;
 
 /// <summary>Waits once until no task runs on a drained node. See <see cref="DrainOperations.WaitAsync"/>. Not thread-safe.</summary>
-internal sealed class DrainWaiter(NodeOperations nodes, TaskOperations tasks, TimeProvider time, IProgress<string>? progress)
+internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations tasks, TimeProvider time, IProgress<string>? progress)
 {
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly Dictionary<string, (string Name, string State)> _reported = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (string Name, HashSet<string> States)> _reported = new(StringComparer.Ordinal);
 
     public async Task WaitAsync(string id, CancellationToken cancellationToken)
     {
@@ -68,13 +69,18 @@ internal sealed class DrainWaiter(NodeOperations nodes, TaskOperations tasks, Ti
         foreach (ClusterTask task in left.OrderBy(NameText.Of, StringComparer.Ordinal))
         {
             string state = Describe(task, others);
-            if (_reported.GetValueOrDefault(task.Id).State != state)
+            _reported.TryAdd(task.Id, (NameText.Of(task), []));
+
+            // The error of each attempt can have the id of another task or container.
+            if (_reported[task.Id].States.Add(Ids().Replace(state, "")))
             {
-                _reported[task.Id] = (NameText.Of(task), state);
                 progress?.Report($"{NameText.Of(task)} {state}.");
             }
         }
     }
+
+    [GeneratedRegex("[0-9a-z]{25,}")]
+    private static partial Regex Ids();
 
     private static bool IsMoving(ClusterTask task) => task.MustRun() && task.IsBeingReplaced();
 

@@ -25,13 +25,32 @@ internal static class DataNotes
             select $"the volume {volume.Key.Source} {place} {ListNodes(volume)}. {rule}{DescribeCopies(spec, volume, nodes)}",
         ];
 
+    /// <summary>Warns about the running tasks that write to volumes without a name. There is one text for each service.</summary>
+    public static IEnumerable<string> FindUnnamed(IEnumerable<ClusterTask> tasks) =>
+        from task in tasks
+        where task.ObservedState() is TaskState.Starting or TaskState.Running
+        from path in MountedVolumes.GetUnnamed(task)
+        group path by task.ServiceAnnotations?.Name into paths
+        select $"{paths.Key} writes {NameText.List([.. paths.Distinct()])} to a volume without a name, so each new task starts without these files. "
+            + $"Mount a named volume at this path. If the files are only a cache, set the label {LocalVolumes.StayLabel}=false";
+
+    /// <summary>Gets whether a change of a spec stops tasks.</summary>
+    public static bool StopsTasks(ServiceSpec stored, ServiceSpec spec) =>
+        !Equals(stored.Task, spec.Task) || spec.Replicated?.Replicas < stored.Replicated?.Replicas;
+
     /// <summary>Gets advice for a task that waits for the node with its data.</summary>
     public static string Advise(ClusterTask task)
     {
+        if (LocalVolumes.GetSources(task.Spec).Count == 0)
+        {
+            return "This task reads a volume, so it runs on the node where another service writes it. Make that node and its volume available. "
+                + $"To start it elsewhere, with other files or none, set the label {LocalVolumes.StayLabel}=false";
+        }
+
         string first = task.Status.Err.StartsWith(StatusMarkers.DataWasOn, StringComparison.Ordinal)
-            ? "Drain this node, so that the task cannot start too early. Then restore the volume or mount its disk, and activate the node"
+            ? "If the disk of its engine is missing, mount it"
             : "Make this node available again: start it, let it join again, or run \"swarmctl node activate\" if it is drained or paused";
-        return $"{first}. If the data is lost, or if you have copied it to another node, run "
+        return $"{first}. If the data is lost, or if you have restored it or copied it to another node, run "
             + $"\"swarmctl service forget-data {task.ServiceAnnotations?.Name ?? "SERVICE"}\". Add --use-copy for a copy. Without it, the task starts with an empty volume";
     }
 
@@ -103,9 +122,16 @@ internal static class DataNotes
         from other in services
         where other.Spec.Annotations.Name != spec.Annotations.Name && other.Spec.Replicated?.Replicas != 0
         from source in LocalVolumes.GetSources(other.Spec.Task).Intersect(sources)
-        where !source.Contains(".Service.", StringComparison.Ordinal)
+        where LocalVolumes.IsShareable(source)
         select $"{spec.Annotations.Name} and {other.Spec.Annotations.Name} will both write to the volume {source}. "
             + "Two databases would damage it: remove the old one first";
+
+    /// <summary>Says why the tasks of a service run where they do, if they read the volume of another one.</summary>
+    public static IEnumerable<string> DescribeRead(ServiceSpec spec, IEnumerable<DataLocation> locations) =>
+        from location in locations
+        where LocalVolumes.GetReadSources(spec.Task).Contains(location.Source)
+        group location by (location.Source, location.Service) into volume
+        select $"it reads the volume {volume.Key.Source}, which {volume.Key.Service} has written on {ListNodes(volume)}. A task on another node gets other files, or none";
 
     private static string DescribeCopies(ServiceSpec spec, IEnumerable<DataLocation> locations, IEnumerable<Node> nodes)
     {

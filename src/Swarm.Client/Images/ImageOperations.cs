@@ -152,6 +152,39 @@ public class ImageOperations
         }
     }
 
+    /// <summary>Lists the images that no task, no service and no revision in the history of a service needs.</summary>
+    /// <param name="all">False for only the other versions of the images that services use. Default: false.</param>
+    /// <param name="nodeIds">The ids of the nodes. Default: all nodes that run containers.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <returns>The images of each node. Containers outside the cluster can still use them.</returns>
+    /// <exception cref="SwarmException">A call was rejected or interrupted.</exception>
+    public virtual async IAsyncEnumerable<NodeImagesResult> ListUnusedAsync(
+        bool all = false,
+        IReadOnlyList<string>? nodeIds = null,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
+    {
+        var tasks = new TaskOperations(_calls);
+        var services = new ServiceOperations(_calls, tasks, _calls.Time);
+        List<Api.TaskSpec?> specs = [.. (await tasks.ListAsync(null, cancellationToken)).Select(static task => task.Spec)];
+        foreach (Api.Objects.Service service in await services.ListAsync(null, cancellationToken))
+        {
+            specs.AddRange([service.Spec.Task, service.PreviousSpec?.Task]);
+            specs.AddRange((await services.GetHistoryAsync(service.Id, cancellationToken)).Revisions.Select(static r => r.Spec?.Task));
+        }
+
+        var unused = new UnusedImages(specs.Select(static spec => spec?.Container?.Image).OfType<string>());
+        await foreach (NodeImagesResult node in ListAsync(null, nodeIds, cancellationToken))
+        {
+            yield return new NodeImagesResult
+            {
+                NodeId = node.NodeId,
+                Error = node.Error,
+                Images = { node.Images.Where(image => unused.Contains(image, all)) },
+            };
+        }
+    }
+
     /// <summary>Lists the images of nodes.</summary>
     /// <param name="name">The name of an image, for example <c>web:1.4</c>. A name without a tag selects all tags. Default: all images.</param>
     /// <param name="nodeIds">The ids of the nodes. Default: all nodes that run containers.</param>

@@ -294,31 +294,53 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <summary>Finds out whether a spec would separate tasks from their local volumes, or let them wait. Changes nothing.</summary>
     /// <param name="spec">The new spec.</param>
     /// <param name="stored">The current spec. Null for a new service.</param>
+    /// <param name="removed">The names of the services that are removed before the change. Default: none.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>One text for each risk, without the last full stop.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
     public virtual async Task<IReadOnlyList<string>> FindDataRisksAsync(
         ServiceSpec spec,
         ServiceSpec? stored,
+        IReadOnlyCollection<string>? removed = null,
         CancellationToken cancellationToken = default
     )
     {
         ArgumentNullException.ThrowIfNull(spec);
+        List<string> risks = [];
+        if (stored?.Task?.Container is not null && DataNotes.StopsTasks(stored, spec) && !LocalVolumes.MayLoseData(spec.Annotations))
+        {
+            risks.AddRange(await FindUnnamedVolumesAsync(stored.Annotations.Name, cancellationToken));
+        }
+
         if (LocalVolumes.GetSources(spec.Task).Count == 0 && LocalVolumes.GetSources(stored?.Task).Count == 0)
         {
-            return [];
+            return risks;
         }
 
         IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
-        List<string> risks = [.. DataNotes.FindRisks(spec, stored, await ListLocationsAsync(spec, cancellationToken), nodes)];
+        risks.AddRange(DataNotes.FindRisks(spec, stored, await ListLocationsAsync(spec, cancellationToken), nodes));
         string[] added = [.. LocalVolumes.GetSources(spec.Task).Except(LocalVolumes.GetSources(stored?.Task))];
         if (added.Length > 0)
         {
-            risks.AddRange(DataNotes.FindOtherWriters(spec, added, await ListAsync(cancellationToken: cancellationToken)));
+            IReadOnlyList<Service> services = await ListAsync(cancellationToken: cancellationToken);
+            risks.AddRange(DataNotes.FindOtherWriters(spec, added, services.ExceptBy(removed ?? [], ObjectNaming.GetName)));
         }
 
         return risks;
     }
+
+    /// <summary>Finds out whether the tasks of a service write to volumes without a name, for example to a <c>VOLUME</c> of their image.</summary>
+    /// <remarks>Docker's own agent does not report them.</remarks>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <returns>A warning without the last full stop, or none.</returns>
+    /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
+    public virtual async Task<IReadOnlyList<string>> FindUnnamedVolumesAsync(string id, CancellationToken cancellationToken = default) =>
+        [
+            .. DataNotes.FindUnnamed(
+                await _tasks.ListAsync(new() { ServiceIds = { await FindIdAsync(id, cancellationToken) } }, cancellationToken)
+            ),
+        ];
 
     /// <summary>Gets the specs that a service has now and had before.</summary>
     /// <remarks>Managers keep the last 10 specs. They do not contain the credentials for registries.</remarks>
@@ -407,6 +429,15 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             };
         }
 
+        IEnumerable<string> notes = DataNotes.FindUnnamed(tasks.Where(task => task.ServiceId == service.Id));
+        if (LocalVolumes.GetReadSources(service.Spec.Task).Count > 0)
+        {
+            notes = notes.Concat(
+                DataNotes.DescribeRead(service.Spec, await new VolumeOperations(Calls).ListLocationsAsync(null, cancellationToken))
+            );
+        }
+
+        story = story with { Data = [.. story.Data, .. notes] };
         if (JobSchedule.Has(service.Spec))
         {
             return story.WithSchedule(service, (await ReadHistoryAsync(service, cancellationToken)).Schedule);

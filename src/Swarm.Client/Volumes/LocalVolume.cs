@@ -10,4 +10,10 @@ public sealed record LocalVolume(string Name, string NodeId, string Node, IReadO
 {
     /// <summary>Gets whether the node is DOWN, or has left the cluster.</summary>
     public bool IsNodeLost { get; init; }
+
+    /// <summary>Gets whether the node has left the cluster.</summary>
+    public bool IsNodeRemoved { get; init; }
+
+    /// <summary>Gets those <see cref="Slots"/> that no longer exist, because their service was removed, scaled down or changed.</summary>
+    public IReadOnlyList<string> FormerSlots { get; init; } = [];
 }

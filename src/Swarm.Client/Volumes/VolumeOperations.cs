@@ -41,7 +41,8 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
         Dictionary<string, Node> nodes = response.Nodes.ToDictionary(static n => n.Id, StringComparer.Ordinal);
         ILookup<(string Volume, string NodeId), DataLocation> used = (await ListLocationsAsync(null, cancellationToken))
             .Where(l => !nodes.TryGetValue(l.NodeId, out Node? node) || !DataLocationRecords.IsDeleted(l, node))
-            .ToLookup(static l => (l.Volume, l.NodeId));
+            .ToLookup(l => (l.Volume, FindNodeId(l, nodes)));
+        ListServicesResponse services = await CallAsync(Control.ListServicesAsync(new(), cancellationToken: cancellationToken));
         IEnumerable<(string Volume, string NodeId)> reported =
             from node in response.Nodes
             where !replaced.ContainsKey(node.Id)
@@ -59,11 +60,37 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
                 )
                 {
                     IsNodeLost = node is null or { Status.State: NodeStatus.Types.State.Down },
+                    IsNodeRemoved = node is null,
+                    FormerSlots =
+                    [
+                        .. used[key]
+                            .Where(l => !services.Services.Any(s => HasSlot(s.Spec, l)))
+                            .Select(static l => $"{l.Service}.{l.Slot}"),
+                    ],
                 })
                 .OrderBy(static v => v.Name, StringComparer.Ordinal)
                 .ThenBy(static v => v.Node, StringComparer.Ordinal),
         ];
     }
+
+    private static string FindNodeId(DataLocation location, Dictionary<string, Node> nodes) =>
+        nodes.GetValueOrDefault(location.NodeId) is null or { Status.State: NodeStatus.Types.State.Down }
+        && nodes
+            .Values.Where(n => n.Status?.State != NodeStatus.Types.State.Down && DataLocationRecords.HasJoinedAgainAs(location, n))
+            .ToList()
+            is [var later]
+            ? later.Id
+            : location.NodeId;
+
+    // At zero replicas, each slot can return. After a step down, a service that only prefers its nodes can have any slots.
+    private static bool HasSlot(ServiceSpec service, DataLocation location) =>
+        service.Annotations.Name == location.Service
+        && LocalVolumes.GetSources(service.Task).Contains(location.Source)
+        && !(
+            service.Replicated is { Replicas: > 0 and var replicas }
+            && location.Slot > replicas
+            && LocalVolumes.MustStay(service, location.Source)
+        );
 
     /// <summary>Lists where the data of one service is, by its name. Null selects all services.</summary>
     internal async Task<IReadOnlyList<DataLocation>> ListLocationsAsync(string? service, CancellationToken cancellationToken)

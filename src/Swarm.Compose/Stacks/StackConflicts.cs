@@ -97,6 +97,27 @@ internal static class StackConflicts
             && FindPort(spec, old.Spec, old.Endpoint) is not null;
     }
 
+    /// <summary>Rejects a service that begins to write to the volume of one that the stack no longer contains. It was probably renamed.</summary>
+    /// <exception cref="SwarmException">FailedPrecondition: there is such a service.</exception>
+    public static void RequireOneWriter(Stack stack, DeployedStack deployed)
+    {
+        IEnumerable<string> conflicts =
+            from old in deployed.Services
+            let name = ObjectNaming.GetName(old)
+            where old.Spec.Replicated?.Replicas != 0
+            where !stack.Services.Any(s => string.Equals(s.Annotations.Name, name, StringComparison.OrdinalIgnoreCase))
+            from spec in stack.Services
+            from source in LocalVolumes.GetSources(spec.Task).Intersect(LocalVolumes.GetSources(old.Spec.Task))
+            where LocalVolumes.IsShareable(source)
+            where !LocalVolumes.GetSources(deployed.FindService(spec.Annotations.Name)?.Spec.Task).Contains(source)
+            select $"{spec.Annotations.Name} would write to the volume {source} beside {name}, which the file no longer contains. Two databases would "
+                + $"damage it. Add --prune to remove {name} first, or --allow-two-writers (in C#: StackDeployOptions.Prune or AllowTwoWriters)";
+        if (conflicts.FirstOrDefault() is { } conflict)
+        {
+            throw Reject(conflict);
+        }
+    }
+
     private static void RequireOtherPorts(ServiceSpec spec, ServiceSpec other, Endpoint? assigned)
     {
         if (FindPort(spec, other, assigned) is { } port)

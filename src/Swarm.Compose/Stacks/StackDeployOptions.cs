@@ -14,6 +14,12 @@ public sealed class StackDeployOptions
     public bool Prune { get; set; }
 
     /// <summary>
+    /// Gets or sets whether a service may begin to write to the local volume of a service that the stack no longer contains, and that is not
+    /// pruned. Default: false, because a renamed database would damage its files.
+    /// </summary>
+    public bool AllowTwoWriters { get; set; }
+
+    /// <summary>
     /// Gets or sets the resolver that asks registries for the digests of images, so that all nodes run the same image. Default: null, which
     /// means that each node pulls the current image of the tag.
     /// </summary>

@@ -31,7 +31,7 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
         }
 
         Stack prepared = stack.WithServices(services);
-        IReadOnlyList<StackChange> plan = StackPlan.Create(prepared, deployed, options.Prune);
+        IReadOnlyList<StackChange> plan = StackPlan.Create(prepared, deployed, options.Prune, options.AllowTwoWriters);
         foreach (StackChange change in plan.Where(static c => !IsDeployedService(c) && !IsDependencyRemoval(c)))
         {
             await PrepareAsync(change, deployed, cancellationToken);
@@ -41,7 +41,7 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
         deployed = await client.GetStackAsync(stack.Name, cancellationToken);
         var handles = new List<ServiceHandle>();
         Dictionary<string, StackChange> changes = StackPlan
-            .Create(prepared, deployed)
+            .Create(prepared, deployed, allowTwoWriters: true)
             .Where(IsDeployedService)
             .ToDictionary(static c => c.Name);
         foreach (ServiceSpec spec in StackConflicts.Order(services, deployed))

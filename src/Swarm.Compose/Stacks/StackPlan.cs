@@ -18,12 +18,13 @@ public static class StackPlan
     /// <param name="stack">The desired state.</param>
     /// <param name="deployed">The objects that exist.</param>
     /// <param name="prune">True to remove the objects that the stack no longer contains. Default: false.</param>
+    /// <param name="allowTwoWriters">See <see cref="StackDeployOptions.AllowTwoWriters"/>. Default: false.</param>
     /// <returns>The changes in their order: each object exists while a service needs it.</returns>
     /// <exception cref="SwarmException">
     /// FailedPrecondition: the definition of an existing network or volume has changed, or the mode of a service. Or another object has a name,
-    /// a port or a subnet that the stack needs.
+    /// a port or a subnet that the stack needs. Or a service would write to the volume of one that the stack no longer contains.
     /// </exception>
-    public static IReadOnlyList<StackChange> Create(Stack stack, DeployedStack deployed, bool prune = false)
+    public static IReadOnlyList<StackChange> Create(Stack stack, DeployedStack deployed, bool prune = false, bool allowTwoWriters = false)
     {
         ArgumentNullException.ThrowIfNull(stack);
         ArgumentNullException.ThrowIfNull(deployed);
@@ -33,6 +34,10 @@ public static class StackPlan
             && !stack.Services.Any(s => string.Equals(s.Annotations.Name, ObjectNaming.GetName(d), StringComparison.OrdinalIgnoreCase))
         );
         StackConflicts.RequireNone(stack, deployed, removed);
+        if (!prune && !allowTwoWriters)
+        {
+            StackConflicts.RequireOneWriter(stack, deployed);
+        }
 
         // New data becomes a new version, which the services then use.
         HashSet<string> changed =

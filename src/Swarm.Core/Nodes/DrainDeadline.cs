@@ -43,9 +43,9 @@ public static class DrainDeadline
         return copy;
     }
 
-    /// <summary>Gets the name and the labels of a node, without the labels of a drain.</summary>
+    /// <summary>Gets the name and the labels of a node, without the labels that the leader sets.</summary>
     public static Annotations GetUserAnnotations(Node node) =>
-        With(node.Spec ?? new NodeSpec(), null, null).Annotations ?? new Annotations();
+        OtherCluster.With(With(node.Spec ?? new NodeSpec(), null, null).Annotations, null);
 
     /// <summary>Changes a spec. A deadline without a start requests that it counts from now.</summary>
     public static void Set(NodeSpec spec, TimeSpan? deadline, DateTimeOffset? start)

@@ -17,6 +17,9 @@ public static class EngineVolumes
     /// <summary>The engine label with the names of the volumes, separated by spaces.</summary>
     public const string Label = "swarm.ext.v1.volumes";
 
+    /// <summary>The engine label with NAME=IDENTITY for the same volumes. See <see cref="VolumeIdentity"/>.</summary>
+    public const string IdentitiesLabel = "swarm.ext.v1.volume-identities";
+
     private const int MaxLength = 16 * 1024;
 
     // No name of a volume can start with these characters.
@@ -40,6 +43,14 @@ public static class EngineVolumes
 
         return text.ToString().TrimEnd();
     }
+
+    /// <summary>Creates the value of <see cref="IdentitiesLabel"/>. It ends after 16 KiB.</summary>
+    public static string FormatIdentities(IEnumerable<(string Name, string Identity)> volumes) =>
+        Format(volumes.Select(static v => ($"{v.Name}={v.Identity}", true)));
+
+    /// <summary>Gets the identity of a volume of a node. Empty if the node has not reported it.</summary>
+    public static string GetIdentity(Node node, string volume) =>
+        VolumeIdentity.Find(Find(node.Description, IdentitiesLabel)?.Split(' ') ?? [], volume);
 
     /// <summary>Gets the id of the container engine of a node. Empty if it is unknown.</summary>
     public static string GetEngineId(Node node) => Find(node.Description, EngineIdLabel) ?? "";
@@ -66,7 +77,9 @@ public static class EngineVolumes
 
     /// <summary>Gets whether two versions of a node report the same engine and the same volumes.</summary>
     public static bool AreEqual(Node first, Node second) =>
-        Find(first.Description, Label) == Find(second.Description, Label) && GetEngineId(first) == GetEngineId(second);
+        Find(first.Description, Label) == Find(second.Description, Label)
+        && Find(first.Description, IdentitiesLabel) == Find(second.Description, IdentitiesLabel)
+        && GetEngineId(first) == GetEngineId(second);
 
     private static bool Lists(Node node, string word)
     {

@@ -76,7 +76,12 @@ public static class LastDescription
 
     private static bool IsOfEngineOrNetworks(string label) =>
         !label.StartsWith("swarm.ext.v1.", StringComparison.Ordinal)
-        || label is DataPath.AddressLabel or DockerWorkers.GossipLabel or EngineVolumes.Label or EngineVolumes.EngineIdLabel;
+        || label
+            is DataPath.AddressLabel
+                or DockerWorkers.GossipLabel
+                or EngineVolumes.Label
+                or EngineVolumes.IdentitiesLabel
+                or EngineVolumes.EngineIdLabel;
 
     private static string KindOf(GenericResource resource) => resource.NamedResourceSpec?.Kind ?? resource.DiscreteResourceSpec?.Kind ?? "";
 }

@@ -19,6 +19,11 @@ public static class NodeProblems
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Label = "swarm.ext.v1.problem";
 
+    /// <summary>The engine label of a node whose container engine has a full disk. It gets no containers.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string EngineFullLabel = "swarm.ext.v1.engine-full";
+
     /// <summary>The first word of a task's error while its node cannot continue with it. The reason follows.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -30,6 +35,11 @@ public static class NodeProblems
     public static string GetProblem(this Node node)
     {
         ArgumentNullException.ThrowIfNull(node);
+        if (OtherCluster.Find(node.Spec?.Annotations) is { } other)
+        {
+            return other.Problem;
+        }
+
         return node.Description.GetProblem() is { Length: > 0 } problem ? problem : node.GetHostnameProblem();
     }
 

@@ -33,13 +33,17 @@ public static class NodeShutdown
     public static bool IsLeaving(this Node node) =>
         node.Status is { State: NodeStatus.Types.State.Disconnected, Message: StatusMarkers.NodeStopping };
 
-    /// <summary>Gets whether a node can stop its tasks in an orderly way: it is drained, or its host is shutting down.</summary>
+    /// <summary>Gets whether a node can stop its tasks in an orderly way: it is drained, or its host or its cluster is stopping.</summary>
     public static bool IsDrainedOrLeaving(this Node node) =>
-        node.Spec?.Availability == NodeSpec.Types.Availability.Drain || node.IsLeaving();
+        node.Spec?.Availability == NodeSpec.Types.Availability.Drain || node.IsLeaving() || OtherCluster.Stops(node);
 
     /// <summary>Gets whether a task continues for now, although its node is drained: it runs, and the drain still waits.</summary>
     public static bool KeepsWhileDraining(this Node node, ClusterTask task) =>
-        node.IsDraining() && task.Status?.State == TaskState.Running && !node.HasLost(task) && !node.IsLeaving();
+        node.IsDraining()
+        && task.Status?.State == TaskState.Running
+        && !node.HasLost(task)
+        && !node.IsLeaving()
+        && !OtherCluster.Stops(node);
 
     /// <summary>Gets whether all tasks must leave a node. Null means a removed node.</summary>
     public static bool MustBeEmpty(this Node? node) =>

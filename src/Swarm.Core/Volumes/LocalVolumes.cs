@@ -23,8 +23,30 @@ public static class LocalVolumes
             return [];
         }
 
-        return [.. mounts.Where(HasData).Select(static m => m.Source).Distinct()];
+        return [.. mounts.Where(static m => !m.Readonly && IsLocal(m)).Select(static m => m.Source).Distinct()];
     }
+
+    /// <summary>Gets the named volumes of the driver <c>local</c> that a task only reads, and that another service can write.</summary>
+    public static IReadOnlyList<string> GetReadSources(TaskSpec? spec)
+    {
+        if (spec?.Container?.Mounts is not { Count: > 0 } mounts)
+        {
+            return [];
+        }
+
+        IEnumerable<string> read = mounts.Where(static m => m.Readonly && IsLocal(m) && IsShareable(m.Source)).Select(static m => m.Source);
+        return [.. read.Except(GetSources(spec))];
+    }
+
+    /// <summary>Gets the volumes of <see cref="GetReadSources"/> whose writer the tasks of a service follow.</summary>
+    public static IReadOnlyList<string> GetFollowed(ServiceSpec service, TaskSpec? task) =>
+        MayLoseData(service.Annotations) || service.Global is not null || service.GlobalJob is not null ? [] : GetReadSources(task);
+
+    /// <summary>Gets whether a name means the same volume in each service.</summary>
+    public static bool IsShareable(string source) => !source.Contains(".Service.", StringComparison.Ordinal);
+
+    /// <summary>Gets whether the labels of a service say that its files are only a cache.</summary>
+    public static bool MayLoseData(Annotations? service) => LabelValues.Find(service, StayLabel) == "false";
 
     /// <summary>Gets whether a volume of the driver <c>local</c> with these options keeps its data on the disk of its node.</summary>
     public static bool IsOnDisk(IDictionary<string, string>? options) =>
@@ -49,6 +71,9 @@ public static class LocalVolumes
             let volume = GetName(source, task, node)
             where MustStay(service, source) && !EngineVolumes.IsRemote(node, volume)
             select volume,
+            .. GetFollowed(service, task.Spec)
+                .Select(source => GetName(source, task, node))
+                .Intersect(DataLocationRecords.GetExpectedVolumes(task)),
         ];
 
     /// <summary>Gets the name that a volume of a task has on a node.</summary>
@@ -77,9 +102,9 @@ public static class LocalVolumes
         LabelValues.Require(value is null or "true" or "false", $"the label {StayLabel} is \"{value}\": use true or false");
     }
 
-    private static bool HasData(Mount mount)
+    private static bool IsLocal(Mount mount)
     {
-        if (mount.Type != Mount.Types.Type.Volume || mount.Readonly || mount.Source.Length == 0)
+        if (mount.Type != Mount.Types.Type.Volume || mount.Source.Length == 0)
         {
             return false;
         }

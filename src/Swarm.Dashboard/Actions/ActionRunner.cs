@@ -114,7 +114,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
 
         Service service = state.Services.First(s => s.Id == update.ServiceId);
         ServiceSpec next = update.Rollback == UpdateServiceRequest.Types.Rollback.Previous ? service.PreviousSpec : update.Spec;
-        IReadOnlyList<string> risks = await client.Services.FindDataRisksAsync(next, service.Spec, cancellationToken);
+        IReadOnlyList<string> risks = await client.Services.FindDataRisksAsync(next, service.Spec, cancellationToken: cancellationToken);
         return plan with { Preview = plan.Preview with { Warnings = [.. plan.Preview.Warnings, .. risks.Select(static r => r + ".")] } };
     }
 

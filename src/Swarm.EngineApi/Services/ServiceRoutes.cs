@@ -267,7 +267,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         List<string>? warnings
     )
     {
-        IReadOnlyList<string> risks = await cluster.Client.Services.FindDataRisksAsync(spec, stored, request.Aborted);
+        IReadOnlyList<string> risks = await cluster.Client.Services.FindDataRisksAsync(spec, stored, cancellationToken: request.Aborted);
         return risks.Count == 0 ? warnings : [.. warnings ?? [], .. risks];
     }
 

@@ -98,6 +98,10 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                         OpenConnections = open,
                         WasUsed = clients.WasUsed,
                         IsClientWaiting = clients.HasWaited,
+                        BusyTaskIds =
+                        {
+                            clients.Forwarded.Select(static r => r.ProxiedDestination?.DestinationId).OfType<string>().Distinct(),
+                        },
                     };
                 }
 
@@ -249,8 +253,10 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
     private async Task ForwardAsync(HttpContext context, RequestDelegate next, Clients clients, bool isCountedByNodes)
     {
         int count = isCountedByNodes ? 1 : 0;
+        IReverseProxyFeature request = context.GetReverseProxyFeature();
         lock (_lock)
         {
+            clients.Forwarded.Add(request);
             clients.CountedByNodes += count;
         }
 
@@ -262,6 +268,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         {
             lock (_lock)
             {
+                clients.Forwarded.Remove(request);
                 clients.CountedByNodes -= count;
             }
         }
@@ -314,6 +321,9 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
 
         /// <summary>The open requests that pass through a balancer now. Its node reports their connections.</summary>
         public int CountedByNodes { get; set; }
+
+        /// <summary>The requests on their way to a task.</summary>
+        public HashSet<IReverseProxyFeature> Forwarded { get; } = [];
 
         public int Waiting { get; set; }
 

@@ -27,12 +27,19 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
     /// <summary>Gets the number of peers that a new cluster needs.</summary>
     public int MinPeers { get; init; } = 2;
 
+    /// <summary>Gets the name of this host.</summary>
+    public string Hostname { get; init; } = "";
+
+    /// <inheritdoc cref="SwarmNodeOptions.FoundingHosts"/>
+    public IReadOnlyList<string> FoundingHosts { get; init; } = [];
+
     /// <summary>Gets the response for other peers. After <see cref="FirstStartStep.Agree"/>, store the list before you read it.</summary>
     public PeerStateResponse State =>
         new()
         {
             Id = id,
             Address = address,
+            Hostname = Hostname,
             Peers = { Peers },
             IsAgreed = _agreed.Count > 0,
             CreatorId = _creatorId,
@@ -96,6 +103,15 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
                 : WaitFor(missing);
         }
 
+        IEnumerable<string> present = others.Select(static r => r.State!.Hostname).Append(Hostname);
+        if (FoundingHosts.Except(present, StringComparer.OrdinalIgnoreCase).ToArray() is { Length: > 0 } absent)
+        {
+            return new FirstStartStep.Wait(
+                $"no manager responds, and a new cluster needs the hosts {Show(absent)} (SwarmNodeOptions.FoundingHosts). "
+                    + $"Start them, because they may have a cluster. These hosts respond: {Show(present.Order(StringComparer.Ordinal))}"
+            );
+        }
+
         if (_agreed.Count == 0)
         {
             _agreed = _found;
@@ -144,11 +160,17 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
 
     private static FirstStartStep Join(PeerReply[] managers)
     {
+        string[] stopped = [.. managers.Where(static m => m.State!.Rank?.IsStopped == true).Select(static m => m.State!.ClusterId)];
+        if (Array.FindAll(managers, m => !stopped.Contains(m.State!.ClusterId)) is { Length: > 0 } working)
+        {
+            managers = working;
+        }
+
         if (managers.Any(m => m.State!.ClusterId != managers[0].State!.ClusterId))
         {
             return new FirstStartStep.Wait(
                 $"the peers belong to different clusters: {Show(managers.Select(static m => $"{m.Address} to {m.State!.ClusterId}"))}. "
-                    + "Keep one cluster, and empty the state directories of the other nodes",
+                    + "This node waits until one of them has stopped its work. That needs a leader in both",
                 IsMistake: true
             );
         }

@@ -48,7 +48,7 @@ internal sealed class FormationCalls(
     public ServerServiceDefinition Serve(NodeCredentialsSource credentials, Func<PeerStateResponse> getState) =>
         Formation.BindService(new FormationService(this, credentials, getState, time, issuer.CreateTokenSecret()));
 
-    /// <summary>Requests the state of several peers at the same time.</summary>
+    /// <summary>Requests the state of several peers at the same time. Their clocks may differ.</summary>
     /// <param name="peers">The addresses.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>One reply for each peer, in the same order.</returns>
@@ -60,8 +60,21 @@ internal sealed class FormationCalls(
     /// and their addresses do not respond at all.
     /// </summary>
     /// <inheritdoc cref="AskAsync(IReadOnlyList{string}, CancellationToken)"/>
-    public Task<IReadOnlyList<PeerReply>> FindManagersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken) =>
-        AskAsync(peers, WaitAfterManager, cancellationToken);
+    public async Task<IReadOnlyList<PeerReply>> FindManagersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken) =>
+        [.. (await AskAsync(peers, WaitAfterManager, cancellationToken)).Select(CheckClock)];
+
+    private PeerReply CheckClock(PeerReply reply)
+    {
+        TimeSpan difference = (reply.State?.Time.ToTime() - time.GetUtcNow())?.Duration() ?? TimeSpan.Zero;
+        return difference <= MaxClockDifference
+            ? reply
+            : new PeerReply(
+                reply.Address,
+                null,
+                $"its clock differs from this clock by {difference.TotalMinutes:0} minutes. Correct the clocks",
+                IsMistake: true
+            );
+    }
 
     private async Task<IReadOnlyList<PeerReply>> AskAsync(
         IReadOnlyList<string> peers,
@@ -111,20 +124,9 @@ internal sealed class FormationCalls(
             };
             request.Proof = Prove(Caller, root, request);
             PeerStateResponse state = await client.GetStateAsync(request, call);
-            if (!IsProof(state.Proof, Server, root, request))
-            {
-                return new PeerReply(peer, null, OtherSecret, IsMistake: true);
-            }
-
-            TimeSpan difference = (state.Time.ToDateTimeOffset() - time.GetUtcNow()).Duration();
-            return difference <= MaxClockDifference
+            return IsProof(state.Proof, Server, root, request)
                 ? new PeerReply(peer, state)
-                : new PeerReply(
-                    peer,
-                    null,
-                    $"its clock differs from this clock by {difference.TotalMinutes:0} minutes. Correct the clocks",
-                    IsMistake: true
-                );
+                : new PeerReply(peer, null, OtherSecret, IsMistake: true);
         }
         catch (RpcException e)
         {

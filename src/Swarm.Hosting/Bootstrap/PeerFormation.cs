@@ -129,12 +129,16 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     {
         NodeCredentialsSource credentials = context.Credentials;
         return _calls.Serve(credentials, () =>
-            new PeerStateResponse
+        {
+            Cluster? cluster = manager.Writer.Committed.All<Cluster>().FirstOrDefault();
+            bool hasLeader = manager.ManagerStatuses.Members.Any(static m => m.IsLeader);
+            return new PeerStateResponse
             {
                 ClusterId = credentials.Current!.Organization,
-                JoinToken = isDemoted() ? "" : manager.Writer.Committed.All<Cluster>().FirstOrDefault()?.RootCa?.JoinTokens?.Worker ?? "",
-            }
-        );
+                JoinToken = isDemoted() ? "" : cluster?.RootCa?.JoinTokens?.Worker ?? "",
+                Rank = cluster is not null && hasLeader ? OtherClusterMachine.GetRank(cluster) : null,
+            };
+        });
     }
 
     /// <summary>Leaves out the peers that are workers or off. An agent that tried each of them would need too long to find a manager.</summary>
@@ -146,26 +150,11 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         return [.. replies.Where(r => r.State is { } s ? s.ClusterId == own : r.IsMistake).Select(static r => r.Address)];
     }
 
-    /// <summary>Logs each peer that is a manager of another cluster. This happens if machines ran alone before they got their peers.</summary>
+    /// <summary>While a manager leads, looks for another cluster among the peers, and stores the result.</summary>
+    /// <param name="manager">The manager part.</param>
     /// <param name="stopping">Cancelled when the manager part stops.</param>
-    public async Task ReportOtherClustersAsync(CancellationToken stopping)
-    {
-        string own = context.Current.Organization;
-        try
-        {
-            foreach (PeerReply reply in await _calls.AskAsync(await list.GetManagersAsync(stopping), stopping))
-            {
-                if (reply.State is { ClusterId: { Length: > 0 } other } && other != own)
-                {
-                    HostingLog.PeerInOtherCluster(context.Logger, reply.Address, other, own);
-                }
-            }
-        }
-        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
-        {
-            // The manager part is stopping.
-        }
-    }
+    public Task WatchOtherClustersAsync(SwarmManager manager, CancellationToken stopping) =>
+        new OtherClusterWatch(manager, list, _calls, context.Time).RunAsync(stopping);
 
     private static FormationCalls CreateCalls(NodeContext context, string secret, string? clusterName) =>
         new(secret.Trim(), context.Dependencies.Transport, context.Dependencies.Issuer, context.Time, clusterName?.Trim() ?? "");
@@ -295,6 +284,8 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         new(Dependencies.Ids.NewId(), own, agreed)
         {
             DnsName = list.DnsName,
+            Hostname = context.Options.NodeName,
+            FoundingHosts = context.Options.FoundingHosts,
             MinPeers = list.DnsName is null ? 2 : context.Options.MinPeers,
         };
 

@@ -17,7 +17,7 @@ internal sealed class NodeProbes(SwarmNode node, Func<bool> hasLease, IHostAppli
     /// <summary>Finds a problem that only a restart solves. A restart never brings a quorum back, and deletes the state of an ephemeral host.</summary>
     public string FindLivenessProblem() => node.Status.UnhandledError;
 
-    /// <summary>Finds the reason why this host is not ready. After it was ready once, the cluster no longer counts.</summary>
+    /// <summary>Finds the reason why this host is not ready. After it was ready once, only the stop of its cluster counts.</summary>
     public async Task<string> FindReadinessProblemAsync(CancellationToken cancellationToken)
     {
         if (lifetime.ApplicationStopping.IsCancellationRequested)
@@ -27,7 +27,7 @@ internal sealed class NodeProbes(SwarmNode node, Func<bool> hasLease, IHostAppli
 
         if (_wasReady)
         {
-            return FindLivenessProblem();
+            return node.Status.OtherCluster is { Wins: true } other ? other.Problem : FindLivenessProblem();
         }
 
         string problem = FindStartProblem() ?? await FindClusterProblemAsync(cancellationToken);

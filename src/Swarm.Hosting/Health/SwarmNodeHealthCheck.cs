@@ -14,6 +14,7 @@ namespace Swarm.Hosting;
 /// two managers. Or a service that the program declares cannot be written. Or the host has no lease for its keys and requests, or
 /// such work hangs in its start or ignores its stop request. Or a shared config or a Data Protection key cannot be used.
 /// Or the host is overloaded: its thread pool, its CPU, its garbage collector or its disk delays work.
+/// Or the clock of a manager is wrong. Or the peers have a second cluster, which must stop.
 /// Unhealthy: all other cases.
 /// The description lists each problem. The data contain the state of the session, the leader, the certificate and each executor.
 /// </remarks>
@@ -77,6 +78,11 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             }
 
             yield break;
+        }
+
+        if (status.OtherCluster is { Wins: true } other)
+        {
+            yield return other.Problem;
         }
 
         if (IsExpired(status))
@@ -152,7 +158,17 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             yield return $"this host is overloaded: {status.LoadProblem}";
         }
 
-        if (status.ClaimProblem.Length > 0)
+        if (status.OtherCluster is { Wins: false } other)
+        {
+            yield return other.Problem;
+        }
+
+        if (status.ClockProblem.Length > 0)
+        {
+            yield return status.ClockProblem;
+        }
+
+        if (status.ClaimProblem.Length > 0 && status.OtherCluster is not { Wins: true })
         {
             yield return status.ClaimProblem;
         }

@@ -2,6 +2,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
@@ -16,6 +17,7 @@ namespace Swarm.Hosting;
 /// <c>stopped</c> (the last processes with jobs that have stopped normally),
 /// <c>tasks.db</c> (the data of the agent), <c>gateway</c> (the last routes and certificates of a gateway) and the data of executors. This
 /// object locks the directory, so only one node can use it at a time. Not thread-safe.
+/// <para>No other node has the certificates and the four files after them. So <c>copy/</c> has them again, and replaces damaged ones.</para>
 /// </summary>
 /// <remarks>
 /// If this object created the directory and nothing was stored in it, <see cref="Dispose"/> deletes it. So a failed start leaves no
@@ -41,7 +43,8 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     private readonly FileStream _lock;
     private readonly DirectoryLock _directoryLock;
     private readonly bool _isCreated;
-    private readonly CertificateDirectory _certificates;
+    private readonly CopiedCertificates _certificates;
+    private readonly CopiedLines _lines;
 
     /// <summary>Opens a state directory. Creates it if it does not exist.</summary>
     /// <param name="path">The path of the directory.</param>
@@ -50,6 +53,9 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     /// FailedPrecondition: the directory cannot be created or written, or another node uses it.
     /// </exception>
     public NodeStateDirectory(string path, CertificateIssuer issuer)
+        : this(path, issuer, NullLogger.Instance) { }
+
+    internal NodeStateDirectory(string path, CertificateIssuer issuer, ILogger logger)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         Path = System.IO.Path.GetFullPath(path);
@@ -69,7 +75,8 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         }
 
         _lock = Lock(Path, out _directoryLock);
-        _certificates = new CertificateDirectory(File("certificates"), issuer);
+        _certificates = new CopiedCertificates(File("certificates"), File("copy/certificates"), issuer, logger);
+        _lines = new CopiedLines(Path, File("copy"), logger);
         Open[Path] = this;
     }
 
@@ -109,81 +116,53 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     public void SaveRoot(CertificateKeyPair root) => _certificates.SaveRoot(root);
 
     /// <inheritdoc/>
-    public IReadOnlyList<string> LoadManagers()
-    {
-        string file = File("managers");
-        return Guard<IReadOnlyList<string>>(file, () =>
-            System.IO.File.Exists(file)
-                ? [.. System.IO.File.ReadLines(file).Select(l => l.Trim()).Where(l => l.Length > 0).Take(MaxAddresses)]
-                : []
-        );
-    }
+    public IReadOnlyList<string> LoadManagers() => [.. _lines.Read("managers").Where(static l => l.Length > 0).Take(MaxAddresses)];
 
     /// <inheritdoc/>
-    public void SaveManagers(IReadOnlyList<string> addresses) => Write(File("managers"), addresses.Take(MaxAddresses));
+    public void SaveManagers(IReadOnlyList<string> addresses) => _lines.Write("managers", addresses.Take(MaxAddresses));
 
     /// <inheritdoc/>
-    public int LoadPort()
-    {
-        string file = File("port");
-        string text = Guard(file, () => System.IO.File.Exists(file) ? System.IO.File.ReadAllText(file).Trim() : "");
-        return ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ushort port) ? (int)port : 0;
-    }
+    public int LoadPort() =>
+        _lines.Read("port") is [var text] && ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ushort port)
+            ? port
+            : 0;
 
     /// <inheritdoc/>
-    public void SavePort(int port) => Write(File("port"), [port.ToString(CultureInfo.InvariantCulture)]);
+    public void SavePort(int port) => _lines.Write("port", [port.ToString(CultureInfo.InvariantCulture)]);
 
     /// <inheritdoc/>
-    public NodeAddressOptions? LoadAddresses()
-    {
-        string file = File("addresses");
-        string[] lines = Guard(file, () => System.IO.File.Exists(file) ? System.IO.File.ReadAllLines(file) : []);
-        return lines is [var listen, var advertise, var dataPath, ..]
-            ? new NodeAddressOptions(listen.Trim(), advertise.Trim(), dataPath.Trim())
+    public NodeAddressOptions? LoadAddresses() =>
+        _lines.Read("addresses") is [var listen, var advertise, var dataPath, ..]
+            ? new NodeAddressOptions(listen, advertise, dataPath)
             : null;
-    }
 
     /// <inheritdoc/>
     public void SaveAddresses(NodeAddressOptions? addresses)
     {
-        string file = File("addresses");
-        if (addresses is not null)
+        if (addresses is null)
         {
-            Write(file, [addresses.Listen, addresses.Advertise, addresses.DataPath]);
-            return;
+            _lines.Delete("addresses");
         }
-
-        Guard(file, () =>
+        else
         {
-            System.IO.File.Delete(file);
-            return true;
-        });
+            _lines.Write("addresses", [addresses.Listen, addresses.Advertise, addresses.DataPath]);
+        }
     }
 
     /// <inheritdoc/>
-    public IReadOnlyList<string> LoadStoppedProcesses()
-    {
-        string file = File("stopped");
-        return Guard<IReadOnlyList<string>>(file, () => System.IO.File.Exists(file) ? System.IO.File.ReadAllLines(file) : []);
-    }
+    public IReadOnlyList<string> LoadStoppedProcesses() => _lines.Read("stopped");
 
     /// <inheritdoc/>
-    public void SaveStoppedProcesses(IReadOnlyList<string> ids) => Write(File("stopped"), ids);
+    public void SaveStoppedProcesses(IReadOnlyList<string> ids) => _lines.Write("stopped", ids);
 
     /// <inheritdoc/>
     public void Clear()
     {
         _certificates.Clear();
-        Guard(Path, () =>
+        foreach (string name in (string[])["managers", "port", "addresses", "stopped", "gateway"])
         {
-            System.IO.File.Delete(File("managers"));
-            System.IO.File.Delete(File("port"));
-            System.IO.File.Delete(File("addresses"));
-            System.IO.File.Delete(File("stopped"));
-            System.IO.File.Delete(GatewayFile);
-
-            return true;
-        });
+            _lines.Delete(name);
+        }
     }
 
     /// <summary>Unlocks the directory. Deletes it if this object created it and it contains only locks and empty directories.</summary>
@@ -211,7 +190,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         {
             try
             {
-                return new NodeStateDirectory(options.StateDirectory, issuer);
+                return new NodeStateDirectory(options.StateDirectory, issuer, logger);
             }
             catch (SwarmException e) when (e.Reason == InUseReason && waited < options.StateDirectoryTimeout)
             {
@@ -253,26 +232,6 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // Only empty directories remain.
-        }
-    }
-
-    private static void Write(string file, IEnumerable<string> lines) => Guard(file, () =>
-        {
-            SafeFile.WriteNew(file, System.Text.Encoding.UTF8.GetBytes(string.Concat(lines.Select(static line => line + "\n"))));
-            SafeFile.ReplaceWithNew(file);
-            PrivateFiles.SyncDirectory(System.IO.Path.GetDirectoryName(file)!);
-            return true;
-        });
-
-    private static T Guard<T>(string file, Func<T> work)
-    {
-        try
-        {
-            return work();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"cannot read or write {file}: {e.Message.TrimEnd('.')}", e);
         }
     }
 

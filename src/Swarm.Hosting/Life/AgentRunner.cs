@@ -188,7 +188,11 @@ internal sealed class AgentRunner(
 
     void IAgentObserver.OnExecutorDescribed(string executor, string problem) => telemetry.ExecutorDescribed(executor, problem);
 
-    void IAgentObserver.OnNodeChanged(Node node) => Post(() => _renewer?.OnNodeChanged(node));
+    void IAgentObserver.OnNodeChanged(Node node)
+    {
+        telemetry.SetOtherCluster(OtherCluster.Find(node.Spec?.Annotations));
+        Post(() => _renewer?.OnNodeChanged(node));
+    }
 
     void IAgentObserver.OnRootCaChanged(ByteString rootCaPem) => Post(() => _renewer?.OnRootChanged(rootCaPem));
 

@@ -142,6 +142,7 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
                 try
                 {
                     (JoinResponse Joined, UnlockKey? Key, ulong Version) response = await joining.JoinAsync(
+                        context.Current.NodeId,
                         others[next % others.Count],
                         address.Advertised,
                         JoinCallTimeout,

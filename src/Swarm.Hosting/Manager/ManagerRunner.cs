@@ -156,7 +156,7 @@ internal sealed class ManagerRunner(
         _running = part;
         part.Telemetry = telemetry.TaskStarts.FollowAsync(part.Manager, Dependencies.Mailboxes.Create("telemetry"), part.Stopping);
         part.Introducer = WorkerIntroducer.Start(context, address, part.Manager);
-        part.PeerChecks = context.Peers?.ReportOtherClustersAsync(part.Stopping) ?? Task.CompletedTask;
+        part.PeerChecks = context.Peers?.WatchOtherClustersAsync(part.Manager, part.Stopping) ?? Task.CompletedTask;
     }
 
     /// <summary>Lets another manager lead, if this one does. So nobody waits for an election after its stop.</summary>

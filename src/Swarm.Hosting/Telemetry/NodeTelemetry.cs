@@ -55,6 +55,7 @@ internal sealed class NodeTelemetry : IDisposable
     private string? _unhandledError;
     private volatile SessionState _session = new("", "");
     private volatile string _renewalProblem = "";
+    private volatile OtherCluster? _otherCluster;
     private ImmutableSortedDictionary<string, string> _executors = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
 
     public NodeTelemetry(NodeContext context)
@@ -116,8 +117,24 @@ internal sealed class NodeTelemetry : IDisposable
     {
         _session = new SessionState("", "");
         _renewalProblem = "";
+        _otherCluster = null;
         ManagerProblem = "";
         StateReason = "";
+    }
+
+    /// <summary>Records what the leader knows about a second cluster, and logs each change.</summary>
+    public void SetOtherCluster(OtherCluster? other)
+    {
+        OtherCluster? before = _otherCluster;
+        _otherCluster = other;
+        if (other is not null && other.Problem != before?.Problem)
+        {
+            HostingLog.PeerInOtherCluster(_context.Logger, other.Problem);
+        }
+        else if (other is null && before is not null)
+        {
+            HostingLog.OtherClusterGone(_context.Logger, before.Id);
+        }
     }
 
     public void SessionOpened(string manager)
@@ -180,6 +197,8 @@ internal sealed class NodeTelemetry : IDisposable
             RecoveryAdvice = GetRecoveryAdvice(manager),
             DeclarationProblem = DeclarationProblem,
             ClaimProblem = ClaimProblem,
+            OtherCluster = _otherCluster,
+            ClockProblem = manager?.ClockProblem ?? "",
             LoadProblem = Load.Current.Problem,
             MissingSharedData = SharedData.FirstOrDefault(static data => !data.Loaded.IsCompleted)?.Subject ?? "",
             SharedDataProblem = string.Join("; ", SharedData.Select(static data => data.Problem).Where(static text => text.Length > 0)),

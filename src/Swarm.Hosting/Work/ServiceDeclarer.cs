@@ -61,6 +61,9 @@ internal sealed class ServiceDeclarer(
         bool AreReady() => writer.Committed.All<Node>().Count(static n => n.Status?.State == NodeState.Ready) >= node.Founders;
     }
 
+    /// <summary>Gets whether the services must not be written yet, because the host waits for a restore.</summary>
+    public bool MustWait(SwarmNode node) => node.WaitsForRestore && declarations.Any() && node.Manager is { IsRestored: false };
+
     /// <summary>Writes all declared services that win against the services in the cluster.</summary>
     /// <exception cref="SwarmException">A service cannot be written. The message names the service and contains the reason.</exception>
     public async Task DeclareAsync(ServiceOperations services, CancellationToken cancellationToken)
@@ -117,6 +120,12 @@ internal sealed class ServiceDeclarer(
     /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
     public async Task DeclareInBackgroundAsync(SwarmNode node, CancellationToken cancellationToken)
     {
+        while (MustWait(node))
+        {
+            node.DeclarationProblem = "this host declares no services until a backup is restored. Run 'swarmctl restore'";
+            await Task.Delay(FirstRetryDelay, time, cancellationToken);
+        }
+
         var delay = new ExponentialBackoff(time, FirstRetryDelay, MaxRetryDelay);
         while (node.Manager is not null)
         {

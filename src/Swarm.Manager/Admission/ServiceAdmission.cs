@@ -17,6 +17,8 @@ namespace Swarm.Manager;
 /// <param name="managers">The managers of the cluster. A service cannot publish their ports.</param>
 internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, ManagerStatusList managers)
 {
+    public IReadOnlyList<ManagerFeature> Features => features;
+
     public ManagerStatusList Managers => managers;
 
     /// <summary>Runs the rules, and writes the service.</summary>

@@ -63,7 +63,9 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
     {
         StoreView state = await _read(context.CancellationToken);
         using var check = new BackupCheck();
-        await WriteAsync(new BackupPart { Head = BackupContent.CreateHeader(state, _time.GetUtcNow(), _program) });
+        BackupHead head = BackupContent.CreateHeader(state, _time.GetUtcNow(), _program);
+        head.MaxObjectBytes = (uint)RestoreObjects.GetMaxSize(_options.MaxEntryBytes);
+        await WriteAsync(new BackupPart { Head = head });
         foreach (StoreSnapshot chunk in BackupContent.GetChunks(state, _options.MaxPartBytes))
         {
             await WriteAsync(new BackupPart { Objects = chunk.ToByteString() });

@@ -15,6 +15,9 @@ internal static class RestoreObjects
     /// <summary>Returns the maximum size of a new object in a log entry, in bytes.</summary>
     public static int SizeInEntry(IStoreObject o) => o.CalculateSize() + ActionBytes;
 
+    /// <summary>Returns the size of the largest object that a restore can write, in bytes.</summary>
+    public static int GetMaxSize(int maxEntryBytes) => maxEntryBytes - ActionBytes;
+
     /// <summary>Checks whether the store already contains an object of the backup.</summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the store contains a different object with this
     /// id.</exception>

@@ -15,10 +15,11 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission, RestoreSet set, bool merge, int maxEntryBytes)
 {
-    /// <summary>The label of a cluster whose restore is not complete. Its value identifies the backup.</summary>
-    public const string UnfinishedLabel = "swarm.restore.unfinished";
-
+    private const string UnfinishedLabel = ClusterFacts.UnfinishedRestoreLabel;
     private const int MaxDifferences = 100;
+
+    // The label of the cluster, and what the features write in the last entry.
+    private const int CompletionBytes = 512;
     private const string NoCluster = "this manager has no cluster yet. Try again in a moment";
 
     /// <summary>Executes the restore.</summary>
@@ -40,7 +41,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
 
         bool withSettings = resumes || !merge;
         List<IStoreObject[]> chunks = Chunks(missing);
-        int settingsBytes = withSettings ? cluster.CalculateSize() + (set.Settings?.CalculateSize() ?? 0) : 0;
+        int settingsBytes = CompletionBytes + cluster.CalculateSize() + (withSettings ? set.Settings?.CalculateSize() ?? 0 : 0);
         if (chunks.Count <= 1 && settingsBytes + missing.Sum(RestoreObjects.SizeInEntry) <= maxEntryBytes)
         {
             response.Restored = await WriteAsync(missing, isFirst: true, withSettings, isLast: true);
@@ -82,15 +83,15 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         }
         else if (o is Resource resource && ReservedKinds.FindFeature(resource) is { } feature)
         {
-            result = feature.Merge(state, state.Get<Resource>(o.Id)!, resource);
+            result = feature.Merge(state.Get<Resource>(o.Id)!, resource);
         }
         else if (o is Secret { Internal: true } secret && state.GetByName<Secret>(o.Name)?.Spec.Data != secret.Spec.Data)
         {
             result = new RestoreMerge(Difference: $"the managers have created another secret {o.Name}");
         }
 
-        // The cluster of the backup has changed the object on purpose.
-        return result.Write is not null && cluster.Id == set.ClusterId
+        // Only a new cluster lacks data by chance. In another one, an operator may have resumed a job.
+        return result.Write is not null && (cluster.Id == set.ClusterId || state.IsRestored())
             ? new RestoreMerge(Difference: $"{o.Id} has changed since the backup")
             : result;
     }
@@ -100,6 +101,11 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         foreach (ManagerFeature feature in SwarmManager.AllFeatures)
         {
             feature.OnRestored(tx, set.State!);
+        }
+
+        if (!tx.IsRestored() && tx.All<Cluster>().FirstOrDefault() is { } cluster)
+        {
+            tx.Update(cluster.WithSpec(WithLabel(cluster.Spec ?? new ClusterSpec(), ClusterFacts.RestoredLabel)));
         }
     }
 
@@ -156,16 +162,16 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
                 }
             }
 
-            if (isLast)
-            {
-                Complete(tx);
-            }
-
             if (withSettings)
             {
                 ClusterSpec own = cluster.Spec ?? new ClusterSpec();
-                ClusterSpec changed = isLast ? MergeSettings(own) : WithUnfinishedLabel(own);
+                ClusterSpec changed = isLast ? MergeSettings(own) : WithLabel(own, UnfinishedLabel);
                 tx.Update(CertificateBlacklist.ChangeSpec(cluster, changed, tx.Now.ToDateTimeOffset()));
+            }
+
+            if (isLast)
+            {
+                Complete(tx);
             }
 
             return _ => made;
@@ -297,12 +303,10 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
     private static string GetUnfinishedBackupId(Cluster cluster) =>
         cluster.Spec?.Annotations is { } annotations && annotations.Labels.TryGetValue(UnfinishedLabel, out string? mark) ? mark : "";
 
-    private ClusterSpec WithUnfinishedLabel(ClusterSpec own)
+    private ClusterSpec WithLabel(ClusterSpec own, string label)
     {
         Annotations annotations = own.Annotations ?? new Annotations();
-        return own.WithAnnotations(
-            annotations.WithLabels([.. annotations.Labels.Where(static l => l.Key != UnfinishedLabel), new(UnfinishedLabel, set.BackupId)])
-        );
+        return own.WithAnnotations(annotations.WithLabels([.. annotations.Labels.Where(l => l.Key != label), new(label, set.BackupId)]));
     }
 
     // The cluster keeps its own name, signing settings, manager lock and Raft ticks. These settings do not belong to the workload.
@@ -314,9 +318,10 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
             return own.WithAnnotations(annotations.WithLabels(annotations.Labels.Where(static l => l.Key != UnfinishedLabel)));
         }
 
-        ClusterSpec spec = desired
-            .WithAnnotations(annotations.WithLabels((desired.Annotations?.Labels ?? []).Where(static l => l.Key != UnfinishedLabel)))
-            .WithEncryptionConfig(own.EncryptionConfig);
+        IEnumerable<KeyValuePair<string, string>> labels = annotations
+            .Labels.Where(static l => ClusterFacts.IsFact(l.Key) && l.Key != UnfinishedLabel)
+            .Concat((desired.Annotations?.Labels ?? []).Where(static l => !ClusterFacts.IsFact(l.Key)));
+        ClusterSpec spec = desired.WithAnnotations(annotations.WithLabels(labels)).WithEncryptionConfig(own.EncryptionConfig);
         spec.CaConfig = desired.CaConfig?.NodeCertExpiry is { } expiry
             ? (own.CaConfig ?? new CAConfig()).WithNodeCertExpiry(expiry)
             : own.CaConfig;

@@ -16,7 +16,7 @@ internal sealed class ClaimFeature : ManagerFeature
     public override IReadOnlyList<string> ResourceKinds =>
         [ClaimRecords.ClaimKind, ClaimRecords.WorkKind, ClaimRecords.LeaseKind, ClaimRecords.CountersKind, PreviousVersionLeases.Kind];
 
-    public override IReadOnlyList<string> BackupKinds => [ClaimRecords.ClaimKind, ClaimRecords.WorkKind];
+    public override IReadOnlyList<string> BackupKinds => [ClaimRecords.ClaimKind, ClaimRecords.WorkKind, ClaimRecords.CountersKind];
 
     public override IReadOnlyList<Func<IController>> GetControllers(ServiceAdmission admission) =>
         [() => new ClaimController(admission.Managers)];
@@ -49,10 +49,9 @@ internal sealed class ClaimFeature : ManagerFeature
 
     public override long GetRestoreOrder(Resource resource) => ClaimRestore.GetOrder(resource);
 
-    public override RestoreMerge Merge(IStoreReader state, Resource stored, Resource restored) =>
-        ClaimRestore.Merge(state, stored, restored);
+    public override RestoreMerge Merge(Resource stored, Resource restored) => ClaimRestore.Merge(stored, restored);
 
-    public override void OnRestored(IStoreTransaction tx, IStoreReader backup) => ClaimRestore.Complete(tx, backup);
+    public override void OnRestored(IStoreTransaction tx, IStoreReader backup) => ClaimRestore.RaiseNumbers(tx, backup);
 
     public override void AddTo(FeatureContext manager)
     {

@@ -17,38 +17,26 @@ internal static class ClaimRestore
     public static long GetOrder(Resource resource) => ClaimRecords.ReadClaim(resource)?.Position ?? 0;
 
     /// <inheritdoc cref="ManagerFeature.Merge"/>
-    public static RestoreMerge Merge(IStoreReader state, Resource stored, Resource restored)
+    public static RestoreMerge Merge(Resource stored, Resource restored)
     {
-        RestoreMerge result = default;
         if (ClaimRecords.ReadWork(stored) is { } work && ClaimRecords.ReadWork(restored) is { } restoredWork)
         {
-            result = Merge(work, restoredWork);
-        }
-        else if (ClaimRecords.ReadClaim(stored) is { } claim && ClaimRecords.ReadClaim(restored) is { } restoredClaim)
-        {
-            result = Merge(claim, restoredClaim);
+            return Merge(work, restoredWork);
         }
 
-        // After its first restore, the cluster is no longer new. An operator may have resumed a job.
-        return result.Write is not null && ClaimRecords.GetCounters(state).IsRestored
-            ? new RestoreMerge(Difference: $"{stored.Id} has changed since the backup")
-            : result;
+        return ClaimRecords.ReadClaim(stored) is { } claim && ClaimRecords.ReadClaim(restored) is { } restoredClaim
+            ? Merge(claim, restoredClaim)
+            : default;
     }
 
-    /// <summary>Lets the hosts start that wait for a restore.</summary>
-    public static void Complete(IStoreTransaction tx, IStoreReader backup)
+    /// <summary>The clock of this cluster can be behind, but its fencing tokens and positions must not.</summary>
+    public static void RaiseNumbers(IStoreTransaction tx, IStoreReader backup)
     {
-        if (ClaimRecords.GetAllWork(backup).Any() || ClaimRecords.GetAllWork(tx).Any())
+        ClaimCounters counters = ClaimRecords.GetCounters(tx);
+        long last = ClaimRecords.GetCounters(backup).LastNumber;
+        if (last > counters.LastNumber)
         {
-            // The clock of this cluster can be behind, but its fencing tokens and positions must not.
-            ClaimCounters counters = ClaimRecords.GetCounters(tx);
-            foreach (Claim claim in backup.ResourcesByKind(ClaimRecords.ClaimKind).Select(ClaimRecords.ReadClaim).OfType<Claim>())
-            {
-                counters.LastNumber = Math.Max(counters.LastNumber, Math.Max(claim.Position, claim.FencingToken));
-            }
-
-            counters.IsRestored = true;
-            ClaimRecords.Write(tx, counters);
+            ClaimRecords.Write(tx, counters.WithLastNumber(last));
         }
     }
 

@@ -103,6 +103,9 @@ internal static partial class ConsensusLog
     [LoggerMessage(EventId = 227, Level = LogLevel.Critical, Message = "{Problem}")]
     public static partial void StateNotTrusted(ILogger logger, string problem);
 
+    [LoggerMessage(EventId = 228, Level = LogLevel.Warning, Message = "The managers disagree about the time: {Problem}")]
+    public static partial void ClockDiffers(ILogger logger, string problem);
+
     [LoggerMessage(
         EventId = 701,
         Level = LogLevel.Warning,

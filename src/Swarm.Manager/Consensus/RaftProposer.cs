@@ -24,6 +24,8 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
     private readonly ConcurrentQueue<OwnEntry> _ownEntries = new();
     private readonly EntryWriter _writer = new(); // Only the writer of the store proposes entries.
     private readonly EntryReader _reader = new(); // Only one work queue applies entries.
+    private readonly Lock _gate = new();
+    private ulong _leadingTerm;
     private ILogListener? _listener;
     private RaftNode? _node;
     private ulong _requestId;
@@ -52,6 +54,9 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
 
     /// <summary>Raised when <see cref="Failure"/> is set. Handlers must stop the manager immediately.</summary>
     public event EventHandler? HasFailed;
+
+    /// <summary>Gets or sets the function that runs the start of a term, perhaps a moment later. Default: it runs it at once.</summary>
+    internal Action<Action> BeforeLeading { get; set; } = static start => start();
 
     /// <summary>Sets the Raft node that replicates the log.</summary>
     /// <param name="node">The Raft node. It starts together with the store.</param>
@@ -174,9 +179,33 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         _listener!.SnapshotInstalled(state);
     }
 
-    void IRaftObserver.StartedLeading(ulong term, ulong lastIndex) => _listener!.StartedLeading(term, lastIndex);
+    void IRaftObserver.StartedLeading(ulong term, ulong lastIndex)
+    {
+        lock (_gate)
+        {
+            _leadingTerm = term;
+        }
 
-    void IRaftObserver.StoppedLeading(ulong term) => _listener!.StoppedLeading(term);
+        BeforeLeading(() =>
+        {
+            lock (_gate)
+            {
+                if (_leadingTerm == term)
+                {
+                    _listener!.StartedLeading(term, lastIndex);
+                }
+            }
+        });
+    }
+
+    void IRaftObserver.StoppedLeading(ulong term)
+    {
+        lock (_gate)
+        {
+            _leadingTerm = 0;
+            _listener!.StoppedLeading(term);
+        }
+    }
 
     void IRaftObserver.LeaderChanged(ulong leader, ulong term) => LeaderHasChanged?.Invoke(this, EventArgs.Empty);
 

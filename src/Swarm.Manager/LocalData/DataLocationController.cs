@@ -16,6 +16,9 @@ internal sealed class DataLocationController : IController
     public const int MaxUnused = 1_000;
 
     private readonly WorkQueue<string> _tasks = new();
+    private readonly WorkQueue<string> _writers = new();
+    private readonly WorkQueue<string> _readers = new();
+    private readonly HashSet<string> _movedSources = new(StringComparer.Ordinal);
     private readonly WorkQueue<string> _records = new();
     private readonly WorkQueue<string> _excess = new();
     private readonly HashSet<string> _changedNodes = new(StringComparer.Ordinal);
@@ -23,14 +26,30 @@ internal sealed class DataLocationController : IController
 
     public string Name => "data-locations";
 
-    public void Initialize(IControllerInitContext context) => context.ForEach<ClusterTask>(Enqueue);
+    public void Initialize(IControllerInitContext context)
+    {
+        context.ForEach<ClusterTask>(Enqueue);
+        context.ForEach<Service>(service =>
+        {
+            EnqueueWriter(service, old: null);
+            _movedSources.UnionWith(LocalVolumes.GetReadSources(service.Spec?.Task));
+        });
+    }
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
+        if (change.New is Service changed)
+        {
+            EnqueueWriter(changed, change.Old as Service);
+        }
+
         switch (change.Old, change.New)
         {
             case (ClusterTask, ClusterTask task):
                 Enqueue(task);
+                break;
+            case (_, Resource { Kind: DataLocationRecords.Kind } record) when DataLocationRecords.Read(record) is { } location:
+                _movedSources.Add(location.Source);
                 break;
             case (Node old, Node node) when !EngineVolumes.AreEqual(old, node):
                 _changedNodes.Add(node.Id);
@@ -43,7 +62,17 @@ internal sealed class DataLocationController : IController
 
     public bool Reconcile(IControllerContext context)
     {
-        if (!_tasks.TryProcessAll(context, TryRecord))
+        if (!_tasks.TryProcessAll(context, TryRecord) || !_writers.TryProcessAll(context, SharedVolumes.TryInherit))
+        {
+            return true;
+        }
+
+        if (_movedSources.Count > 0)
+        {
+            EnqueueReaders(context.Head);
+        }
+
+        if (!_readers.TryProcessAll(context, SharedVolumes.TryFollow))
         {
             return true;
         }
@@ -63,6 +92,7 @@ internal sealed class DataLocationController : IController
         moved.NodeId = node.Id;
         moved.EngineId = "";
         moved.HasTwin = false;
+        moved.Identity = "";
         Describe(moved, node, tx);
         Write(tx, id, moved);
     }
@@ -72,12 +102,43 @@ internal sealed class DataLocationController : IController
         task.DesiredState is TaskState.Running or TaskState.Complete
         && task.ObservedState() is TaskState.Starting or TaskState.Running or TaskState.Complete or TaskState.Failed;
 
+    // The report of the node can be older than the deletion of the volume.
+    private static bool HasMissedData(ClusterTask task) =>
+        task.DesiredState <= TaskState.Complete
+        && task.ObservedState() == TaskState.Rejected
+        && task.Status.Err.Contains(StatusMarkers.DataIsGone, StringComparison.Ordinal);
+
     private void Enqueue(ClusterTask task)
     {
-        if (HasStarted(task) && LocalVolumes.GetSources(task.Spec).Count > 0)
+        if ((HasStarted(task) || HasMissedData(task)) && LocalVolumes.GetSources(task.Spec).Count > 0)
         {
             _tasks.Add(task.Id);
         }
+    }
+
+    private void EnqueueWriter(Service service, Service? old)
+    {
+        if (
+            LocalVolumes.GetSources(service.Spec?.Task) is { Count: > 0 } sources
+            && sources.Except(LocalVolumes.GetSources(old?.Spec?.Task)).Any()
+        )
+        {
+            _writers.Add(service.Id);
+        }
+    }
+
+    private void EnqueueReaders(IStoreReader head)
+    {
+        IEnumerable<Service> readers = head.All<Service>()
+            .Where(service =>
+                service.Spec?.Replicated is not null && _movedSources.Overlaps(LocalVolumes.GetReadSources(service.Spec.Task))
+            );
+        foreach (ClusterTask task in readers.SelectMany(service => head.TasksByService(service.Id)))
+        {
+            _readers.Add(task.Id);
+        }
+
+        _movedSources.Clear();
     }
 
     private static bool TryRecord(IControllerContext context, string taskId)
@@ -99,7 +160,30 @@ internal sealed class DataLocationController : IController
             ulong slot = DataLocationRecords.GetSlot(service.Spec, task, source);
             string volume = LocalVolumes.GetName(source, task, node);
             DataLocation? stored = DataLocationRecords.Read(head.Get<Resource>(id));
-            bool isKnown = stored?.NodeId == node.Id && stored.ServiceId == service.Id && stored.Volume == volume;
+            string identity = MountedVolumes.GetIdentity(task, volume);
+            bool isSamePlace = stored?.NodeId == node.Id && stored.ServiceId == service.Id && stored.Volume == volume;
+            if (HasMissedData(task))
+            {
+                if (
+                    isSamePlace
+                    && !stored!.WasReported
+                    && !context.TryUpdateOrSkip(task, tx => Write(tx, id, stored.WithWasReported(true)))
+                )
+                {
+                    return false;
+                }
+
+                continue;
+            }
+
+            // An earlier task must not take back the copy that a user has accepted on the same node.
+            bool isKnown =
+                isSamePlace
+                && (
+                    identity.Length == 0
+                    || identity == stored!.Identity
+                    || (stored.Identity.Length > 0 && task.ObservedState().IsTerminal())
+                );
             if (isKnown || EngineVolumes.IsRemote(node, volume) || IsSuperseded(task, slot, head))
             {
                 continue;
@@ -113,6 +197,7 @@ internal sealed class DataLocationController : IController
                 Source = source,
                 Volume = volume,
                 NodeId = node.Id,
+                Identity = identity,
             };
             Describe(location, node, head);
             if (!context.TryUpdateOrSkip(task, tx => Write(tx, id, location)))
@@ -144,7 +229,11 @@ internal sealed class DataLocationController : IController
         }
 
         location.Hostname = node.Description?.Hostname ?? node.Id;
-        location.WasReported |= EngineVolumes.Has(node, location.Volume) == true;
+        if (EngineVolumes.Has(node, location.Volume) == true && !DataLocationRecords.IsReplaced(location, node))
+        {
+            location.WasReported = true;
+            location.Identity = EngineVolumes.GetIdentity(node, location.Volume) is { Length: > 0 } identity ? identity : location.Identity;
+        }
     }
 
     private void EnqueueRecords(IStoreReader head)
@@ -224,8 +313,8 @@ internal sealed class DataLocationController : IController
         return context.TryUpdateOrSkip(record!, tx => tx.Remove<Resource>(id));
     }
 
-    // With a fixed id, a restore recognises the locations that the cluster already has.
-    private static void Write(IStoreTransaction tx, string id, DataLocation location) =>
+    /// <summary>Stores a location. With a fixed id, a restore recognises the locations that the cluster already has.</summary>
+    public static void Write(IStoreTransaction tx, string id, DataLocation location) =>
         ManagedKinds.Write(
             tx,
             DataLocationRecords.Kind,

@@ -56,7 +56,7 @@ internal sealed class ConstraintEnforcer : IController
             {
                 foreach ((ClusterTask task, string reason) in Violations(node, context.Head).ToList())
                 {
-                    if (!context.TryUpdateOrSkip(task, tx => Reject(tx, task, reason)))
+                    if (!context.TryUpdateOrSkip(task, tx => tx.Reject(task, reason)))
                     {
                         return true;
                     }
@@ -164,17 +164,4 @@ internal sealed class ConstraintEnforcer : IController
 
     private static bool UsesNode(ClusterTask task) =>
         task.DesiredState <= TaskState.Complete && task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running;
-
-    private static void Reject(IStoreTransaction tx, ClusterTask task, string reason) =>
-        tx.Update(
-            task.WithStatus(
-                new ClusterTaskStatus
-                {
-                    State = TaskState.Rejected,
-                    Message = Message,
-                    Err = reason,
-                    Timestamp = tx.Now,
-                }
-            )
-        );
 }

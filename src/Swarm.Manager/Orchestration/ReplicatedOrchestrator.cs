@@ -43,7 +43,7 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
         }
     }
 
-    private static IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, ulong desired, IStoreReader head)
+    private IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, ulong desired, IStoreReader head)
     {
         string service = entry.Service.Id;
         ulong taken = (ulong)entry.SlotsInUse.Count;
@@ -73,12 +73,14 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
 
         // Also remove the old tasks of slots that are no longer needed. All free slots up to the last filled slot have a task again.
         IEnumerable<SlotKey> left = entry.FreeSlotsWithTasks.Where(key => key.Slot > slot);
-        foreach (SlotKey key in taken > desired ? left.Concat(entry.SlotsToRemove(desired)) : left)
+        foreach (SlotKey key in taken > desired ? left.Concat(entry.SlotsToRemove(desired, FindBusy)) : left)
         {
             foreach (ClusterTask task in new SlotTasks(head.TasksBySlot(service, key.Slot)).All.Reverse())
             {
                 yield return tx => tx.SetDesiredState(task.Id, TaskState.Remove);
             }
         }
+
+        HashSet<ulong> FindBusy() => [.. Options.Admission.Features.SelectMany(feature => feature.FindBusySlots(head, entry.Service))];
     }
 }

@@ -14,6 +14,9 @@ internal sealed class LoadTable
 {
     private const int MaxErrorLength = 300;
 
+    // A program without work also uses some CPU time: up to this share of its target.
+    private const double IdleShare = 0.1;
+
     // A program that starts is busy without any client. Kubernetes has the same default: --horizontal-pod-autoscaler-initial-readiness-delay.
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(30);
 
@@ -221,6 +224,24 @@ internal sealed class LoadTable
 
         return (new SourceLoad(target, sum, measured, running.Count - measured, false) { Starting = starting }, error);
     }
+
+    /// <summary>Gets the slots whose tasks have clients or work. Used memory shows neither.</summary>
+    public ulong[] FindBusySlots(ScalingSettings settings, IEnumerable<ClusterTask> running)
+    {
+        HashSet<string> withClients = [.. _traffic.Values.SelectMany(static t => t.Traffic.BusyTaskIds)];
+        return
+        [
+            .. running
+                .Where(task => withClients.Contains(task.Id) || settings.Targets.Any(t => HasWork(t, task)))
+                .Select(static t => t.Slot),
+        ];
+    }
+
+    private bool HasWork(ScalingTarget target, ClusterTask task) =>
+        target.Source != ScalingTarget.Memory
+        && _values.TryGetValue($"{target.Source} {task.Id}", out var last)
+        && last.Value.Error.Length == 0
+        && last.Value.Value > (target.Source == ScalingTarget.Cpu ? IdleShare * target.Value * GetUnit(target, task) : 0);
 
     private SilentNodes Refresh(SilentNodes? known, NodeSets nodes, ulong? version)
     {

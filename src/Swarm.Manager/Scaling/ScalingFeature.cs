@@ -58,6 +58,16 @@ internal sealed class ScalingFeature : ManagerFeature
     public override bool HasMadeAllChanges(IStoreReader state, Service service, ulong since) =>
         ScalingWrite.HasOnlyScaledSince(state, service, since);
 
+    // The measurement belongs only to the number that scaling has chosen with it.
+    public override IEnumerable<ulong> FindBusySlots(IStoreReader state, Service service)
+    {
+        Api.Ext.ScalingStatus status = ScalingWrite.ReadStatus(state, service.Id);
+        bool isCurrent =
+            status.SpecVersion == (service.SpecVersion?.Index ?? 0)
+            && status.Decisions.LastOrDefault()?.ToReplicas == service.Spec.Replicated?.Replicas;
+        return isCurrent ? status.BusySlots : [];
+    }
+
     public override void AddTo(FeatureContext manager)
     {
         Mailbox mailbox = manager.CreateMailbox("scaling");

@@ -218,7 +218,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         entry.SetClosed(replicas == 0 && (current > 0 || entry.IsClosed), now);
         if (replicas > 0 && replicas != current)
         {
-            Scale(entry, replicas, reason, now);
+            Scale(entry, replicas, reason, now, replicas < current ? entry.Loads.FindBusySlots(settings, running) : null);
         }
         else if (current == 0)
         {
@@ -260,7 +260,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         return false;
     }
 
-    private void Scale(Entry entry, int replicas, string reason, DateTimeOffset now)
+    private void Scale(Entry entry, int replicas, string reason, DateTimeOffset now, ulong[]? busySlots = null)
     {
         entry.IsWriting = true;
         entry.Autoscaler.OnScaled(entry.Replicas, replicas, now);
@@ -270,7 +270,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
             ToReplicas = (ulong)replicas,
             Reason = reason,
         };
-        Outputs.Add(new ScalingWrite(entry.Service, decision, null));
+        Outputs.Add(new ScalingWrite(entry.Service, decision, null) { BusySlots = busySlots ?? [] });
     }
 
     private void SetProblem(Entry entry, ScalingProblem problem, IStoreReader state, DateTimeOffset now)

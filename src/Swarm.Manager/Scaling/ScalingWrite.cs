@@ -14,6 +14,9 @@ namespace Swarm.Manager;
 /// <param name="Problem">The new problem, or null.</param>
 internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, ScalingProblem? Problem) : MachineOutput
 {
+    /// <summary>Gets the slots that a step down should keep.</summary>
+    public IReadOnlyList<ulong> BusySlots { get; init; } = [];
+
     /// <summary>Gets what scaling has done with a service.</summary>
     public static ScalingStatus ReadStatus(IStoreReader state, string serviceId) =>
         ScalingRecords.Read(state.GetByName<Resource>(ScalingRecords.GetName(serviceId)));
@@ -44,6 +47,8 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
             status.VersionBefore = IsLastChange(status, stored) ? status.VersionBefore : stored.Meta.Version.Index;
             status.VersionAfter = tx.EntryIndex;
             status.SpecVersion = stored.SpecVersion?.Index ?? 0;
+            status.BusySlots.Clear();
+            status.BusySlots.Add(BusySlots);
             status.Decisions.Add(Decision.WithDecidedAt(tx.Now));
             if (status.Decisions.Count > ScalingRecords.MaxDecisions)
             {

@@ -19,6 +19,20 @@ internal static class TaskFacts
     public static bool IsRejectedByManager(this ClusterTask task) =>
         task.ObservedState() == TaskState.Rejected && task.Status.Message == StatusMarkers.TaskRejected;
 
+    /// <summary>Ends a task that must leave its node. This is no restart attempt.</summary>
+    public static void Reject(this IStoreTransaction tx, ClusterTask task, string reason) =>
+        tx.Update(
+            task.WithStatus(
+                new ClusterTaskStatus
+                {
+                    State = TaskState.Rejected,
+                    Message = StatusMarkers.TaskRejected,
+                    Err = reason,
+                    Timestamp = tx.Now,
+                }
+            )
+        );
+
     /// <summary>Gets whether a task runs on a draining node, and stops only for a replacement on another node.</summary>
     public static bool IsMoving(this ClusterTask task, Service? service, Node? node) =>
         node?.KeepsWhileDraining(task) == true && DrainRules.GetOrder(service?.Spec, task, node) != DrainOrder.StopLast;

@@ -224,11 +224,11 @@ public sealed class HostNetworking : IAsyncDisposable
     /// which these services have tasks. Changes of the kernel do not wait for this.
     /// </summary>
     /// <param name="ids">The <see cref="OverlayService.Id"/> of the services.</param>
-    /// <returns>The numbers by id. Services without connections are missing.</returns>
+    /// <returns>The numbers by this id and the name of the backend. Backends without connections are missing.</returns>
     /// <exception cref="IOException">The kernel rejected the request, or a network was removed meanwhile.</exception>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Dictionary<string, long> CountConnections(IReadOnlySet<string> ids)
+    public Dictionary<(string Service, string Backend), long> CountConnections(IReadOnlySet<string> ids)
     {
         HostNetworks? desired;
         lock (_gate)
@@ -237,7 +237,7 @@ public sealed class HostNetworking : IAsyncDisposable
             desired = _desired;
         }
 
-        var counts = new Dictionary<string, long>(StringComparer.Ordinal);
+        var counts = new Dictionary<(string Service, string Backend), long>();
         foreach (OverlayNetwork network in desired?.Networks ?? [])
         {
             OverlayService[] services = [.. network.Services.Where(s => s.Backends.Count > 0 && ids.Contains(s.Id))];

@@ -27,26 +27,29 @@ internal static class StatisticsReader
     /// <param name="ns">The namespace of the network.</param>
     /// <param name="services">The services.</param>
     /// <param name="isDirectReturn">Whether replies do not pass the balancer. Then only IPVS knows which connections are open.</param>
-    /// <param name="counts">The numbers by <see cref="OverlayService.Id"/>. They are increased.</param>
+    /// <param name="counts">The numbers by <see cref="OverlayService.Id"/> and <see cref="OverlayBackend.Name"/>. They are increased.</param>
     public static void CountOpen(
         NetworkNamespace ns,
         IEnumerable<OverlayService> services,
         bool isDirectReturn,
-        Dictionary<string, long> counts
+        Dictionary<(string Service, string Backend), long> counts
     )
     {
-        var owners = new Dictionary<IPAddress, string>();
+        var owners = new Dictionary<IPAddress, (string Service, string Backend)>();
         foreach (OverlayService service in services)
         {
-            foreach (IPAddress address in service.Backends.SelectMany(static b => b.Addresses))
+            foreach (OverlayBackend backend in service.Backends)
             {
-                owners[address] = service.Id;
+                foreach (IPAddress address in backend.Addresses)
+                {
+                    owners[address] = (service.Id, backend.Name);
+                }
             }
         }
 
         void Add(IPAddress task, long count)
         {
-            if (count > 0 && owners.TryGetValue(task, out string? id))
+            if (count > 0 && owners.TryGetValue(task, out (string, string) id))
             {
                 counts[id] = counts.GetValueOrDefault(id) + count;
             }

@@ -30,6 +30,14 @@ internal static class ContainerExitStatus
     public static bool HasEnded(ContainerInspectResponse container) =>
         WasStarted(container) && container.State is not ({ Running: true } or { Restarting: true });
 
+    /// <summary>Gets how long a container that has ended has run. Null if the engine does not know it, as after a power failure.</summary>
+    public static TimeSpan? GetRunTime(ContainerInspectResponse container) =>
+        DateTimeOffset.TryParse(container.State?.StartedAt, CultureInfo.InvariantCulture, out DateTimeOffset start)
+        && DateTimeOffset.TryParse(container.State?.FinishedAt, CultureInfo.InvariantCulture, out DateTimeOffset end)
+        && end >= start
+            ? end - start
+            : null;
+
     public static bool IsStartingHealth(ContainerInspectResponse container) => container.State?.Health?.Status == "starting";
 
     public static bool IsUnhealthy(ContainerInspectResponse container) => container.State?.Health?.Status == "unhealthy";

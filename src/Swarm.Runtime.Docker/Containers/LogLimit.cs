@@ -58,28 +58,10 @@ internal sealed class LogLimit
                 return known;
             }
 
-            var probe = new CreateContainerParameters
-            {
-                Name = $"swarm-log-settings-{nodeId}",
-                Image = image,
-                Cmd = ["true"],
-                NetworkDisabled = true,
-            };
-            await services.RemoveAsync(probe.Name, stop);
-            await services.Access.CallAsync<CreateContainerResponse>(
-                (client, token) => client.Containers.CreateContainerAsync(probe, token),
-                stop
-            );
-            try
-            {
-                LogConfig found = (await services.InspectAsync(probe.Name, stop))?.HostConfig?.LogConfig ?? new LogConfig();
-                _ofEngine = found;
-                return found;
-            }
-            finally
-            {
-                await services.RemoveAsync(probe.Name, CancellationToken.None);
-            }
+            LogConfig found = (await services.ProbeAsync($"swarm-log-settings-{nodeId}", image, stop))?.HostConfig?.LogConfig
+                ?? new LogConfig();
+            _ofEngine = found;
+            return found;
         }
         finally
         {

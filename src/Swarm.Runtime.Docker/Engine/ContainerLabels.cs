@@ -20,6 +20,12 @@ internal static class ContainerLabels
     /// </summary>
     public const string Driver = "swarm.owner.driver";
 
+    /// <summary>The id of the boot in which the container was created. Only for an engine on the machine of the node.</summary>
+    public const string Boot = "swarm.owner.boot";
+
+    /// <summary>The paths of the unnamed volumes whose files nobody needs, one in each line. A star means all.</summary>
+    public const string TemporaryVolumes = "swarm.owner.temporary-volumes";
+
     public const string Task = "com.docker.swarm.task";
     public const string TaskId = "com.docker.swarm.task.id";
     public const string TaskName = "com.docker.swarm.task.name";

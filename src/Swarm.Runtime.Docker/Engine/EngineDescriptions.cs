@@ -2,6 +2,7 @@
 using Docker.DotNet.Models;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Internal;
 using EngineDescription = Swarm.Api.EngineDescription;
 using GenericResource = Swarm.Api.GenericResource;
@@ -21,7 +22,11 @@ internal static class EngineDescriptions
     public static NodeDescription Unknown =>
         new() { Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe(RuntimePlugins.Docker) } } };
 
-    public static NodeDescription Of(SystemInfoResponse info, IEnumerable<VolumeResponse>? volumes = null)
+    public static NodeDescription Of(
+        SystemInfoResponse info,
+        IEnumerable<VolumeResponse>? volumes = null,
+        EngineApiVersion version = default
+    )
     {
         var engine = new EngineDescription
         {
@@ -41,8 +46,10 @@ internal static class EngineDescriptions
 
         if (volumes is not null)
         {
-            engine.Labels[EngineVolumes.Label] = EngineVolumes.Format(
-                volumes.Where(static v => !IsAnonymous(v.Name)).Select(static v => (v.Name, LocalVolumes.IsOnDisk(v.Options)))
+            VolumeResponse[] named = [.. volumes.Where(static v => !VolumeIdentities.IsAnonymous(v.Name))];
+            engine.Labels[EngineVolumes.Label] = EngineVolumes.Format(named.Select(static v => (v.Name, LocalVolumes.IsOnDisk(v.Options))));
+            engine.Labels[EngineVolumes.IdentitiesLabel] = EngineVolumes.FormatIdentities(
+                named.Select(v => (v.Name, VolumeIdentities.Of(v, version)))
             );
         }
 
@@ -76,8 +83,6 @@ internal static class EngineDescriptions
                 (names ?? []).Order(StringComparer.Ordinal).Select(name => new PluginDescription { Type = type, Name = name })
             );
     }
-
-    private static bool IsAnonymous(string volume) => volume.Length == 64 && volume.All(char.IsAsciiHexDigitLower);
 
     // The engine's option node-generic-resources defines named resources, or a number of equal resources.
     private static GenericResource? Of(global::Docker.DotNet.Models.GenericResource resource) =>

@@ -201,6 +201,7 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
         {
             Id = image.ID,
             Names = { (image.RepoTags ?? []).Where(static n => n != NoName) },
+            Digests = { (image.RepoDigests ?? []).Where(static n => !n.StartsWith('<')) },
             Size = image.Size,
             CreatedAt = Timestamp.FromDateTime(image.Created.ToUniversalTime()),
         };

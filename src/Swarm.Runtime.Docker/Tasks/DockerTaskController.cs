@@ -3,6 +3,7 @@ using System.Globalization;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Networks;
@@ -21,8 +22,12 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         ITaskExecSource,
         ITaskUsageSource,
         IContainerStatusSource,
+        IMountedVolumesSource,
         IPortStatusSource
 {
+    // Otherwise a task that crashes at each start would fill the disk with its unnamed volumes.
+    private static readonly TimeSpan MinRunWithData = TimeSpan.FromMinutes(1);
+
     private readonly CancellationTokenSource _closed = new();
     private readonly TaskContainer _container = new(task, services);
     private ClusterTask _task = task;
@@ -30,6 +35,10 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
     // The reason why the container must stop. Empty if it is healthy.
     private string _unhealthy = "";
+    private bool _hasEndedEarly;
+    private bool _hasStartedContainer;
+
+    public string? Volumes { get; private set; }
 
     public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {
@@ -86,6 +95,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
                     // Somebody may have removed a network of the engine since the container was created.
                     using EngineNetworkLease lease = await AcquireNetworksAsync(stop);
+                    _hasStartedContainer = true;
                     await _container.StartAsync(stop);
                 }
 
@@ -130,7 +140,12 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
                 _container.KeepStopped();
                 bool outOfMemory = end is not null && await OutOfMemory.EndedAsync(await services.Access.ConnectAsync(stop), end, stop);
+                NoteEnd(end);
                 ContainerExitStatus.ThrowIfFailed(end, _container.Name, outOfMemory, _container.IsStopped);
+                if (IsOfEarlierBoot(end!))
+                {
+                    throw new TaskControllerException(StatusMarkers.TaskEndedWithMachine);
+                }
             },
             cancellationToken
         );
@@ -166,7 +181,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 if (await _container.FindIdAsync(stop))
                 {
                     // Callers that want a grace period call shutdown first.
-                    await _container.RemoveAsync(stop);
+                    await _container.RemoveAsync(mayHaveData: !_hasEndedEarly, stop);
                 }
 
                 // A node with networks of the cluster removes all unused networks in the background.
@@ -185,14 +200,18 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     public async Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default)
     {
         CheckOpen();
-        return await _container.FindAsync(cancellationToken) is { } container
-            ? new ContainerStatus
-            {
-                ContainerId = container.ID,
-                Pid = (int)(container.State?.Pid ?? 0),
-                ExitCode = ContainerExitStatus.HasEnded(container) ? (int)(container.State?.ExitCode ?? 0) : 0,
-            }
-            : null;
+        if (await _container.FindAsync(cancellationToken) is not { } container)
+        {
+            return null;
+        }
+
+        Volumes ??= await ContainerVolumes.DescribeAsync(container, services.Access, cancellationToken);
+        return new ContainerStatus
+        {
+            ContainerId = container.ID,
+            Pid = (int)(container.State?.Pid ?? 0),
+            ExitCode = ContainerExitStatus.HasEnded(container) ? (int)(container.State?.ExitCode ?? 0) : 0,
+        };
     }
 
     public async Task<PortStatus?> GetPortStatusAsync(CancellationToken cancellationToken = default)
@@ -210,6 +229,16 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
             services.OnControllerClosed(_task.Id);
         }
     }
+
+    private void NoteEnd(ContainerInspectResponse? end) =>
+        _hasEndedEarly = !_container.IsStopped && end is not null && ContainerExitStatus.GetRunTime(end) < MinRunWithData;
+
+    private bool IsOfEarlierBoot(ContainerInspectResponse container) =>
+        !_hasStartedContainer
+        && services.BootId.Length > 0
+        && container.Config?.Labels is { } labels
+        && labels.TryGetValue(ContainerLabels.Boot, out string? boot)
+        && boot != services.BootId;
 
     private async Task<ContainerPlan> PlanAsync(CancellationToken stop)
     {
@@ -264,11 +293,13 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
             if (now is null || now.State?.Health is { Status: not "none" and not "" and not null })
             {
                 _container.KeepStopped();
+                NoteEnd(now);
                 ContainerExitStatus.ThrowIfFailed(now, _container.Name);
             }
         }
         else if (ContainerExitStatus.IsUnhealthy(now))
         {
+            _hasEndedEarly = true;
             await StopAsync(stop);
             throw new TaskControllerException(ContainerExitStatus.UnhealthyText(now));
         }
@@ -308,8 +339,14 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         {
             CheckOpen();
         }
+        catch (TaskControllerException e)
+        {
+            services.Disk.OnError(e.Message);
+            throw;
+        }
         catch (DockerApiException e)
         {
+            services.Disk.OnError(EngineAccess.GetMessage(e));
             throw new TaskControllerException(EngineAccess.GetMessage(e), e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -14,7 +14,7 @@ namespace Swarm.Runtime.Docker.Containers;
 /// engine does not return the state of the container, methods that wait continue to wait. Only one call at a time may change the container.
 /// Other calls can read it meanwhile.
 /// </summary>
-/// <param name="task">The task. Only its name, its ids and its expected volumes are used.</param>
+/// <param name="task">The task. Only its name, its ids and its volumes are used.</param>
 /// <param name="services">The engine.</param>
 internal sealed class TaskContainer(ClusterTask task, DockerServices services)
 {
@@ -154,15 +154,11 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <exception cref="TaskControllerException">Another container has the name, or the volume with the data of the task is missing.</exception>
     public async Task CreateAsync(CreateContainerParameters parameters, CancellationToken stop)
     {
-        // The engine would silently create an empty volume.
-        foreach (string volume in DataLocationRecords.GetExpectedVolumes(task))
+        await ContainerVolumes.RequireExpectedAsync(task, services.Access, stop);
+        ContainerVolumes.Mark(task, parameters);
+        if (services.BootId.Length > 0)
         {
-            if (await services.Access.CallIfExistsAsync((client, token) => client.Volumes.InspectAsync(volume, token), stop) is null)
-            {
-                throw new TaskControllerException(
-                    $"the volume {volume} with the data of this task no longer exists. Check the disk of the Docker Engine"
-                );
-            }
+            parameters.Labels![ContainerLabels.Boot] = services.BootId;
         }
 
         await services.Starts.WaitAsync(stop);
@@ -240,10 +236,12 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         await WaitEndedAsync(stop);
     }
 
-    /// <summary>Removes the container and its anonymous volumes, in any state. Waits until it is gone.</summary>
-    public async Task RemoveAsync(CancellationToken stop)
+    /// <summary>Removes the container, in any state. Waits until it is gone.</summary>
+    /// <param name="mayHaveData">False to remove its unnamed volumes also if they have files.</param>
+    /// <param name="stop">Ends the wait.</param>
+    public async Task RemoveAsync(bool mayHaveData, CancellationToken stop)
     {
-        await services.RemoveAsync(Id!, stop);
+        await (mayHaveData ? services.RemoveAndKeepDataAsync(Id!, task.Id, stop) : services.RemoveAsync(Id!, stop));
         await WaitUntilAsync(static c => c is null, stop);
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Process;
@@ -232,6 +233,11 @@ internal sealed partial class ProcessRun : IDisposable
     {
         const int signalBase = 128;
         int code = _exitCode;
+        if (code == 0 && _record?.BootId is { } boot && boot != ProcessTable.BootId)
+        {
+            throw new TaskControllerException(StatusMarkers.TaskEndedWithMachine);
+        }
+
         if (code == 0)
         {
             return;

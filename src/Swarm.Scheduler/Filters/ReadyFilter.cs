@@ -1,17 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Scheduler;
 
-/// <summary>Accepts nodes that are READY and ACTIVE. Each scheduler runs this filter first.</summary>
+/// <summary>Accepts nodes that are READY and ACTIVE. A container also needs space on the disk of the engine. Each scheduler runs this filter first.</summary>
 internal sealed class ReadyFilter : IFilterPlugin
 {
     /// <summary>The reason for a rejection.</summary>
     public const string Reason = "not available for new tasks";
 
+    private const string EngineIsFull = "with no space left on device in the Docker Engine";
+
     public string Name => "ready";
 
     public IReadOnlyList<QueueingHint> QueueingHints { get; } = [QueueingHint.ForNodes(NodeChangeKinds.Readiness)];
 
-    public string? Filter(PlacementContext context, NodeInfo node) => node.IsReady ? null : Reason;
+    public string? Filter(PlacementContext context, NodeInfo node)
+    {
+        if (!node.IsReady)
+        {
+            return Reason;
+        }
+
+        return node.IsEngineFull && context.Task.Spec?.Container is not null ? EngineIsFull : null;
+    }
 
     public string Explain(PlacementContext context, string reason, int nodes) =>
         nodes == 1 ? $"1 node {reason}" : $"{nodes} nodes {reason}";

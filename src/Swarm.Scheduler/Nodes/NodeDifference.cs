@@ -2,6 +2,8 @@
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
@@ -16,7 +18,12 @@ internal static class NodeDifference
         }
 
         NodeChangeKinds kinds = NodeChangeKinds.None;
-        if (old.Status?.State != now.Status?.State || old.Spec?.Availability != now.Spec?.Availability)
+        if (
+            old.Status?.State != now.Status?.State
+            || old.Spec?.Availability != now.Spec?.Availability
+            || IsEngineFull(old) != IsEngineFull(now)
+            || OtherCluster.Stops(old) != OtherCluster.Stops(now)
+        )
         {
             kinds |= NodeChangeKinds.Readiness;
         }
@@ -34,6 +41,8 @@ internal static class NodeDifference
 
         return SameAttributes(old, now) ? kinds : kinds | NodeChangeKinds.Attributes;
     }
+
+    public static bool IsEngineFull(Node node) => node.Description?.Engine?.Labels.ContainsKey(NodeProblems.EngineFullLabel) == true;
 
     private static bool SamePlugins(EngineDescription? before, EngineDescription? after) =>
         ReferenceEquals(before, after) || (before is not null && after is not null && before.Plugins.Equals(after.Plugins));

@@ -62,6 +62,9 @@ public sealed class NodeInfo
     /// <summary>Whether the node has reported a problem, for example a full disk.</summary>
     internal bool HasProblem { get; private set; }
 
+    /// <summary>Gets whether the container engine of the node has a full disk.</summary>
+    internal bool IsEngineFull { get; private set; }
+
     /// <summary>Whether the node has reported its resources, platform and drivers.</summary>
     internal bool IsDescribed { get; private set; }
 
@@ -121,11 +124,13 @@ public sealed class NodeInfo
         IsKnown = true;
         Reach = NetworkTaskCounts.ReachOf(node);
         HasProblem = node.Description?.Engine?.Labels.ContainsKey(NodeProblems.Label) == true;
+        IsEngineFull = HasProblem && NodeDifference.IsEngineFull(node);
         IsDescribed = node.Description.IsComplete();
         CountFree();
         IsReady =
             (node.Status?.State ?? NodeStatus.Types.State.Unknown) == NodeStatus.Types.State.Ready
-            && (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active;
+            && (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active
+            && !OtherCluster.Stops(node);
     }
 
     internal void RemoveNode()

@@ -79,7 +79,8 @@ internal static class TaskDemands
     }
 
     /// <summary>Gets whether the task writes to volumes on the disk of its node. Then its slot decides about its node.</summary>
-    public static bool HasLocalVolumes(ClusterTask task) => LocalVolumes.GetSources(task.Spec).Count > 0;
+    public static bool HasLocalVolumes(ClusterTask task) =>
+        LocalVolumes.GetSources(task.Spec).Count > 0 || LocalVolumes.GetReadSources(task.Spec).Count > 0;
 
     /// <summary>Gets the service version of a task. Null if the task has no service.</summary>
     public static ServiceVersion? VersionOf(ClusterTask task) =>

@@ -19,4 +19,8 @@ public interface IObjectReader
     /// <returns>The object, or null if it does not exist.</returns>
     T? GetByName<T>(string name)
         where T : class, IStoreObject;
+
+    /// <summary>Gets all services. The scheduler finds the writer of a volume among them.</summary>
+    /// <returns>The services. By default, there are none.</returns>
+    IEnumerable<Api.Objects.Service> GetServices() => [];
 }

@@ -256,6 +256,25 @@ public sealed class BackupTests : IDisposable
         Assert.Empty(Directory.EnumerateFileSystemEntries(_directory));
     }
 
+    [Fact]
+    public async Task Save_AnObjectIsTooLargeForARestore_FailsAndNamesIt()
+    {
+        await using TestManager from = await TestManager.StartAsync(backups: new BackupOptions { MaxEntryBytes = 4096 });
+        await from.Client.Configs.CreateAsync(
+            new Api.ConfigSpec
+            {
+                Annotations = new() { Name = "large" },
+                Data = Google.Protobuf.ByteString.CopyFrom(new byte[4050]),
+            },
+            Cancellation
+        );
+
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => from.Client.Backups.SaveAsync(Path, null, Cancellation));
+
+        Assert.StartsWith("the backup cannot be restored: the config large has", error.Message, StringComparison.Ordinal);
+        Assert.Empty(Directory.EnumerateFileSystemEntries(_directory));
+    }
+
     [Theory]
     [InlineData(0, false)]
     [InlineData(1, false)]

@@ -149,7 +149,7 @@ public sealed class PlannedWorkCommandTests
                 }
             );
         });
-        Assert.Contains("node-2 (db.2)", (await manager.CtlAsync("volume", "ls")).Output, StringComparison.Ordinal);
+        Assert.Contains("node-2 (formerly db.2)", (await manager.CtlAsync("volume", "ls")).Output, StringComparison.Ordinal);
 
         (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("rows on node-2 (last used by db.2). If this is your");
         (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("'docker volume rm rows'");

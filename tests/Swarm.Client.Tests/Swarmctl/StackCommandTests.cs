@@ -98,7 +98,10 @@ public sealed class StackCommandTests : IDisposable
 
         Assert.Equal("Stack st has not changed\n", (await manager.CtlAsync("stack", "deploy", "-c", smaller, "st")).Succeeded().Output);
         const string Removed = "Removing service st_web\nRemoving secret st_pw\n";
-        Assert.Equal(Removed, (await manager.CtlAsync("stack", "deploy", "-c", smaller, "--prune", "--dry-run", "st")).Succeeded().Output);
+        Assert.Equal(
+            Removed.Replace("Removing", "Would remove", StringComparison.Ordinal),
+            (await manager.CtlAsync("stack", "deploy", "-c", smaller, "--prune", "--dry-run", "st")).Succeeded().Output
+        );
         Assert.Equal(2, manager.Writer.Committed.Count<Service>());
         Assert.Equal(Removed, (await manager.CtlAsync("stack", "deploy", "-c", smaller, "--prune", "st")).Succeeded().Output);
         Assert.Equal((1, 0), (manager.Writer.Committed.Count<Service>(), manager.Writer.Committed.Count<Secret>()));
@@ -144,8 +147,31 @@ public sealed class StackCommandTests : IDisposable
         Write("page.html", "two");
         string planned = (await manager.CtlAsync("stack", "deploy", "-c", path, "--dry-run", "st")).Succeeded().Output;
 
-        Assert.Equal(planned, (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded().Output);
-        Assert.Contains("Updating service st_web", planned, StringComparison.Ordinal);
+        string done = (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded().Output;
+        Assert.Equal(
+            done.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(static line => $"Would update {string.Join(' ', line.Split(' ')[1..3])}"),
+            planned.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        );
+        Assert.Contains("Would update service st_web", planned, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("--prune", 1)]
+    [InlineData("--allow-two-writers", 2)]
+    public async Task Deploy_RenamedDatabase_IsRejected_UntilAFlagDecides(string flag, int services)
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        string path = Write("c.yml", "services: { db: { image: postgres, volumes: ['rows:/data'] } }\nvolumes: { rows: {} }");
+        (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
+        Write("c.yml", "services: { pg: { image: postgres, volumes: ['rows:/data'] } }\nvolumes: { rows: {} }");
+
+        (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).FailedWith("st_pg would write to the volume st_rows beside st_db");
+        Assert.Equal(1, manager.Writer.Committed.Count<Service>());
+        CtlResult result = await manager.CtlAsync("stack", "deploy", "-c", path, flag, "st");
+
+        Assert.Equal((0, services), (result.Exit, manager.Writer.Committed.Count<Service>()));
+        Assert.Equal(services == 2, result.Error.Contains("will both write", StringComparison.Ordinal));
     }
 
     // The cluster matches the file, although the last change of the service has failed.

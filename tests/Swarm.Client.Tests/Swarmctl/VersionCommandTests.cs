@@ -50,7 +50,10 @@ public sealed class VersionCommandTests
             )
         );
 
-        Assert.Equal("task.container.image: web:2 -> web:1\n", (await manager.CtlAsync("service", "diff", "web")).Succeeded().Output);
+        CtlResult result = await manager.CtlAsync("service", "diff", "web");
+
+        Assert.Equal("This change, from revision 1 to 2, was rolled back:\n", result.Error);
+        Assert.Equal("task.container.image: web:1 -> web:2\n", result.Output);
     }
 
     [Fact]

@@ -74,7 +74,11 @@ public sealed class NodeActionsTests
 
         ActionPreview preview = Plan(1, [Samples.Node(1), Samples.Node(2)], Samples.Task(_database, 1, node: 1)).Drain().Preview;
 
-        Assert.StartsWith("database.1 cannot move: no suitable node (", Assert.Single(preview.Warnings), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "database.1 cannot move to node-2: no suitable node (",
+            Assert.Single(preview.Warnings),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

@@ -264,7 +264,15 @@ public sealed class GatewayServerTests : IAsyncDisposable
         measured.SetResult();
 
         Assert.Equal("order", await response);
-        Assert.Equal(new ServiceTraffic { OpenConnections = open, WasUsed = true }, traffic);
+        Assert.Equal(
+            new ServiceTraffic
+            {
+                OpenConnections = open,
+                WasUsed = true,
+                BusyTaskIds = { "task-2" },
+            },
+            traffic
+        );
     }
 
     [Fact]

@@ -206,14 +206,11 @@ public sealed class PeersTests : IAsyncDisposable
         SwarmNode old = Start(3, [], identity);
         await StartOf(old);
         await old.StopAsync();
-        SwarmNode first = Start(1, Peers(2));
-        await OneClusterAsync(first, Start(2, Peers(2)));
+        await OneClusterAsync(Start(1, Peers(2)), Start(2, Peers(2)));
 
         await StartOf(Start(3, Peers(3), identity));
 
-        await _kit.LineAsync(
-            $"Error: the peer 10.0.0.1:4242 is a manager of cluster {first.ClusterId}, but this node belongs to cluster {old.ClusterId}"
-        );
+        await _kit.AdvanceUntilAsync(_kit.LineAsync("Error: There are two clusters: "));
     }
 
     [Fact]

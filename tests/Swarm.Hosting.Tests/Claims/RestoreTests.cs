@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Claims;
@@ -38,6 +41,7 @@ public sealed class RestoreTests : IDisposable
 
         Assert.Equal((0UL, 0), (response.Skipped, _new.Mails.Count));
         Assert.Equal(Describe(_old), Describe(_new));
+        Assert.Equal(DescribeObjects(_old), DescribeObjects(_new));
         Assert.Equal(RunAll(_old), RunAll(_new));
     }
 
@@ -93,11 +97,11 @@ public sealed class RestoreTests : IDisposable
         Save(Start(_old), "0", "old");
         Start(_new, waits: true).Enqueue("early");
         _new.RunFor(120);
-        Assert.Equal(0, _new.Tenants.Count + _new.Mails.Count);
+        Assert.Equal(0, _new.Tenants.Count + _new.Mails.Count + _new.State.Count<ClusterTask>());
         Assert.Contains("until a backup is restored", _new.Hosts[0].Health.Description, StringComparison.Ordinal);
 
         _new.Restore(_old.SaveBackup());
-        _new.Until(() => _new.Tenants.Count == Shards && _new.Mails.Count == 1);
+        _new.Until(() => _new.Tenants.Count == Shards && _new.Mails.Count == 1 && _new.State.Count<ClusterTask>() == 1);
         _new.Stop(_new.Hosts[0]);
         _new.Start(_new.Hosts[0]);
 
@@ -155,6 +159,29 @@ public sealed class RestoreTests : IDisposable
         Assert.Equal(["old", "new"], _new.Claims("job/mail").OrderBy(static c => c.Position).Select(static c => c.Key));
     }
 
+    [Fact]
+    public void ClockOfTheNewClusterIsBehind_TheTokenOfALockStillGrows()
+    {
+        Start(_old).RunFor(120);
+        long before = TakeLock(_old);
+
+        Start(_new).Restore(_old.SaveBackup());
+
+        Assert.True(TakeLock(_new) > before);
+
+        static long TakeLock(ClaimWorld world) => world.Call(0, static c => c.Locks.TryAcquireAsync("invoice"))!.FencingToken;
+    }
+
+    [Fact]
+    public void PreferredCluster_DoesNotPassItsPriorityOn()
+    {
+        Start(_old).Call(0, static c => c.Node.Client.Clusters.PreferAsync());
+
+        Start(_new).Restore(_old.SaveBackup());
+
+        Assert.Equal([ClusterFacts.RestoredLabel], _new.State.All<Cluster>().Single().Spec.Annotations.Labels.Keys);
+    }
+
     private static ClaimWorld Start(ClaimWorld world, bool waits = false, int hosts = 1, int shards = Shards)
     {
         world.Application = node =>
@@ -163,6 +190,9 @@ public sealed class RestoreTests : IDisposable
             node.AddJob<Mail, MailHandler>(static job => (job.Concurrency, job.Retries) = (1, 0))
                 .AddKeyedWork<Tenant>("tenant", work => work.Shards = shards)
                 .AddWork<Idle>("idle", replicas: 1)
+                .AddKeyedWork<Account>("account")
+                .AddLeaderOnly<Idle>("leader")
+                .AddJob<Nightly>("nightly", "0 3 * * *")
                 .AddLocks();
         };
         return world.Start(hosts);
@@ -187,10 +217,74 @@ public sealed class RestoreTests : IDisposable
 
         Save(world, $"{random.Next(Shards)}", $"{random.NextUInt64()}");
         Save(world, $"{random.Next(Shards)}", $"{random.NextUInt64()}");
+        world.Call(0, c => CreateObjectsAsync(c, random));
         ulong replicas = (ulong)random.Next(4);
         world.Call(0, c => c.Node.Client.Services.EditAsync("idle", spec => spec.Replicated.Replicas = replicas));
         world.RunFor(2);
     }
+
+    // No host runs containers, so these services only exist.
+    private static async Task CreateObjectsAsync(Caller caller, SeededRandom random)
+    {
+        SwarmClient client = caller.Node.Client;
+        Func<string, Task>[] steps =
+        [
+            name => caller.Services.GetRequiredService<IKeySet<Account>>().AddAsync(name),
+            name => caller.Locks.TryAcquireAsync(name),
+            name => client.Configs.ShareAsync(name, "{}"),
+            name => client.Volumes.CreateAsync(VolumeBuilder.Create(name, "plugin")),
+            name => client.Services.CreateAsync(ServiceBuilder.Global(name).Image("agent")),
+            name => client.Services.CreateAsync(ServiceBuilder.ReplicatedJob(name).Image("report").Schedule("0 4 * * *")),
+            name => client.Services.CreateAsync(ServiceBuilder.Replicated(name).Image("web").Replicas(1, 5).ScaleOn("cpu=70%")),
+            name => client.Services.CreateAsync(ServiceBuilder.Replicated(name).Image("db").Container(c => c.Volume(name, "/data"))),
+            async name =>
+            {
+                await client.Networks.CreateAsync(NetworkBuilder.Overlay(name));
+                await client.Services.CreateAsync(ServiceBuilder.Replicated(name, 2).Image("web").Network(name).Publish(0, 80));
+                await client.Services.EditAsync(name, static spec => spec.Task.Container.Image = "web:2");
+            },
+            async name =>
+            {
+                var secret = new Api.SecretSpec
+                {
+                    Annotations = new() { Name = name },
+                    Data = ByteString.CopyFromUtf8($"{random.NextUInt64()}"),
+                };
+                await client.Secrets.CreateAsync(secret);
+                await client.Services.CreateAsync(
+                    ServiceBuilder
+                        .Replicated(name)
+                        .Image("web")
+                        .Container(c => c.Secret(name))
+                        .Label("swarm.gateway.host", $"{name}.example")
+                );
+            },
+            name => client.Clusters.UpdateAsync(caller.Node.ClusterId, spec => spec.Annotations.Labels[name] = "set"),
+        ];
+        for (int i = random.Next(25); i > 0; i--)
+        {
+            await steps[random.Next(steps.Length)]($"object-{i}");
+        }
+    }
+
+    private static string[] DescribeObjects(ClaimWorld world) =>
+        [
+            .. world
+                .State.All<Service>()
+                .Where(static s => s.Spec.Annotations.Name != "idle")
+                .Select(static s => $"{s.Id} {s.Spec} {s.PreviousSpec}"),
+            .. world.State.All<Network>().Select(static n => $"{n.Id} {n.Spec}"),
+            .. world.State.All<Secret>().Select(static s => $"{s.Id} {s.Spec}"),
+            .. world.State.All<Config>().Select(static c => $"{c.Id} {c.Spec}"),
+            .. world.State.All<Volume>().Select(static v => $"{v.Id} {v.Spec}"),
+            .. world
+                .State.All<Cluster>()
+                .Single()
+                .Spec.Annotations.Labels.Keys.Where(static l => !ClusterFacts.IsFact(l))
+                .Order(StringComparer.Ordinal),
+            .. ClaimRecords.GetAllWork(world.State).Select(static w => $"{w.Work} {w.IsPaused} {w.Cron} {w.PlannedRuns}"),
+            .. world.Claims("key/account").Select(static c => $"{c.Key} {c.State}"),
+        ];
 
     private static string[] Describe(ClaimWorld world) =>
         [
@@ -229,7 +323,14 @@ public sealed class RestoreTests : IDisposable
     private static void Save(ClaimWorld world, string key, string checkpoint) =>
         world.Call(0, _ => Owner(world, key).Context.SaveCheckpointAsync(checkpoint));
 
-    private sealed class Idle : IHostedService
+    private sealed class Nightly : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.CompletedTask;
+    }
+
+    private sealed class Account : Idle;
+
+    private class Idle : IHostedService
     {
         public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

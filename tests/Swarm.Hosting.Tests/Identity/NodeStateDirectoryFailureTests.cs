@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Raft.Storage;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
@@ -61,12 +63,60 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
         Assert.Contains("belongs to another cluster than the join token", e.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(FileDamage.Shortened)]
+    [InlineData(FileDamage.Deleted)]
+    [InlineData(FileDamage.ZeroedBlock)]
+    [InlineData(FileDamage.FlippedBit)]
+    [InlineData(FileDamage.OlderVersion)]
+    public void Load_AnyOneFileIsDamaged_GivesWhatWasSaved(FileDamage damage)
+    {
+        using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
+        ClusterCa ca = ClusterCa.Create(Issuer, Now);
+        Save(state, ca, 1);
+        string[] files = [.. Directory.GetFiles(state.Path, "*", SearchOption.AllDirectories).Where(f => f != state.File("lock"))];
+        SimulatedDisk earlier = ToDisk(files, seed: 1);
+        NodeCredentials saved = Save(state, ca, 2);
+        Dictionary<string, byte[]> intact = files.ToDictionary(static file => file, File.ReadAllBytes);
+        Assert.Equal(16, files.Length);
+
+        for (int i = 0; i < (damage is FileDamage.Shortened or FileDamage.FlippedBit ? 4 : 1) * files.Length; i++)
+        {
+            SimulatedDisk disk = ToDisk(files, (ulong)i);
+            string name = $"/{i % files.Length}";
+            string file = files[i % files.Length];
+            disk.Damage(name, damage, earlier);
+            File.Delete(file);
+            if (disk.Exists(name))
+            {
+                File.WriteAllBytes(file, disk.ReadAll(name));
+            }
+
+            NodeCredentials? loaded = state.Load(ca.CreateToken());
+            Assert.Equal((saved.NodeId, saved.NotAfter), (loaded?.NodeId, loaded?.NotAfter));
+            Assert.NotNull(state.LoadRoot());
+
+            // An older copy has a valid checksum. Then one value is the previous one, as after a crash before its save.
+            int[] values =
+            [
+                int.Parse(state.LoadManagers().Single(), CultureInfo.InvariantCulture),
+                state.LoadPort(),
+                int.Parse(state.LoadAddresses()!.Listen, CultureInfo.InvariantCulture),
+                int.Parse(state.LoadStoppedProcesses().Single(), CultureInfo.InvariantCulture),
+            ];
+            bool isOlder = damage == FileDamage.OlderVersion && Path.GetDirectoryName(file) == state.File("copy");
+            Assert.Equal([isOlder ? 1 : 2, 2, 2, 2], values.Order());
+            Array.ForEach(files, path => File.WriteAllBytes(path, intact[path]));
+        }
+    }
+
     [Fact]
-    public void Load_Corrupt_IsRejected()
+    public void Load_CertificatesAndTheirCopyAreDamaged_IsRejected()
     {
         using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
         state.Save(ClusterCa.Create(Issuer, Now).IssueCredentials("node", NodeRole.Worker, "cluster", TimeSpan.FromDays(1), Now));
         File.WriteAllText(Path.Combine(state.File("certificates"), CertificateDirectory.CertificateFile), "nonsense");
+        File.WriteAllText(Path.Combine(state.File("copy/certificates"), CertificateDirectory.KeyFile), "nonsense");
 
         SwarmException e = Assert.Throws<SwarmException>(() => state.Load(null));
 
@@ -95,5 +145,29 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
         SwarmException e = Assert.Throws<SwarmException>(() => state.SaveManagers(["a:1"]));
 
         Assert.Contains("cannot read or write", e.Message, StringComparison.Ordinal);
+    }
+
+    private static NodeCredentials Save(NodeStateDirectory state, ClusterCa ca, int version)
+    {
+        NodeCredentials credentials = ca.IssueCredentials("node", NodeRole.Manager, "cluster", TimeSpan.FromDays(version), Now);
+        state.SaveRoot(new CertificateKeyPair(ca.CertificatePem, ca.KeyPem));
+        state.Save(credentials);
+        state.SaveManagers([$"{version}"]);
+        state.SavePort(version);
+        state.SaveAddresses(new NodeAddressOptions($"{version}", "", ""));
+        state.SaveStoppedProcesses([$"{version}"]);
+        return credentials;
+    }
+
+    private static SimulatedDisk ToDisk(string[] files, ulong seed)
+    {
+        var disk = new SimulatedDisk(seed);
+        foreach ((int index, string path) in files.Index())
+        {
+            using IBlockFile file = disk.Create($"/{index}");
+            file.WriteAt(0, File.ReadAllBytes(path));
+        }
+
+        return disk;
     }
 }

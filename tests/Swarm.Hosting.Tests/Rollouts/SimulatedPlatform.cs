@@ -69,6 +69,11 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
     /// <summary>Gets or sets whether a pod of a StatefulSet starts only when those before it are ready.</summary>
     public bool IsOrdered { get; set; }
 
+    /// <summary>Gets the pods of a StatefulSet that find no machine. DNS does not list them.</summary>
+    public HashSet<string> Pending { get; } = [];
+
+    public string[] FoundingHosts { get; set; } = [];
+
     public int Replicas { get; set; } = 3;
 
     public PodTemplate Template { get; set; } = new(Revision: 1, Version: 1);
@@ -264,7 +269,7 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
     private void ReconcileStatefulSet()
     {
         string[] names = [.. Enumerable.Range(0, Replicas).Select(static ordinal => $"pod-{ordinal}")];
-        foreach (string name in names.Where(name => Pods.TrueForAll(pod => pod.Name != name)))
+        foreach (string name in names.Where(name => !Pending.Contains(name) && Pods.TrueForAll(pod => pod.Name != name)))
         {
             if (!IsOrdered || Pods.TrueForAll(static pod => pod.IsReady))
             {
@@ -361,6 +366,7 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
             options.Secret = pod.Template.Secret;
             options.PreviousSecret = pod.Template.PreviousSecret;
             options.MinPeers = MinPeers;
+            options.FoundingHosts = FoundingHosts;
             options.IsEphemeral = !HasVolumes;
         });
         node.Services.Configure<HostOptions>(host => host.ShutdownTimeout = ShutdownTimeout);

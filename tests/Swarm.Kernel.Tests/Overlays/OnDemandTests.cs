@@ -123,7 +123,7 @@ public sealed class OnDemandTests : IAsyncDisposable
         Assert.Equal("0", icmp[1][Array.IndexOf(icmp[0], "InDestUnreachs")]);
     }
 
-    private static long Count(OverlayHosts.Host host) => host.Networking.CountConnections(new HashSet<string> { Id }).GetValueOrDefault(Id);
+    private static long Count(OverlayHosts.Host host) => host.Networking.CountConnections(new HashSet<string> { Id }).Values.Sum();
 
     // Returns a task that is only a client.
     private HostTask Start(BalancerKind? balancer)

@@ -84,7 +84,7 @@ public sealed class BackupServiceTests
 
                     Assert.Equal(RandomStore.Content(from.State), RandomStore.Content(to.State));
                     ClusterSpec settings = to.State.All<Cluster>().Single().Spec;
-                    Assert.False(settings.Annotations.Labels.ContainsKey(RestoreRun.UnfinishedLabel));
+                    Assert.False(settings.Annotations.Labels.ContainsKey(ClusterFacts.UnfinishedRestoreLabel));
                     Assert.Equal(Duration.FromTimeSpan(TimeSpan.FromSeconds(8)), settings.Dispatcher.HeartbeatPeriod);
                 },
                 iter: 20
@@ -254,7 +254,9 @@ public sealed class BackupServiceTests
         await to.RestoreAsync(parts, merge: true);
 
         Assert.Equal(RandomStore.Content(from.State).Count + 1, RandomStore.Content(to.State).Count);
-        Assert.Equal(before.All<Cluster>().Single(), to.State.All<Cluster>().Single());
+        ClusterSpec settings = to.State.All<Cluster>().Single().Spec.Clone();
+        Assert.True(settings.Annotations.Labels.Remove("swarm.restore.completed"));
+        Assert.Equal(before.All<Cluster>().Single().Spec, settings);
     }
 
     [Theory]
@@ -372,7 +374,7 @@ public sealed class BackupServiceTests
     public async Task Restore_OfAnotherBackupThanTheOneBrokenOff_IsRejected()
     {
         Cluster marked = RandomStore.Cluster("new");
-        marked.Spec.Annotations.Labels[RestoreRun.UnfinishedLabel] = "another";
+        marked.Spec.Annotations.Labels[ClusterFacts.UnfinishedRestoreLabel] = "another";
         await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), RandomStore.Objects(5));
         await using BackupWorld to = await BackupWorld.StartAsync(marked, []);
 

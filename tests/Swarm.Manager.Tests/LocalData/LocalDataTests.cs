@@ -420,6 +420,164 @@ public sealed class LocalDataTests : IAsyncDisposable
         Assert.Equal(DataLocationController.MaxUnused, world.View.ResourcesByKind(DataLocationRecords.Kind).Count());
     }
 
+    [Fact]
+    public void Volume_IsDeletedAndCreatedAgain_TheTaskWaitsUntilAUserAcceptsIt()
+    {
+        Start();
+        ReportIdentity("l1");
+        _world.Scale(Db, 0);
+        _world.Advance(5);
+        ReportIdentity("l2");
+        _world.Scale(Db, 1);
+
+        AssertWaits("its data was on n1, but the volume rows no longer exists there: it was deleted, and another one has its name");
+        _world.Do(static tx => DataLocationService.Forget(tx, new() { ServiceId = Db, Copies = { ["rows"] = "n1" } }));
+
+        Assert.Equal("l2", DataLocationRecords.GetExpectedIdentity(AssertRunsOn("n1"), "rows"));
+    }
+
+    [Fact]
+    public void Volume_IsReplacedBeforeTheFirstReport_TheNodeChecksItsIdentity_AndTheTaskWaits()
+    {
+        AddNode("n1", "e1", "");
+        _world.CreateService(Database());
+        _world.RunAgents();
+        SetStatus(TaskState.Running, "started" + MountedVolumes.Format([("rows", "l1")], []), "");
+        ReportIdentity("l2");
+        _world.OnRun = static _ => TaskState.Assigned;
+        _world.Scale(Db, 0);
+        _world.Advance(5);
+        _world.Do(static tx => tx.Update(tx.Get<Service>(Db)!.WithSpec(Database())));
+
+        Assert.Equal("l1", DataLocationRecords.GetExpectedIdentity(_world.MustRunIn(Db, 1), "rows"));
+        SetStatus(TaskState.Rejected, "rejected", $"the volume rows {StatusMarkers.DataIsGone}");
+        AssertWaits("its data was on n1, but the volume rows no longer exists there: it was deleted, and another one has its name");
+
+        void SetStatus(TaskState state, string message, string error)
+        {
+            ClusterTask task = _world.MustRunIn(Db, 1);
+            _world.Do(tx => tx.Update(task.WithStatus(task.Status.WithState(state).WithMessage(message).WithErr(error))));
+        }
+    }
+
+    [Theory]
+    [InlineData(1, null, "n1")]
+    [InlineData(3, null, "n1")]
+    [InlineData(1, "false", "n2")]
+    public void Reader_RunsWithTheWriter_UnlessItsLabelSaysOtherwise(int replicas, string? stay, string node)
+    {
+        Start();
+        ServiceSpec spec = Reader(replicas);
+        string id = _world.CreateService(
+            stay is null ? spec : ServiceBuilder.From(spec).Label(LocalVolumes.StayLabel, stay).Constraint("node.id==n2")
+        );
+        _world.Advance(20);
+
+        Assert.Equal(Enumerable.Repeat(node, replicas), _world.Running(id).Select(static task => task.NodeId));
+    }
+
+    [Fact]
+    public void Reader_StartsBeforeItsWriter_MovesToIt_AndFollowsItsCopy()
+    {
+        AddNode("n2", "e2", "");
+        string id = _world.CreateService(Reader(1));
+        _world.RunAgents();
+        AddNode("n1", "e1", "");
+        _world.CreateService(Database());
+        AssertRunsOn("n1");
+        _world.Advance(20);
+        Assert.Equal("n1", Assert.Single(_world.Running(id)).NodeId);
+
+        _world.Drain("n1");
+        _world.Advance(20);
+        Assert.Equal("its data is on n1 (volume rows), which is drained", _world.MustRunIn(id, 1).Status.Err);
+        Report("n2", "e2", "rows");
+        _world.Do(static tx => DataLocationService.Forget(tx, new() { ServiceId = Db, Copies = { ["rows"] = "n2" } }));
+        AssertRunsOn("n2");
+
+        Assert.Equal("n2", Assert.Single(_world.Running(id)).NodeId);
+    }
+
+    [Fact]
+    public void Service_IsRenamed_StartsAfterTheOldTaskHasStopped()
+    {
+        Start();
+        _world.Stops = static _ => false;
+        _world.RemoveService(Db);
+        string id = _world.CreateService(Replicated("renamed", 1, static s => s.MountVolume("rows")));
+        _world.Advance(300);
+        Assert.Empty(_world.Running(id));
+
+        _world.Stops = static _ => true;
+        _world.Advance(20);
+
+        Assert.Equal("n1", Assert.Single(_world.Running(id)).NodeId);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Service_IsRenamedWhileItsNodeIsDown_Waits(bool removesOld)
+    {
+        Start();
+        _world.TakeDown("n1");
+        if (removesOld)
+        {
+            _world.RemoveService(Db);
+        }
+
+        string id = _world.CreateService(Replicated("renamed", 1, static s => s.MountVolume("rows")));
+        _world.Advance(20);
+
+        Assert.Equal("its data is on n1 (volume rows), which is DOWN", _world.MustRunIn(id, 1).Status.Err);
+    }
+
+    [Fact]
+    public void Service_GetsItsFirstNameAgain_FindsTheNewestData()
+    {
+        Start();
+        _world.RemoveService(Db);
+        string id = _world.CreateService(Replicated("renamed", 1, static s => s.MountVolume("rows")));
+        _world.Drain("n1");
+        _world.Advance(20);
+        _world.Do(tx => DataLocationService.Forget(tx, new() { ServiceId = id }));
+        _world.Advance(20);
+        _world.SetAvailability("n1", Availability.Active);
+
+        _world.RemoveService(id);
+        _world.CreateService(Database());
+
+        AssertRunsOn("n2");
+    }
+
+    [Fact]
+    public void Engine_IsFull_GetsNoContainer_UntilItHasSpace()
+    {
+        _world.AddNode("n1", static n =>
+        {
+            n.Description.Engine = Describe("e1", "");
+            n.Description.Engine.Labels.Add(
+                new Dictionary<string, string> { [NodeProblems.Label] = "full", [NodeProblems.EngineFullLabel] = "" }
+            );
+        });
+        _world.CreateService(Database());
+        AssertWaits("no suitable node (1 node with no space left on device in the Docker Engine)");
+
+        Report("n1", "e1", "");
+
+        AssertRunsOn("n1");
+    }
+
+    private static ServiceSpec Reader(int replicas) =>
+        Replicated("backup", (ulong)replicas, static s => s.MountVolume("rows").Readonly = true);
+
+    private void ReportIdentity(string identity)
+    {
+        EngineDescription engine = Describe("e1", "rows");
+        engine.Labels[EngineVolumes.IdentitiesLabel] = EngineVolumes.FormatIdentities([("rows", identity)]);
+        _world.ChangeNode("n1", n => n.WithDescription(n.Description.WithEngine(engine)));
+    }
+
     private static ServiceSpec Database() => Replicated("db", 1, static s => s.MountVolume("rows"));
 
     private void Start(Action<ServiceSpec>? change = null)

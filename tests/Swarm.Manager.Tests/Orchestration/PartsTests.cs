@@ -133,6 +133,7 @@ public sealed class PartsTests
         AssertRejected("MaxServiceRevisions", new() { MaxServiceRevisions = 1 });
         Assert.Equal(
             [
+                "other-cluster",
                 "data-locations",
                 "service-removal",
                 "node-removal",

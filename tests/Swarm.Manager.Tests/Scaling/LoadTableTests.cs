@@ -136,6 +136,42 @@ public sealed class LoadTableTests : IAsyncDisposable
         bool IsLost(int minutes) => _table.HasLostClients(Nodes(), Start.AddMinutes(minutes));
     }
 
+    [Fact]
+    public void StepDown_TheLastTaskHasAClient_TheIdleTasksStop()
+    {
+        _world.AddNodes(1);
+        string id = _world.CreateService(
+            ServiceBuilder
+                .From(TestSpecs.Replicated("shop", 3))
+                .Replicas(1, 3)
+                .ScaleOn("cpu=70%")
+                .Replicas(3)
+                .Label(ScalingSettings.ReplicasLabel, "1..3")
+        );
+        _world.RunAgents();
+        ClusterTask busy = _world.MustRunIn(id, 3);
+        _table.Add(
+            "n1",
+            new ServiceLoad
+            {
+                Traffic = new() { OpenConnections = 1, BusyTaskIds = { busy.Id } },
+            },
+            _spec,
+            Settings,
+            _world.View,
+            Start
+        );
+        var write = new ScalingWrite(_world.Service(id), new ScalingDecision { FromReplicas = 3, ToReplicas = 1 }, null)
+        {
+            BusySlots = _table.FindBusySlots(Settings, _world.Running(id)),
+        };
+
+        _world.Do(tx => Assert.True(write.Apply(tx, new ServiceAdmission(SwarmManager.AllFeatures, new ManagerStatusList()))));
+        _world.Advance(20);
+
+        Assert.Equal(busy.Id, Assert.Single(_world.Running(id)).Id);
+    }
+
     private NodeSets Nodes()
     {
         for (int i = 1; i <= 3; i++)

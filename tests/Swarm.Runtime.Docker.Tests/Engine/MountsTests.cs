@@ -117,7 +117,7 @@ public class MountsTests
         await using var executor = new DockerExecutor(fake.Options());
         await using ITaskController controller = OneContainer.ControllerOf(
             executor,
-            DataLocationRecords.WithExpectedVolumes(OneContainer.Task(static _ => { }), ["rows"])
+            DataLocationRecords.WithExpectedVolumes(OneContainer.Task(static _ => { }), [new() { Volume = "rows" }])
         );
 
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync(Cancel));

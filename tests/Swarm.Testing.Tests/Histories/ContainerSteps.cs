@@ -11,6 +11,9 @@ namespace Swarm.Testing.Tests.Histories;
 internal static class ContainerSteps
 {
     private const string Database = "db";
+    private const string Renamed = "renamed-db";
+    private const string Reader = "backup";
+    private const string Rows = "rows";
     private const string Shards = "shards";
     private const string Web = "web";
 
@@ -22,16 +25,18 @@ internal static class ContainerSteps
         new("a container crashes", 6, Crash),
         new("give up data", 2, static history => history.Pick(FindWaiting(history)) is { } task && Forget(history, task)),
         new("copy data", 2, Copy),
+        new("rename the database", 2, Rename),
     ];
 
     public static IReadOnlyList<Operation> Faults { get; } =
     [
         new("a node loses its engine", 2, static history => ReplaceDisk(history, joinsAgain: false)),
         new("an engine joins with a new id", 2, static history => ReplaceDisk(history, joinsAgain: true)),
+        new("a script replaces a volume", 3, ReplaceVolume),
     ];
 
     /// <summary>Gets the highest number of replicas with which a service keeps its kind.</summary>
-    public static ulong GetMaxReplicas(ServiceSpec spec) => spec.Annotations.Name == Database ? 1 : ulong.MaxValue;
+    public static ulong GetMaxReplicas(ServiceSpec spec) => spec.Annotations.Name is Database or Renamed ? 1 : ulong.MaxValue;
 
     /// <summary>Gives up the data that is really lost. All other tasks must find their data without a command.</summary>
     public static void End(HistoryCluster history)
@@ -44,21 +49,104 @@ internal static class ContainerSteps
                 Forget(history, task);
             }
         }
+
+        history.RunFor(TimeSpan.FromMinutes(3));
+        CheckReaders(history);
+    }
+
+    private static void CheckReaders(HistoryCluster history)
+    {
+        if (
+            history.Rules.FindData(Rows) is not { } data
+            || !data.Running.Values.Any(static c => SimulatedEngine.GetVolumes(c.Owner).Contains(Rows))
+        )
+        {
+            return;
+        }
+
+        foreach ((string id, EngineDisk disk) in history.Disks.Values.SelectMany(static d => d.Running.Keys, static (d, id) => (id, d)))
+        {
+            if (
+                history.State.Get<ClusterTask>(id) is { DesiredState: TaskState.Running, ServiceAnnotations.Name: Reader } task
+                && task.Spec.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
+            )
+            {
+                history.Count("reads beside the writer");
+                history.Require(disk == data, $"task {id} reads {Rows} on {disk.Id}, but the data is on {data.Id}");
+            }
+        }
+    }
+
+    private static Service? FindDatabase(HistoryCluster history) =>
+        history.State.GetByName<Service>(Database) ?? history.State.GetByName<Service>(Renamed);
+
+    private static bool Rename(HistoryCluster history)
+    {
+        if (
+            FindDatabase(history) is not { } old
+            || !history.TryCall(() => history.Client.Services.RemoveAsync(old.Id), SwarmErrorCode.FailedPrecondition)
+        )
+        {
+            return false;
+        }
+
+        return Deploy(history, old.Spec.Annotations.Name == Database ? Renamed : Database);
+    }
+
+    // As on a real engine, a volume can be deleted only while no container has it.
+    private static bool ReplaceVolume(HistoryCluster history)
+    {
+        if (FindDatabase(history) is not { Spec.Replicated.Replicas: 1 } service || history.Rules.FindData(Rows) is not { } disk)
+        {
+            return false;
+        }
+
+        SetReplicas(0);
+        history.RunFor(TimeSpan.FromSeconds(15));
+        bool isFree =
+            !history.State.All<ClusterTask>().Any(task => task.ServiceId == service.Id)
+            && !disk.Running.Values.Any(static c => c.Owner.Spec.Container.Mounts.Any(static m => m.Source == Rows));
+        bool isKnown = history
+            .State.ResourcesByKind(DataLocationRecords.Kind)
+            .Any(r => DataLocationRecords.Read(r) is { Volume: Rows } l && l.ServiceId == service.Id);
+        bool replaces = isFree && isKnown && disk.Volumes.Contains(Rows);
+        if (replaces)
+        {
+            disk.Identities[Rows] = VolumeIdentity.FromLabel(history.NewName("script"));
+            history.Rules.SetGone(Rows, isGone: true);
+            history.LostVolumes.Add(Rows);
+        }
+
+        SetReplicas(1);
+        return replaces;
+
+        void SetReplicas(ulong replicas) =>
+            history.TryCall(
+                () => history.Client.Services.EditAsync(service.Id, spec => spec.Replicated.Replicas = replicas),
+                SwarmErrorCode.FailedPrecondition
+            );
     }
 
     // The names are fixed, so a service that was removed returns to its data.
     private static bool Deploy(HistoryCluster history)
     {
-        if (history.Pick(new[] { Database, Shards, Web }.Where(n => history.State.GetByName<Service>(n) is null)) is not { } name)
+        string[] names = FindDatabase(history) is null ? [Database, Reader, Shards, Web] : [Reader, Shards, Web];
+        return history.Pick(names.Where(n => history.State.GetByName<Service>(n) is null)) is { } name && Deploy(history, name);
+    }
+
+    private static bool Deploy(HistoryCluster history, string name)
+    {
+        if (name is Database or Renamed)
         {
-            return false;
+            // Who removes a service and its volume wants a new start.
+            history.Rules.SetGone(Rows, isGone: false);
         }
 
         var spec = new ServiceSpec
         {
             Annotations = new Annotations { Name = name },
             Task = new TaskSpec { Container = new ContainerSpec { Image = "first" } },
-            Replicated = new ReplicatedService { Replicas = name == Database ? 1UL : 4 },
+            Replicated = new ReplicatedService { Replicas = name is Shards or Web ? 4UL : 1 },
             Update = new UpdateConfig { Parallelism = 2, FailureAction = (UpdateConfig.Types.FailureAction)history.Random.Next(3) },
         };
         if (name == Web)
@@ -68,13 +156,14 @@ internal static class ContainerSteps
         }
         else
         {
-            string source = name == Database ? "rows" : "shard-{{.Task.Slot}}";
+            string source = name == Shards ? "shard-{{.Task.Slot}}" : Rows;
             spec.Task.Container.Mounts.Add(
                 new Mount
                 {
                     Type = Mount.Types.Type.Volume,
                     Source = source,
                     Target = "/data",
+                    Readonly = name == Reader,
                 }
             );
         }
@@ -105,7 +194,11 @@ internal static class ContainerSteps
     }
 
     private static IEnumerable<ClusterTask> FindWaiting(HistoryCluster history) =>
-        history.State.All<ClusterTask>().Where(static t => t.IsActive() && PendingReason.Has(t, PlacementReason.DataNotAvailable));
+        history
+            .State.All<ClusterTask>()
+            .Where(static t =>
+                t.IsActive() && SimulatedEngine.GetVolumes(t).Any() && PendingReason.Has(t, PlacementReason.DataNotAvailable)
+            );
 
     private static bool Forget(HistoryCluster history, ClusterTask task)
     {

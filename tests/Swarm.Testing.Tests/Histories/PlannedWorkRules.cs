@@ -19,6 +19,8 @@ namespace Swarm.Testing.Tests.Histories;
 /// </remarks>
 internal sealed class PlannedWorkRules(HistoryCluster history, StoreWriter writer) : IDisposable
 {
+    private static readonly EngineDisk Nowhere = new("no disk");
+
     private readonly FeedReader _feed = writer.Feed.Subscribe(int.MaxValue);
     private readonly Dictionary<string, EngineDisk> _startedOn = new(StringComparer.Ordinal);
     private readonly Dictionary<string, EngineDisk> _data = new(StringComparer.Ordinal);
@@ -38,6 +40,26 @@ internal sealed class PlannedWorkRules(HistoryCluster history, StoreWriter write
 
     /// <summary>Requires the task of a slot to start on the disk with the copy of its data.</summary>
     public void UseCopy(ClusterTask task, EngineDisk disk) => _data[SimulatedEngine.GetVolumes(task).Single()] = disk;
+
+    /// <summary>Gets the disk on which a task has last run with a volume. Null if there is none.</summary>
+    public EngineDisk? FindData(string volume)
+    {
+        ReadEntries();
+        return _data.GetValueOrDefault(volume);
+    }
+
+    /// <summary>Forbids each start with a volume whose files are gone, or allows it again.</summary>
+    public void SetGone(string volume, bool isGone)
+    {
+        if (isGone)
+        {
+            _data[volume] = Nowhere;
+        }
+        else if (FindData(volume) == Nowhere)
+        {
+            _data.Remove(volume);
+        }
+    }
 
     public void OnStart(ClusterTask task, EngineDisk disk)
     {
@@ -96,7 +118,7 @@ internal sealed class PlannedWorkRules(HistoryCluster history, StoreWriter write
         state.Get<Node>(task.NodeId) is { Spec.Availability: NodeSpec.Types.Availability.Drain } node
         && !node.HasLost(task)
         && state.Get<Service>(task.ServiceId)?.Spec is { Replicated.Replicas: var replicas } spec
-        && !SimulatedEngine.GetVolumes(task).Any()
+        && task.Spec.Container?.Mounts.Count is null or 0
         && !VolumeSteps.IsUsedBy(spec)
         && (replicas > 1 || spec.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst);
 

@@ -125,6 +125,50 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     }
 
     [Fact]
+    public void Image_HasAVolumeWithoutAName_EachChangeThatStopsItsTaskWarns()
+    {
+        const string Warning = "db writes /cache to a volume without a name, so each new task starts without these files.";
+        Call(() => Client.Services.EditAsync("db", static s => s.Task.Container.Image = SimulatedEngine.ImageWithVolume));
+        Call(() => Client.Services.WaitAsync("db"));
+        ServiceSpec stored = _history.State.GetByName<Service>("db")!.Spec;
+
+        Assert.StartsWith(Warning, Assert.Single(Call(() => Client.Services.FindUnnamedVolumesAsync("db"))), StringComparison.Ordinal);
+        Assert.StartsWith(Warning, Call(() => Client.Services.ExplainAsync("db")).Data[^1], StringComparison.Ordinal);
+        Assert.Single(Call(() => Client.Services.FindDataRisksAsync(ServiceBuilder.From(stored).Replicas(0), stored)));
+        Assert.Single(Call(() => Client.Services.FindDataRisksAsync(ServiceBuilder.From(stored).Image("next"), stored)));
+        Assert.Empty(Call(() => Client.Services.FindDataRisksAsync(ServiceBuilder.From(stored).Label("team", "a"), stored)));
+    }
+
+    [Fact]
+    public void Drain_OfAWriterAndItsReader_StopsBoth_AndTheListNamesFormerSlots()
+    {
+        ServiceSpec reader = Database();
+        reader.Annotations.Name = "backup";
+        reader.Task.Container.Mounts[0].Readonly = true;
+        Call(() => Client.Services.CreateAsync(reader));
+        Call(() => Client.Services.WaitAsync("backup"));
+
+        Assert.Contains(
+            "backup.1 stops last, and waits until you activate node-1: its data is there, in rows.",
+            Call(() => Client.Drains.PlanAsync([_node])).Warnings
+        );
+        Drain();
+        _history.Cluster.Call(() => Client.Services.RemoveAsync("db"));
+
+        Assert.Equal(["db.1"], Assert.Single(Call(() => Client.Volumes.ListLocalAsync())).FormerSlots);
+    }
+
+    [Fact]
+    public void Drain_NoOtherNodeFits_NamesThem()
+    {
+        Call(() => Client.Services.EditAsync("web", static s => s.Task.Placement = new() { Constraints = { "node.role==manager" } }));
+
+        Assert.Contains(Call(() => Client.Drains.PlanAsync([_node])).Warnings, static w =>
+            w.StartsWith("web.1, web.2 cannot move to node-2: ", StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
     public void NewSpec_SeparatesATaskFromItsData_HasOneWarning()
     {
         Assert.Empty(FindRisks(static s => s.Task.Container.Image = "next"));

@@ -54,6 +54,7 @@ public sealed class RandomHistoryTests
             Assert.All(RandomHistory.Operations, operation => Assert.Contains(operation.Name, counts.Keys));
             Assert.Contains("checks of leftovers", counts.Keys);
             Assert.Contains("starts with data", counts.Keys);
+            Assert.Contains("reads beside the writer", counts.Keys);
             Assert.Contains("moves that start first", counts.Keys);
             Assert.Contains("tasks created beside canaries", counts.Keys);
         }

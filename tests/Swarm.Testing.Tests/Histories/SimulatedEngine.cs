@@ -4,6 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Testing.Tests.Histories;
 
@@ -12,8 +13,13 @@ internal sealed record EngineDisk(string Id)
 {
     public SortedSet<string> Volumes { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>Gets the identities of the volumes that tasks and scripts have created.</summary>
+    public Dictionary<string, string> Identities { get; } = new(StringComparer.Ordinal);
+
     /// <summary>Gets the ids of the tasks that have a container.</summary>
     public HashSet<string> Created { get; } = new(StringComparer.Ordinal);
+
+    public string GetIdentity(string volume) => Identities.GetValueOrDefault(volume, VolumeIdentity.Foreign);
 
     /// <summary>Gets the containers that run, by the id of their task.</summary>
     public SortedDictionary<string, SimulatedEngine.Container> Running { get; } = new(StringComparer.Ordinal);
@@ -26,8 +32,11 @@ internal sealed class SimulatedEngine(EngineDisk disk, TimeProvider time, Action
     /// <summary>The image whose containers never become ready.</summary>
     public const string BadImage = "bad";
 
-    public static IEnumerable<string> GetVolumes(ClusterTask task) =>
-        task.Spec.Container?.Mounts.Select(m => new TaskTemplate(task, null).Expand(m.Source)) ?? [];
+    /// <summary>The image that has a volume without a name.</summary>
+    public const string ImageWithVolume = "with-volume";
+
+    public static IEnumerable<string> GetVolumes(ClusterTask task, bool isReadOnly = false) =>
+        task.Spec.Container?.Mounts.Where(m => m.Readonly == isReadOnly).Select(m => new TaskTemplate(task, null).Expand(m.Source)) ?? [];
 
     public override async Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
     {
@@ -35,6 +44,9 @@ internal sealed class SimulatedEngine(EngineDisk disk, TimeProvider time, Action
         description.Engine.EngineVersion = "1";
         description.Engine.Labels[EngineVolumes.EngineIdLabel] = disk.Id;
         description.Engine.Labels[EngineVolumes.Label] = EngineVolumes.Format(disk.Volumes.Select(static name => (name, true)));
+        description.Engine.Labels[EngineVolumes.IdentitiesLabel] = EngineVolumes.FormatIdentities(
+            disk.Volumes.Select(name => (name, disk.GetIdentity(name)))
+        );
         return description;
     }
 
@@ -45,13 +57,16 @@ internal sealed class SimulatedEngine(EngineDisk disk, TimeProvider time, Action
         new Container(task, disk, time, onStart);
 
     internal sealed class Container(ClusterTask task, EngineDisk disk, TimeProvider time, Action<ClusterTask, EngineDisk> onStart)
-        : ITaskController
+        : ITaskController,
+            IMountedVolumesSource
     {
         private static readonly TimeSpan Delay = TimeSpan.FromSeconds(4);
 
         private readonly TaskCompletionSource _ended = new();
 
         public ClusterTask Owner => task;
+
+        public string? Volumes { get; private set; }
 
         public void End()
         {
@@ -63,12 +78,26 @@ internal sealed class SimulatedEngine(EngineDisk disk, TimeProvider time, Action
 
         public Task PrepareAsync(CancellationToken cancellationToken = default)
         {
-            if (!disk.Volumes.IsSupersetOf(DataLocationRecords.GetExpectedVolumes(task)))
+            foreach (string volume in DataLocationRecords.GetExpectedVolumes(task))
             {
-                throw new TaskControllerException("the volume with the data no longer exists");
+                if (
+                    !disk.Volumes.Contains(volume)
+                    || VolumeIdentity.Differ(disk.GetIdentity(volume), DataLocationRecords.GetExpectedIdentity(task, volume))
+                )
+                {
+                    throw new TaskControllerException($"the volume {volume} {StatusMarkers.DataIsGone}");
+                }
             }
 
-            disk.Volumes.UnionWith(GetVolumes(task));
+            foreach (string volume in GetVolumes(task).Concat(GetVolumes(task, isReadOnly: true)).Where(disk.Volumes.Add))
+            {
+                disk.Identities[volume] = VolumeIdentity.FromLabel(task.Id);
+            }
+
+            Volumes = MountedVolumes.Format(
+                GetVolumes(task).Select(name => (name, disk.GetIdentity(name))),
+                task.Spec.Container.Image == ImageWithVolume ? ["/cache"] : []
+            );
             disk.Created.Add(task.Id);
             return Task.CompletedTask;
         }

@@ -132,6 +132,7 @@ internal sealed partial class LoadReporter(
                 {
                     ServiceTraffic part = measured.GetValueOrDefault(load.ServiceId) ?? new ServiceTraffic();
                     load.Traffic.OpenConnections += part.OpenConnections;
+                    load.Traffic.BusyTaskIds.Add(part.BusyTaskIds);
                     load.Traffic.WasUsed |= part.WasUsed;
                     load.Traffic.IsClientWaiting |= part.IsClientWaiting;
                 }

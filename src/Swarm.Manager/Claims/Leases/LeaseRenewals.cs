@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
@@ -59,7 +60,10 @@ internal sealed class LeaseRenewals : IStartable
     public bool IsOfOnlyNode(string leaseId)
     {
         StoreView state = _writer.Committed;
-        return leaseId == _ownLeaseId && state.Count<Node>() == 1 && ClaimRecords.FindLease(state, leaseId) is { HasEnded: false };
+        return leaseId == _ownLeaseId
+            && state.Count<Node>() == 1
+            && state.FindOtherCluster() is not { Wins: true }
+            && ClaimRecords.FindLease(state, leaseId) is { HasEnded: false };
     }
 
     /// <summary>Waits until a quorum has confirmed that this manager still leads in a term. It waits for no disk.</summary>
@@ -94,6 +98,11 @@ internal sealed class LeaseRenewals : IStartable
     {
         ulong term = _runner.Term;
         RequireTerm(term);
+        if (!request.Release && _writer.Committed.FindOtherCluster() is { Wins: true } other)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, other.Problem);
+        }
+
         if (request.Create is not null && ClaimRecords.FindLease(_writer.Committed, request.LeaseId) is null)
         {
             await _writer.SubmitAsync(WriteName, tx => LeaseWrites.Create(tx, request, caller), cancellationToken);
@@ -122,7 +131,7 @@ internal sealed class LeaseRenewals : IStartable
             Rejection = lease?.Rejection ?? "",
             Term = term,
             Problems = { GetProblems() },
-            IsRestored = request.IsStarting && ClaimRecords.GetCounters(_writer.Committed).IsRestored,
+            IsRestored = request.IsStarting && _writer.Committed.IsRestored(),
         };
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Swarm.Api.Ext;
 
@@ -15,9 +16,13 @@ internal sealed class PeerService(string version, IReadOnlyList<string> features
     /// <summary>Gets the id of this manager's node. Default: empty, which means that the service does not report it.</summary>
     internal string NodeId { get; init; } = "";
 
+    /// <summary>Gets the clock that the service reports. Default: none.</summary>
+    internal TimeProvider? Time { get; init; }
+
     public override Task<CapabilitiesResponse> Capabilities(CapabilitiesRequest request, ServerCallContext context)
     {
         var response = new CapabilitiesResponse { Version = version, NodeId = NodeId };
+        response.Time = Time?.GetUtcNow().ToTimestamp();
         response.Features.AddRange(features);
         return Task.FromResult(response);
     }

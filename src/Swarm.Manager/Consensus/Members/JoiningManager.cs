@@ -60,6 +60,7 @@ public sealed class JoiningManager : IAsyncDisposable
     /// <summary>
     /// Joins the cluster as a manager. Also gets the unlock key if managers are locked. A repeated call returns the same result.
     /// </summary>
+    /// <param name="nodeId">The id of this node.</param>
     /// <param name="manager">The address of any manager, as HOST:PORT. That manager forwards the call to the leader.</param>
     /// <param name="ownAddress">The address at which other managers reach this manager, as HOST:PORT.</param>
     /// <param name="timeout">The timeout of each of the two calls.</param>
@@ -68,6 +69,7 @@ public sealed class JoiningManager : IAsyncDisposable
     /// not locked. <c>Version</c> is the version of the cluster object that contained the key.</returns>
     /// <exception cref="SwarmException">The manager rejected the request, or did not respond. The message contains the reason.</exception>
     public async Task<(JoinResponse Joined, UnlockKey? Key, ulong Version)> JoinAsync(
+        string nodeId,
         string manager,
         string ownAddress,
         TimeSpan timeout,
@@ -84,6 +86,7 @@ public sealed class JoiningManager : IAsyncDisposable
                 new GetUnlockKeyRequest(),
                 CreateCallOptions(timeout, cancellationToken)
             );
+            await RequirePromotionAsync(connection, nodeId, CreateCallOptions(timeout, cancellationToken));
             await RequireMemoryAsync(connection, CreateCallOptions(timeout, cancellationToken));
             isJoining = true;
             JoinResponse joined = await new RaftMembership.RaftMembershipClient(connection.Invoker).JoinAsync(
@@ -119,6 +122,19 @@ public sealed class JoiningManager : IAsyncDisposable
                         or StatusCode.NotFound
                         or StatusCode.Unimplemented
         );
+
+    // A leader of SwarmKit adds each node that has the certificate of a manager. A demoted node has it until its next renewal.
+    private static async Task RequirePromotionAsync(IRpcConnection connection, string nodeId, CallOptions options)
+    {
+        GetNodeResponse own = await new Control.ControlClient(connection.Invoker).GetNodeAsync(new() { NodeId = nodeId }, options);
+        if (own.Node?.Spec?.DesiredRole != NodeRole.Manager)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"node {nodeId} was demoted to a worker. To promote it, run 'swarmctl node promote {nodeId}' first"
+            );
+        }
+    }
 
     private async Task RequireMemoryAsync(IRpcConnection connection, CallOptions options)
     {

@@ -136,7 +136,10 @@ internal static class RebalancePlans
             return "its update has not ended";
         }
 
-        if (LocalVolumes.GetSources(service.Spec?.Task).Any(source => LocalVolumes.MustStay(service.Spec!, source)))
+        if (
+            LocalVolumes.GetSources(service.Spec?.Task).Any(source => LocalVolumes.MustStay(service.Spec!, source))
+            || LocalVolumes.GetFollowed(service.Spec!, service.Spec!.Task).Count > 0
+        )
         {
             return "its tasks stay with their data";
         }

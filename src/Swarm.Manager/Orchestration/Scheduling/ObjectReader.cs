@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Scheduler;
 using Swarm.Store;
 
@@ -13,4 +14,6 @@ internal sealed class ObjectReader(IStoreReader head) : IObjectReader
 
     public T? GetByName<T>(string name)
         where T : class, IStoreObject => head.GetByName<T>(name);
+
+    public IEnumerable<Service> GetServices() => head.All<Service>();
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -136,7 +137,7 @@ internal sealed class SchedulingController : IController
     private static void Place(IStoreTransaction tx, ClusterTask task, PlacementDecision decision)
     {
         ClusterTask placed = decision.Apply(task, tx.Now);
-        tx.Update(decision.Failure is null && LocalVolumes.GetSources(task.Spec).Count > 0 ? ExpectData(tx, placed) : placed);
+        tx.Update(decision.Failure is null && task.Spec?.Container?.Mounts.Count > 0 ? ExpectData(tx, placed) : placed);
         foreach (string volumeId in decision.Volumes.Select(static v => v.Id).Distinct())
         {
             RequestVolume(tx, volumeId, decision.NodeId);
@@ -150,16 +151,8 @@ internal sealed class SchedulingController : IController
             return task;
         }
 
-        // A user may have removed the former service together with its volume a moment ago.
-        string[] volumes =
-        [
-            .. from source in LocalVolumes.GetSources(task.Spec)
-            let location = DataLocationRecords.Read(state.Get<Resource>(DataLocationRecords.GetId(service, task, source)))
-            where location?.ServiceId == task.ServiceId && LocalVolumes.MustStay(service, source)
-            where EngineVolumes.Has(node, location.Volume) == true
-            select location.Volume,
-        ];
-        return volumes.Length == 0 ? task : DataLocationRecords.WithExpectedVolumes(task, volumes);
+        DataLocation[] expected = ExpectedData.Find(state, service, task, node);
+        return expected.Length == 0 ? task : DataLocationRecords.WithExpectedVolumes(task, expected);
     }
 
     // Requests a volume on a node, unless it has a status there already.

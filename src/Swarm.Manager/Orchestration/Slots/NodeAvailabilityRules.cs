@@ -10,7 +10,8 @@ internal static class NodeAvailabilityRules
 {
     public static bool AcceptsTasks(Node node) =>
         node.Status?.State == NodeStatus.Types.State.Ready
-        && (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active;
+        && (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active
+        && !OtherCluster.Stops(node);
 
     /// <summary>Whether a change of a node can affect its tasks, or allow new tasks.</summary>
     public static bool CanAffectTasks(Node? before, Node? after) =>

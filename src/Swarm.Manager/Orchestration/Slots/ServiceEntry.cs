@@ -115,7 +115,8 @@ internal sealed class ServiceEntry(Service service)
     /// quadratic time.
     /// </remarks>
     /// <param name="desired">The desired number of slots. It must be lower than the current number.</param>
-    public IEnumerable<SlotKey> SlotsToRemove(ulong desired)
+    /// <param name="findBusy">Finds the slots that have clients or work.</param>
+    public IEnumerable<SlotKey> SlotsToRemove(ulong desired, Func<IReadOnlySet<ulong>> findBusy)
     {
         int excess = checked((int)((ulong)SlotsInUse.Count - desired));
         while (_slotsToRemove.TryPeek(out SlotKey key) && !SlotsInUse.ContainsKey(key))
@@ -125,7 +126,7 @@ internal sealed class ServiceEntry(Service service)
 
         if (_slotsToRemove.Count != excess)
         {
-            _slotsToRemove = new(ScaleDownOrder.Choose(Service.Spec, SlotsInUse, excess));
+            _slotsToRemove = new(ScaleDownOrder.Choose(Service.Spec, SlotsInUse, excess, findBusy()));
         }
 
         return _slotsToRemove;

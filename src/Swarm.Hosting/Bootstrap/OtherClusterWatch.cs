@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager;
+using Swarm.Store;
+
+namespace Swarm.Hosting;
+
+/// <summary>The I/O adapter of <see cref="OtherClusterMachine"/>. Used only in the node's mailbox.</summary>
+internal sealed class OtherClusterWatch(SwarmManager manager, PeerList list, FormationCalls calls, TimeProvider time)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+
+    // Another cluster can get one of these addresses only after the status of a manager has changed.
+    private readonly HashSet<string> _ownManagers = new(StringComparer.Ordinal);
+    private IReadOnlyList<ManagerMember> _members = [];
+    private OtherClusterMachine _machine = new();
+
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        try
+        {
+            while (true)
+            {
+                if (manager.Writer.IsLeading)
+                {
+                    await RunRoundAsync(stopping);
+                }
+                else
+                {
+                    _machine = new OtherClusterMachine();
+                }
+
+                await Task.Delay(Interval, time, stopping);
+            }
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+            // The manager part is stopping.
+        }
+    }
+
+    private async Task RunRoundAsync(CancellationToken stopping)
+    {
+        if (!ReferenceEquals(_members, manager.ManagerStatuses.Members))
+        {
+            _members = manager.ManagerStatuses.Members;
+            _ownManagers.Clear();
+        }
+
+        IReadOnlyList<PeerReply> replies = await calls.AskAsync(
+            [.. (await list.GetManagersAsync(stopping)).Except(_ownManagers)],
+            stopping
+        );
+        Cluster cluster = manager.Writer.Committed.All<Cluster>().First();
+        _ownManagers.UnionWith(replies.Where(r => r.State?.ClusterId == cluster.Id).Select(static r => r.Address));
+        OtherCluster? other = _machine.EndRound(cluster, replies);
+        if (other == OtherCluster.Find(cluster.Spec.Annotations))
+        {
+            return;
+        }
+
+        try
+        {
+            // The version rejects the decision if an operator has preferred this cluster meanwhile.
+            Cluster changed = cluster.WithSpec(cluster.Spec.WithAnnotations(OtherCluster.With(cluster.Spec.Annotations, other)));
+            await manager.Writer.SubmitAsync("other-cluster", tx => tx.Update(changed.ShallowCopy()), stopping);
+        }
+        catch (SwarmException)
+        {
+            // The next round decides again, here or on the next leader.
+        }
+    }
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Core;
+using Swarm.Rpc;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// The certificates of a node, and a copy. The first directory counts while it is intact, because tools can change it. A load replaces the
+/// directory that is damaged or older. Not thread-safe. The methods throw like those of <see cref="CertificateDirectory"/>.
+/// </summary>
+internal sealed class CopiedCertificates(string path, string copyPath, CertificateIssuer issuer, ILogger logger)
+{
+    private readonly CertificateDirectory _first = new(path, issuer);
+    private readonly CertificateDirectory _copy = new(copyPath, issuer);
+
+    public IKeyProtector? Protector
+    {
+        get => _first.Protector;
+        set => _first.Protector = _copy.Protector = value;
+    }
+
+    public NodeCredentials? Load(JoinToken? expected)
+    {
+        NodeCredentials? copy = TryRead(() => _copy.Load(expected));
+        NodeCredentials? first = copy is null ? _first.Load(expected) : TryRead(() => _first.Load(expected));
+        if (first is null && copy is not null)
+        {
+            _first.Save(copy);
+            HostingLog.RestoredFromCopy(logger, path);
+        }
+        else if (first is not null && !(IsSame(first.Pair, copy?.Pair) && first.RootPem == copy?.RootPem))
+        {
+            _copy.Save(first);
+        }
+
+        return first ?? copy;
+    }
+
+    public void Save(NodeCredentials credentials)
+    {
+        _first.Save(credentials);
+        _copy.Save(credentials);
+    }
+
+    public CertificateKeyPair? LoadRoot()
+    {
+        CertificateKeyPair? copy = TryRead(_copy.LoadRoot);
+        CertificateKeyPair? first = copy is null ? _first.LoadRoot() : TryRead(_first.LoadRoot);
+        if (first is null && copy is not null)
+        {
+            _first.SaveRoot(copy);
+            HostingLog.RestoredFromCopy(logger, path);
+        }
+        else if (first is not null && !IsSame(first, copy))
+        {
+            _copy.SaveRoot(first);
+        }
+
+        return first ?? copy;
+    }
+
+    public void SaveRoot(CertificateKeyPair root)
+    {
+        _first.SaveRoot(root);
+        _copy.SaveRoot(root);
+    }
+
+    public void Reprotect()
+    {
+        _ = Load(null);
+        _ = LoadRoot();
+        _first.Reprotect();
+        _copy.Reprotect();
+    }
+
+    // After a crash, a remaining copy would bring back what was deleted.
+    public void RemoveRootKey()
+    {
+        _copy.RemoveRootKey();
+        _first.RemoveRootKey();
+    }
+
+    public void Clear()
+    {
+        _copy.Clear();
+        _first.Clear();
+    }
+
+    private static bool IsSame(CertificateKeyPair first, CertificateKeyPair? copy) =>
+        first.CertificatePem == copy?.CertificatePem && first.KeyPem == copy.KeyPem;
+
+    private static T? TryRead<T>(Func<T?> read)
+        where T : class
+    {
+        try
+        {
+            return read();
+        }
+        catch (SwarmException)
+        {
+            return null;
+        }
+    }
+}

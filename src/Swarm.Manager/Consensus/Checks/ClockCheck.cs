@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// The I/O adapter of <see cref="MajorityClock"/>. It reads the clocks of the other managers each minute, and before a term for which it
+/// knows too few. Two managers have no majority of clocks, so each keeps its own. Thread-safe.
+/// </summary>
+internal sealed class ClockCheck(ManagerConsensus consensus, TimeProvider own, Mailbox mailbox, ILogger logger) : IAsyncDisposable
+{
+    private const int MinManagers = 3;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxRoundTrip = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxError = TimeSpan.FromSeconds(30);
+
+    // A later time could overflow, and no certificate would be valid.
+    private static readonly DateTimeOffset MaxTime = new(9000, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    private readonly Dictionary<ulong, DateTimeOffset> _readings = [];
+    private ITimer? _timer;
+    private bool _hasWarned;
+    private volatile bool _knowsQuorum;
+    private volatile bool _isDisposed;
+
+    public MajorityClock Time { get; } = new(own);
+
+    /// <summary>Gets how the clock of this machine is wrong. Empty if it agrees with the others.</summary>
+    public string Problem
+    {
+        get
+        {
+            TimeSpan error = Time.OwnError;
+            if (error.Duration() <= MaxError)
+            {
+                return "";
+            }
+
+            string size = GoDuration.Format(TimeSpan.FromMinutes(Math.Round(error.Duration().TotalMinutes)));
+            return $"the clock of this machine is {size} {(error > TimeSpan.Zero ? "ahead of" : "behind")} the other managers. "
+                + "The cluster uses their time. Correct the clocks";
+        }
+    }
+
+    private RaftMember[] Others =>
+        consensus.Members.All is { Count: >= MinManagers } all ? [.. all.Where(m => m.RaftId != consensus.RaftId)] : [];
+
+    public void Start()
+    {
+        consensus.Proposer.BeforeLeading = BeforeLeading;
+        consensus.Members.Changed += OnMembersChanged;
+        _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(() => ReadAsync(Others)), null, TimeSpan.Zero, Interval);
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _isDisposed = true;
+        consensus.Members.Changed -= OnMembersChanged;
+        _timer?.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    private void OnMembersChanged(object? sender, EventArgs e) => mailbox.Post(ReadUnknownAsync);
+
+    private void BeforeLeading(Action start)
+    {
+        if (_knowsQuorum || Others.Length == 0)
+        {
+            start();
+            return;
+        }
+
+        mailbox.Post(async () =>
+        {
+            await ReadUnknownAsync();
+            start();
+        });
+    }
+
+    private Task ReadUnknownAsync() => ReadAsync([.. Others.Where(m => !_readings.ContainsKey(m.RaftId))]);
+
+    private async Task ReadAsync(RaftMember[] members)
+    {
+        foreach (Task call in members.Select(ReadAsync).ToArray())
+        {
+            await call;
+        }
+
+        // One reading alone can be from the wrong clock, so all of them take effect together.
+        RaftMember[] others = Others;
+        foreach (ulong former in _readings.Keys.Except(others.Select(static m => m.RaftId)).ToArray())
+        {
+            _readings.Remove(former);
+        }
+
+        Time.SetOthers(_readings.Values);
+        _knowsQuorum = _readings.Count > 0 && 2 * _readings.Count >= others.Length;
+        string problem = Problem;
+        if (problem.Length > 0 && !_hasWarned)
+        {
+            ConsensusLog.ClockDiffers(logger, problem);
+        }
+
+        _hasWarned = problem.Length > 0;
+    }
+
+    private async Task ReadAsync(RaftMember member)
+    {
+        if (_isDisposed || consensus.Members.Find(member.RaftId) is not { Kind: not RaftPeerKind.SwarmKit } peer)
+        {
+            return;
+        }
+
+        try
+        {
+            long started = mailbox.Time.GetTimestamp();
+            await using IRpcConnection connection = consensus.Connector.Connect(peer.Address, member.NodeId);
+            Api.Ext.CapabilitiesResponse response = await new Api.Ext.Peer.PeerClient(connection.Invoker).CapabilitiesAsync(
+                new Api.Ext.CapabilitiesRequest(),
+                deadline: mailbox.Time.GetUtcNow().UtcDateTime + MaxRoundTrip
+            );
+            if (
+                response.Time.ToTime() is { } time
+                && time > DateTimeOffset.UnixEpoch
+                && time < MaxTime
+                && mailbox.Time.GetElapsedTime(started) <= MaxRoundTrip
+            )
+            {
+                _readings[member.RaftId] = Time.Read(time);
+            }
+        }
+        catch (Exception e) when (e is RpcException or SwarmException)
+        {
+            // The last reading of this clock still counts.
+        }
+    }
+}

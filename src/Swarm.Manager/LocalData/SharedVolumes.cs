@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Scheduler;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>The steps of <see cref="DataLocationController"/> for a volume that several services use, also one after the other.</summary>
+/// <remarks>Each method returns false if the turn has no room for more writes.</remarks>
+internal static class SharedVolumes
+{
+    /// <summary>Gives a service the locations that another one has stored for its volumes, for example before it was renamed.</summary>
+    public static bool TryInherit(IControllerContext context, string serviceId)
+    {
+        IStoreReader head = context.Head;
+        if (head.Get<Service>(serviceId) is not { Spec: { Global: null, GlobalJob: null } spec } service)
+        {
+            return true;
+        }
+
+        IEnumerable<string> sources = LocalVolumes.GetSources(spec.Task).Where(LocalVolumes.IsShareable);
+        foreach (string source in sources.Where(s => LocalVolumes.MustStay(spec, s)))
+        {
+            bool isOneVolume = LocalVolumes.HasOneReplica(spec) && !LocalVolumes.HasTemplate(source);
+            IEnumerable<Known> all =
+                from record in head.ResourcesByKind(DataLocationRecords.Kind)
+                let location = DataLocationRecords.Read(record)
+                where location?.Source == source
+                select new Known(record, location, FindUser(head, location));
+            foreach (var slot in all.GroupBy(known => isOneVolume ? DataLocationRecords.GetFirstSlot(spec) : known.Location.Slot).ToList())
+            {
+                if (
+                    Select(head, service, [.. slot]) is { } known
+                    && !context.TryUpdateOrSkip(service, tx => Inherit(tx, service, slot.Key, known))
+                )
+                {
+                    return false;
+                }
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Moves a task that reads a volume to the writer. It can have started before the writer, or before the data has moved.</summary>
+    public static bool TryFollow(IControllerContext context, string taskId)
+    {
+        IStoreReader head = context.Head;
+        if (
+            head.Get<ClusterTask>(taskId) is not { DesiredState: <= TaskState.Running } task
+            || task.ObservedState() is < TaskState.Assigned or > TaskState.Running
+            || head.Get<Service>(task.ServiceId)?.Spec is not { } service
+            || head.Get<Node>(task.NodeId) is not { } node
+        )
+        {
+            return true;
+        }
+
+        DataLocation[] read = [.. ExpectedData.FindRead(head, service, task)];
+        if (Array.Find(read, l => l.NodeId != node.Id && !DataLocationRecords.HasJoinedAgainAs(l, node)) is { } away)
+        {
+            // A task that cannot follow would only stop. Its service shows the reason at its next start.
+            bool canFollow =
+                task.Spec.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
+                && LocalVolumes.GetSources(task.Spec).All(source => !LocalVolumes.MustStay(service, source))
+                && read.All(l => l.NodeId == away.NodeId);
+            string reason = $"it reads the volume {away.Volume}, which {away.Service} writes on {ForeignText.Clean(away.Hostname)}";
+            return !canFollow || context.TryUpdateOrSkip(task, tx => tx.Reject(task, reason));
+        }
+
+        // A drain reads this label.
+        return read.All(l => DataLocationRecords.GetExpectedVolumes(task).Contains(l.Volume))
+            || ExpectedData.Find(head, service, task, node) is not { Length: > 0 } expected
+            || context.TryUpdateOrSkip(task, tx => tx.Update(DataLocationRecords.WithExpectedVolumes(task, expected)));
+    }
+
+    private static Service? FindUser(IStoreReader head, DataLocation location) =>
+        head.GetByName<Service>(location.Service) is { } service
+        && (service.Id == location.ServiceId || head.TasksByService(service.Id).Any())
+        && LocalVolumes.GetSources(service.Spec?.Task).Contains(location.Source)
+            ? service
+            : null;
+
+    // Null if the service keeps what it has.
+    private static Known? Select(IStoreReader head, Service service, Known[] all)
+    {
+        string name = service.Spec.Annotations.Name;
+        if (Array.Exists(all, known => known.Location.Service == name && known.User is not null))
+        {
+            return null;
+        }
+
+        Known[] used = Array.FindAll(all, static known => known.User is not null);
+        if (used.Length > 0)
+        {
+            // A constraint for another node shows that the user wants a second volume with this name.
+            bool isOne = used.DistinctBy(static known => known.Location.NodeId).Count() == 1;
+            return isOne && LocalVolumes.MustStay(used[0].User!.Spec, used[0].Location.Source) && MayUse(head, service, used[0].Location)
+                ? used[0]
+                : null;
+        }
+
+        Known newest = all.MaxBy(static known => known.Record.Meta.Version.Index)!;
+        bool wasOnOneNode = all.All(known =>
+            known.Location.Service != newest.Location.Service || known.Location.NodeId == newest.Location.NodeId
+        );
+        return newest.Location.Service != name && wasOnOneNode && MayUse(head, service, newest.Location) ? newest : null;
+    }
+
+    private static bool MayUse(IStoreReader head, Service service, DataLocation location) =>
+        head.Get<Node>(location.NodeId) is not { } node
+        || (service.Spec.Task.Placement?.Constraints ?? []).All(c =>
+            ConstraintExpression.TryParse(c, out ConstraintExpression? parsed, out _) && parsed.Matches(node)
+        );
+
+    private static void Inherit(IStoreTransaction tx, Service service, ulong slot, Known known)
+    {
+        DataLocation location = known.Location.WithService(service.Spec.Annotations.Name).WithSlot(slot);
+        if (known.User is null)
+        {
+            tx.Remove<Resource>(known.Record.Id);
+        }
+        else
+        {
+            location.ServiceId = service.Id;
+        }
+
+        DataLocationController.Write(tx, DataLocationRecords.GetId(location.Service, slot, location.Source), location);
+    }
+
+    private sealed record Known(Resource Record, DataLocation Location, Service? User);
+}

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Finds the local volumes that must exist before a task starts on its node. Pure.</summary>
+internal static class ExpectedData
+{
+    public static DataLocation[] Find(IStoreReader state, ServiceSpec service, ClusterTask task, Node node)
+    {
+        // A user may have removed the former service together with its volume a moment ago.
+        IEnumerable<DataLocation> written =
+            from source in LocalVolumes.GetSources(task.Spec)
+            let location = DataLocationRecords.Read(state.Get<Resource>(DataLocationRecords.GetId(service, task, source)))
+            where location?.ServiceId == task.ServiceId && LocalVolumes.MustStay(service, source)
+            select location;
+        bool IsListed(DataLocation location) => EngineVolumes.Has(node, location.Volume) == true;
+        return
+        [
+            .. written.Where(l => IsListed(l) || (l.Identity.Length > 0 && l.NodeId == node.Id)),
+            .. FindRead(state, service, task).Where(l => IsListed(l) || l.NodeId == node.Id),
+        ];
+    }
+
+    /// <summary>Finds the locations of the writers that a task follows.</summary>
+    public static IEnumerable<DataLocation> FindRead(IStoreReader state, ServiceSpec service, ClusterTask task) =>
+        LocalVolumes
+            .GetFollowed(service, task.Spec)
+            .Select(source => DataLocationRecords.FindWritten(task, source, state.All<Service>(), state.Get<Resource>))
+            .OfType<DataLocation>();
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Docker.DotNet.Models;
+using Swarm.Core.Internal;
+using Swarm.Runtime.Docker.Containers;
+
+namespace Swarm.Runtime.Docker.Engine;
+
+/// <summary>Reads what an engine says about a volume.</summary>
+internal static class VolumeIdentities
+{
+    // Earlier engines return the time of the last change in the folder of the volume (moby#38274).
+    private static readonly EngineApiVersion KeepsCreationTime = new(1, 43);
+
+    public static bool IsAnonymous(string? volume) => volume is { Length: 64 } && volume.All(char.IsAsciiHexDigitLower);
+
+    public static string Of(VolumeResponse volume, EngineApiVersion engine)
+    {
+        if (volume.Labels is { } labels && labels.TryGetValue(VolumeIdentity.Label, out string? task))
+        {
+            return VolumeIdentity.FromLabel(task);
+        }
+
+        // The text has the time zone of the engine, which can change.
+        return
+            engine >= KeepsCreationTime
+            && DateTimeOffset.TryParse(volume.CreatedAt, CultureInfo.InvariantCulture, out DateTimeOffset created)
+            ? VolumeIdentity.FromCreation(created.UtcDateTime.ToString("O"))
+            : VolumeIdentity.Foreign;
+    }
+}

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Formats.Tar;
+using Docker.DotNet;
+using Docker.DotNet.Models;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime.Docker.Engine;
+
+namespace Swarm.Runtime.Docker.Containers;
+
+/// <summary>Protects the files in the local volumes of a container.</summary>
+internal static class ContainerVolumes
+{
+    private const string All = "*";
+
+    /// <summary>Adds the labels that give a new volume its identity, and that mark the volumes without data.</summary>
+    public static void Mark(ClusterTask task, CreateContainerParameters container)
+    {
+        IList<Mount> mounts = container.HostConfig?.Mounts ?? [];
+        foreach (Mount mount in mounts.Where(static m => m is { Type: "volume", Source.Length: > 0 }))
+        {
+            if (mount.VolumeOptions?.DriverConfig?.Name is null or "" or LocalVolumes.Driver)
+            {
+                // The engine ignores the labels if the volume exists.
+                mount.VolumeOptions ??= new VolumeOptions();
+                mount.VolumeOptions.Labels ??= new Dictionary<string, string>(StringComparer.Ordinal);
+                mount.VolumeOptions.Labels[VolumeIdentity.Label] = task.Id;
+            }
+        }
+
+        // The plan adds the volumes for copies of secrets after the mounts of the spec.
+        string[] temporary = LocalVolumes.MayLoseData(task.ServiceAnnotations)
+            ? [All]
+            :
+            [
+                .. mounts
+                    .Skip(task.Spec.Container.Mounts.Count(static m => m.Type != Api.Mount.Types.Type.Cluster))
+                    .Where(static m => m.Type == "volume" && m.Source is null)
+                    .Select(static m => m.Target!),
+            ];
+        if (temporary.Length > 0)
+        {
+            container.Labels![ContainerLabels.TemporaryVolumes] = string.Join('\n', temporary);
+        }
+    }
+
+    /// <summary>Checks the volumes with the data of a task. The engine would silently create empty ones.</summary>
+    /// <exception cref="TaskControllerException">A volume is missing, or another one has its name.</exception>
+    public static async Task RequireExpectedAsync(ClusterTask task, EngineAccess access, CancellationToken stop)
+    {
+        foreach (string volume in DataLocationRecords.GetExpectedVolumes(task))
+        {
+            string? identity = await FindIdentityAsync(volume, access, stop);
+            if (identity is null || VolumeIdentity.Differ(identity, DataLocationRecords.GetExpectedIdentity(task, volume)))
+            {
+                string next = identity is null ? "Check the disk of the Docker Engine" : "It was deleted, and another one has its name";
+                throw new TaskControllerException($"the volume {volume} {StatusMarkers.DataIsGone}. {next}");
+            }
+        }
+    }
+
+    /// <summary>Describes the volumes for the status of the task. Null if the engine cannot read them now.</summary>
+    public static async Task<string?> DescribeAsync(ContainerInspectResponse container, EngineAccess access, CancellationToken stop)
+    {
+        var named = new List<(string Name, string Identity)>();
+        try
+        {
+            IEnumerable<MountPoint> written = (container.Mounts ?? []).Where(static m => IsLocal(m) && m.RW);
+            foreach (MountPoint mount in written.Where(static m => !VolumeIdentities.IsAnonymous(m.Name)))
+            {
+                named.Add((mount.Name!, await FindIdentityAsync(mount.Name!, access, stop) ?? ""));
+            }
+        }
+        catch (DockerApiException)
+        {
+            return null;
+        }
+
+        return MountedVolumes.Format(named.Order(), GetUnnamed(container).Select(static m => m.Destination).Order(StringComparer.Ordinal));
+    }
+
+    /// <summary>Finds the unnamed volumes that have files. If the engine cannot read one, it counts.</summary>
+    public static async Task<List<MountPoint>> FindUnnamedWithFilesAsync(
+        ContainerInspectResponse container,
+        EngineAccess access,
+        CancellationToken stop
+    )
+    {
+        var found = new List<MountPoint>();
+        foreach (MountPoint mount in ContainerExitStatus.WasStarted(container) ? GetUnnamed(container) : [])
+        {
+            if (await HasFilesAsync(container.ID, mount.Destination, access, stop))
+            {
+                found.Add(mount);
+            }
+        }
+
+        return found;
+    }
+
+    private static bool IsLocal(MountPoint mount) => mount is { Name.Length: > 0, Driver: LocalVolumes.Driver };
+
+    private static IEnumerable<MountPoint> GetUnnamed(ContainerInspectResponse container)
+    {
+        string[] temporary =
+            container.Config?.Labels is { } labels && labels.TryGetValue(ContainerLabels.TemporaryVolumes, out string? paths)
+                ? paths.Split('\n')
+                : [];
+        return (container.Mounts ?? []).Where(m =>
+            m.RW && VolumeIdentities.IsAnonymous(m.Name) && !temporary.Contains(All) && !temporary.Contains(m.Destination)
+        );
+    }
+
+    private static async Task<string?> FindIdentityAsync(string volume, EngineAccess access, CancellationToken stop) =>
+        await access.CallIfExistsAsync((client, token) => client.Volumes.InspectAsync(volume, token), stop) is { } found
+            ? VolumeIdentities.Of(found, (await access.ConnectAsync(stop)).Version)
+            : null;
+
+    private static async Task<bool> HasFilesAsync(string container, string path, EngineAccess access, CancellationToken stop)
+    {
+        try
+        {
+            return await access.CallAsync<bool>(ReadAsync, stop);
+        }
+        catch (Exception e) when (e is DockerApiException or InvalidDataException or FormatException or NotSupportedException)
+        {
+            return true;
+        }
+
+        async Task<bool> ReadAsync(DockerClient client, CancellationToken token)
+        {
+            ContainerArchiveResponse archive = await client.Containers.GetArchiveFromContainerAsync(
+                container,
+                new() { Path = path },
+                false,
+                token
+            );
+            await using var entries = new TarReader(archive.Stream!);
+            while (await entries.GetNextEntryAsync(copyData: false, token) is { } entry)
+            {
+                if (entry.EntryType != TarEntryType.Directory)
+                {
+                    return true;
+                }
+            }
+
+            return false;
+        }
+    }
+}

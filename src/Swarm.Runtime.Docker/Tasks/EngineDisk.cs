@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+using Docker.DotNet;
+using Docker.DotNet.Models;
+using Swarm.Runtime.Docker.Engine;
+
+namespace Swarm.Runtime.Docker;
+
+/// <summary>Finds out whether the disk of the engine is full. No call of the engine returns its free space. Thread-safe.</summary>
+internal sealed class EngineDisk
+{
+    public const string Problem =
+        "the disk of the Docker Engine is full, so this node gets no containers. See 'docker system df' there, and 'swarmctl image prune'";
+
+    private const long MinFreeBytes = 32 * 1024 * 1024;
+
+    private volatile bool _hasFailed;
+
+    /// <summary>Notes the error of a task.</summary>
+    public void OnError(string message)
+    {
+        if (IsNoSpace(message))
+        {
+            _hasFailed = true;
+        }
+    }
+
+    public async Task<bool> IsFullAsync(SystemInfoResponse info, string nodeId, DockerServices services, CancellationToken stop)
+    {
+        if (services.Access.Endpoint.Scheme == "unix" && IsNearlyFull(info.DockerRootDir))
+        {
+            return true;
+        }
+
+        // A large image can fail on a disk that has space for other tasks.
+        _hasFailed = _hasFailed && await CannotCreateAsync(nodeId, services, stop);
+        return _hasFailed;
+    }
+
+    private static bool IsNoSpace(string message) => message.Contains("no space left on device", StringComparison.OrdinalIgnoreCase);
+
+    // The folder is missing if the node runs in a container, or the engine in a virtual machine.
+    private static bool IsNearlyFull(string? folder)
+    {
+        try
+        {
+            return OperatingSystem.IsLinux()
+                && Directory.Exists(folder)
+                && new DriveInfo(folder) is { TotalSize: > 0 } disk
+                && disk.TotalFreeSpace < Math.Min(MinFreeBytes, disk.TotalSize / 20);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
+    private static async Task<bool> CannotCreateAsync(string nodeId, DockerServices services, CancellationToken stop)
+    {
+        try
+        {
+            IList<ImagesListResponse> images = await services.Access.CallAsync<IList<ImagesListResponse>>(
+                static (client, token) => client.Images.ListImagesAsync(new ImagesListParameters(), token),
+                stop
+            );
+            if (images.MinBy(static image => image.Size) is { } smallest)
+            {
+                await services.ProbeAsync($"swarm-disk-check-{nodeId}", smallest.ID, stop);
+            }
+
+            return false;
+        }
+        catch (DockerApiException e)
+        {
+            return IsNoSpace(EngineAccess.GetMessage(e));
+        }
+        catch (TaskControllerException)
+        {
+            return true;
+        }
+    }
+}
