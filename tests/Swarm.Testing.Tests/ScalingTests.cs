@@ -52,6 +52,25 @@ public sealed class ScalingTests
         await cluster.WaitUntilAsync("the decisions are deleted", static s => !s.ResourcesByKind(ScalingRecords.Kind).Any());
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    [InlineData(4)]
+    public async Task User_AllowsFewerReplicas_TheTaskThatHasJustGotAClientStays(int seconds)
+    {
+        await using TestCluster cluster = await StartAsync();
+        await cluster.Client.Services.CreateAsync(Web().Replicas(3, 3).ScaleOn("connections=10").Label("swarm.gateway.path", "/"));
+        await RunsAsync(cluster, "web", 3);
+        await cluster.AdvanceAsync(2 * Window + TimeSpan.FromSeconds(seconds));
+        string busy = cluster.State.TasksBySlot(Get(cluster.State, "web").Id, 3).Single().Id;
+
+        _balancers[0].BusyTaskIds = [busy];
+        await cluster.Client.Services.UpdateAsync("web", static spec => ServiceBuilder.From(spec).Replicas(1, 3).Build());
+
+        await RunsAsync(cluster, "web", 1);
+        Assert.Equal(TaskState.Running, cluster.State.Get<ClusterTask>(busy)?.DesiredState);
+    }
+
     [Fact]
     public async Task NewLeader_KeepsTheReplicasForOneWindow()
     {
@@ -358,6 +377,8 @@ public sealed class ScalingTests
 
         public ulong OpenWhenClosed { get; set; }
 
+        public string[] BusyTaskIds { get; set; } = [];
+
         public bool Fails { get; set; }
 
         public bool IsClosed { get; private set; }
@@ -384,6 +405,7 @@ public sealed class ScalingTests
                 : services.Any(static s => s.IsClosed);
             WasClosed |= IsClosed;
             var traffic = new ServiceTraffic { OpenConnections = IsClosed ? OpenWhenClosed : Open, IsClientWaiting = isWaiting };
+            traffic.BusyTaskIds.Add(BusyTaskIds);
             return Task.FromResult<IReadOnlyDictionary<string, ServiceTraffic>>(
                 services.ToDictionary(static s => s.ServiceId, _ => traffic)
             );

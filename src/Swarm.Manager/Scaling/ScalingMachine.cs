@@ -23,6 +23,9 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
     // A problem is stored or cleared after this time. Values are often missing for a moment, for example after a start.
     private static readonly TimeSpan ProblemDelay = TimeSpan.FromSeconds(15);
 
+    // Each node reports its load within this time.
+    private static readonly TimeSpan ReportTime = TimeSpan.FromSeconds(6);
+
     private readonly SortedDictionary<string, Entry> _services = new(StringComparer.Ordinal);
     private NodeSets _nodes = new();
     private ScaledServices? _published;
@@ -162,8 +165,9 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         else
         {
             // A user has changed the service, or it has left zero.
-            bool opens =
-                !Equals(service.SpecVersion, entry.Service.SpecVersion) || (entry.Replicas == 0 && service.Spec.Replicated.Replicas > 0);
+            bool hasChanged = !Equals(service.SpecVersion, entry.Service.SpecVersion);
+            bool opens = hasChanged || (entry.Replicas == 0 && service.Spec.Replicated.Replicas > 0);
+            entry.NoStepDownUntil = hasChanged ? now + ReportTime : entry.NoStepDownUntil;
             entry.Service = service;
             entry.Settings = settings;
             entry.SetClosed(entry.IsClosed && !opens, now);
@@ -216,7 +220,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         (int replicas, string reason) = entry.Autoscaler.Decide(settings, current, values, isInUse, now);
         entry.WasUsed = false;
         entry.SetClosed(replicas == 0 && (current > 0 || entry.IsClosed), now);
-        if (replicas > 0 && replicas != current)
+        if (replicas > current || (replicas > 0 && replicas < current && now >= entry.NoStepDownUntil))
         {
             Scale(entry, replicas, reason, now, replicas < current ? entry.Loads.FindBusySlots(settings, running) : null);
         }
@@ -345,6 +349,9 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         public bool IsClientWaiting { get; set; }
 
         public bool IsWriting { get; set; }
+
+        /// <summary>A user can allow a step down at any moment. It must know which tasks were busy then.</summary>
+        public DateTimeOffset NoStepDownUntil { get; set; }
 
         /// <summary>Whether the service has left the balancers. It stays closed while it has no replicas, because its last task needs time to stop.</summary>
         public bool IsClosed { get; private set; }

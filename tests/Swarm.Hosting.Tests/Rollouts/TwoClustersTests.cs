@@ -136,7 +136,7 @@ public sealed class TwoClustersTests
                     world.Platform.Isolate(pod);
                     break;
                 case 3:
-                    pod.Host?.Pause(TimeSpan.FromSeconds(random.Next(20)));
+                    pod.Host?.Pause(TimeSpan.FromSeconds(1 + random.Next(20)));
                     break;
                 default:
                     world.Platform.Heal();
