@@ -97,6 +97,7 @@ public sealed class DataOnEngineTests
         await Assert.ThrowsAsync<TaskControllerException>(() => on.RunAsync(EngineUnderTest.TaskOf("task1")));
 
         Assert.StartsWith("the disk of the Docker Engine is full", await GetProblemAsync(), StringComparison.Ordinal);
+        Assert.Contains(NodeProblems.EngineFullLabel, (await on.Executor.DescribeAsync(Cancel)).Engine.Labels.Keys);
         await on.Engine.FreeDiskAsync(Cancel);
         Assert.Equal("", await GetProblemAsync());
 
