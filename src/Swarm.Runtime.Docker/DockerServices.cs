@@ -50,6 +50,9 @@ internal sealed record DockerServices(
     /// <summary>Knows whether the disk of the engine is full.</summary>
     public EngineDisk Disk { get; } = new();
 
+    /// <summary>Decides whether a task that has ended soon keeps its unnamed volumes.</summary>
+    public EarlyEnds EarlyEnds { get; } = new();
+
     /// <summary>The id of the current boot of the engine's machine. Empty if it is unknown.</summary>
     public string BootId { get; init; } = "";
 

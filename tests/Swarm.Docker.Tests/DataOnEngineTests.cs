@@ -22,8 +22,12 @@ public sealed class DataOnEngineTests
 
         Assert.Equal((" (volumes: /data, /empty)", 0), await RunAsync("nothing", "true"));
         Assert.Equal(("", 0), await RunAsync("cache", "echo 1 >/data/rows", isCache: true));
-        Assert.Equal((" (volumes: /data, /empty)", 0), await RunAsync("crash", "echo 1 >/data/rows", crashes: true));
-        Assert.Equal((" (volumes: /data, /empty)", 1), await RunAsync("rows", "echo 1 >/data/rows"));
+        foreach (int crash in new[] { 1, 2, 3, 4 })
+        {
+            Assert.Equal(Math.Min(crash, 3), (await RunAsync($"crash{crash}", "echo 1 >/data/rows", crashes: true)).Left);
+        }
+
+        Assert.Equal((" (volumes: /data, /empty)", 4), await RunAsync("rows", "echo 1 >/data/rows"));
 
         async Task<(string? Status, int Left)> RunAsync(string id, string script, bool isCache = false, bool crashes = false)
         {

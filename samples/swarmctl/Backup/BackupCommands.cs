@@ -79,7 +79,7 @@ internal static class BackupCommands
         if (restored.Skipped > 0)
         {
             await run.Cli.Error.WriteLineAsync(
-                $"Warning: the cluster keeps {Human.Count((int)restored.Skipped, "object")} of its own. To get the checkpoints of the backup, "
+                $"Warning: the cluster keeps {Human.Count((int)restored.Skipped, "object")} of its own. To get those of the backup instead, "
                     + "restore it into a new cluster whose hosts start with the option WaitsForRestore."
             );
         }

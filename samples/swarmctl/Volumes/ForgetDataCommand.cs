@@ -42,7 +42,7 @@ internal static class ForgetDataCommand
             {
                 string next = Array.Find(copies, c => c.Name == data.Volume) is { } copy
                     ? $"It now stays with the copy on {copy.Node}"
-                    : "On another node, it gets an empty volume, because none reports one with this name";
+                    : "On another node, it gets an empty volume, unless you have created one with this name there in the last 20 s";
                 run.Output.WriteLine(
                     $"{data.Service}.{data.Slot} no longer waits for the volume {data.Volume} on {data.Hostname}. {next}."
                 );
@@ -65,7 +65,7 @@ internal static class ForgetDataCommand
         );
         Cli.Require(
             copies.Length > 0 || !useCopy,
-            $"{(node is null ? "no other node has a" : $"{node} has no")} copy of the volume, apart from the original. 'swarmctl volume ls' shows a new one within 20 s"
+            $"{(node is null ? "no node reports a" : $"{node} reports no")} copy of the volume. 'swarmctl volume ls' shows a new one within 20 s"
         );
         Cli.Require(
             copies.DistinctBy(static c => c.Name).Count() == copies.Length,

@@ -31,8 +31,8 @@ internal static class DataNotes
         where task.ObservedState() is TaskState.Starting or TaskState.Running
         from path in MountedVolumes.GetUnnamed(task)
         group path by task.ServiceAnnotations?.Name into paths
-        select $"{paths.Key} writes {NameText.List([.. paths.Distinct()])} to a volume without a name, so each new task starts without these files. "
-            + $"Mount a named volume at this path. If the files are only a cache, set the label {LocalVolumes.StayLabel}=false";
+        select $"{paths.Key} has written {NameText.List([.. paths.Distinct()])} to a volume without a name. No later task gets these files, "
+            + $"but their node keeps them. Data needs a named volume at this path, and a cache the label {LocalVolumes.StayLabel}=false";
 
     /// <summary>Gets whether a change of a spec stops tasks.</summary>
     public static bool StopsTasks(ServiceSpec stored, ServiceSpec spec) =>
@@ -66,8 +66,14 @@ internal static class DataNotes
         IReadOnlyList<string> sources = LocalVolumes.GetSources(spec.Task);
         foreach (IGrouping<string, DataLocation> volume in locations.Where(l => IsNeeded(l, stored ?? spec)).GroupBy(static l => l.Source))
         {
-            string data = $"the volume {volume.Key} on {ListNodes(volume)}";
+            string data = Describe(volume);
             bool wasUsed = LocalVolumes.GetSources(stored?.Task).Contains(volume.Key);
+            string[] places = GetPlaces(spec, volume.Key);
+            if (wasUsed && sources.Contains(volume.Key) && GetPlaces(stored!, volume.Key).Except(places).FirstOrDefault() is { } former)
+            {
+                yield return $"{name} will have {data} at {NameText.List(places)} instead of {former}. It does not find its files at the old path";
+            }
+
             if (!sources.Contains(volume.Key))
             {
                 if (wasUsed)
@@ -85,8 +91,10 @@ internal static class DataNotes
             }
             else if (volume.FirstOrDefault(l => !nodes.Any(n => CanUse(spec, l, n))) is { } away)
             {
-                yield return $"{name} stays with the volume {away.Volume} on {ForeignText.Clean(away.Hostname)}, but a new task cannot start there. "
-                    + $"Check this node and the constraints, or see \"swarmctl service why {name}\"";
+                bool isDeleted = nodes.Any(n => n.Id == away.NodeId && DataLocationRecords.IsDeleted(away, n));
+                yield return $"{name} stays with the volume {away.Volume} on {ForeignText.Clean(away.Hostname)}, but "
+                    + (isDeleted ? "it was deleted. See" : "a new task cannot start there. Check this node and the constraints, or see")
+                    + $" \"swarmctl service why {name}\"";
             }
         }
 
@@ -126,12 +134,54 @@ internal static class DataNotes
         select $"{spec.Annotations.Name} and {other.Spec.Annotations.Name} will both write to the volume {source}. "
             + "Two databases would damage it: remove the old one first";
 
+    /// <summary>Finds the volumes that a new service leaves behind: its own ones of an earlier time, and those of the services that it replaces.</summary>
+    public static IEnumerable<string> FindLeftBehind(
+        ServiceSpec spec,
+        IReadOnlyCollection<string> removed,
+        IReadOnlyList<DataLocation> all,
+        IReadOnlyList<Service> remaining
+    )
+    {
+        string name = spec.Annotations.Name;
+        string[] empty = [.. LocalVolumes.GetSources(spec.Task).Except(all.Select(static l => l.Source))];
+        string[] used = [.. remaining.Select(static s => s.Spec).Append(spec).SelectMany(static s => LocalVolumes.GetSources(s.Task))];
+        return from location in all
+            where empty.Length > 0 && (location.Service == name || removed.Contains(location.Service)) && !used.Contains(location.Source)
+            group location by (location.Service, location.Source) into volume
+            select $"{name} will write to {NameText.List(empty)}, and not to {Describe(volume)}, which has the data of {volume.Key.Service}. "
+                + "The data stays there, and is not copied";
+    }
+
+    /// <summary>Finds the volumes that a service begins to read, although no service writes them and no node has them.</summary>
+    public static IEnumerable<string> FindMissingRead(
+        ServiceSpec spec,
+        string[] sources,
+        IReadOnlyList<Service> services,
+        IReadOnlyList<Node> nodes
+    ) =>
+        from source in sources
+        where !LocalVolumes.HasTemplate(source) && nodes.All(n => EngineVolumes.Has(n, source) == false)
+        where !services.Any(s => LocalVolumes.GetSources(s.Spec.Task).Contains(source))
+        select $"{spec.Annotations.Name} reads the volume {source}, which no node has and no service writes yet. So it gets an empty one. "
+            + "A volume of a stack starts with the name of the stack: see \"swarmctl volume ls\"";
+
     /// <summary>Says why the tasks of a service run where they do, if they read the volume of another one.</summary>
     public static IEnumerable<string> DescribeRead(ServiceSpec spec, IEnumerable<DataLocation> locations) =>
         from location in locations
         where LocalVolumes.GetReadSources(spec.Task).Contains(location.Source)
         group location by (location.Source, location.Service) into volume
         select $"it reads the volume {volume.Key.Source}, which {volume.Key.Service} has written on {ListNodes(volume)}. A task on another node gets other files, or none";
+
+    private static string Describe(IEnumerable<DataLocation> volume) =>
+        $"the volume {NameText.List([.. volume.Select(static l => l.Volume).Distinct().Order(StringComparer.Ordinal)])} on {ListNodes(volume)}";
+
+    private static string[] GetPlaces(ServiceSpec spec, string source) =>
+        [
+            .. from mount in spec.Task.Container?.Mounts ?? []
+            where mount.Source == source
+            let subpath = mount.VolumeOptions?.Subpath ?? ""
+            select mount.Target.TrimEnd('/') + (subpath.Length > 0 ? $" (only its folder {subpath})" : ""),
+        ];
 
     private static string DescribeCopies(ServiceSpec spec, IEnumerable<DataLocation> locations, IEnumerable<Node> nodes)
     {

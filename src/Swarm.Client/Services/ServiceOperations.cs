@@ -312,7 +312,10 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             risks.AddRange(await FindUnnamedVolumesAsync(stored.Annotations.Name, cancellationToken));
         }
 
-        if (LocalVolumes.GetSources(spec.Task).Count == 0 && LocalVolumes.GetSources(stored?.Task).Count == 0)
+        // The writer can be in the same stack, and not exist yet.
+        bool isInStack = spec.Annotations.Labels.ContainsKey(ObjectNaming.StackLabel);
+        string[] read = isInStack ? [] : [.. LocalVolumes.GetReadSources(spec.Task).Except(LocalVolumes.GetReadSources(stored?.Task))];
+        if (LocalVolumes.GetSources(spec.Task).Count == 0 && LocalVolumes.GetSources(stored?.Task).Count == 0 && read.Length == 0)
         {
             return risks;
         }
@@ -320,10 +323,19 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
         risks.AddRange(DataNotes.FindRisks(spec, stored, await ListLocationsAsync(spec, cancellationToken), nodes));
         string[] added = [.. LocalVolumes.GetSources(spec.Task).Except(LocalVolumes.GetSources(stored?.Task))];
-        if (added.Length > 0)
+        if (added.Length == 0 && read.Length == 0)
         {
-            IReadOnlyList<Service> services = await ListAsync(cancellationToken: cancellationToken);
-            risks.AddRange(DataNotes.FindOtherWriters(spec, added, services.ExceptBy(removed ?? [], ObjectNaming.GetName)));
+            return risks;
+        }
+
+        removed ??= [];
+        Service[] services = [.. (await ListAsync(cancellationToken: cancellationToken)).ExceptBy(removed, ObjectNaming.GetName)];
+        risks.AddRange(DataNotes.FindOtherWriters(spec, added, services));
+        risks.AddRange(DataNotes.FindMissingRead(spec, read, services, nodes));
+        if (stored is null)
+        {
+            IReadOnlyList<DataLocation> all = await new VolumeOperations(Calls).ListLocationsAsync(null, cancellationToken);
+            risks.AddRange(DataNotes.FindLeftBehind(spec, removed, all, services));
         }
 
         return risks;

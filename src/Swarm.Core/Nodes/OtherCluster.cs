@@ -28,10 +28,10 @@ public sealed record OtherCluster(string Id, long Priority, string Address, bool
     public string Problem =>
         Wins
             ? $"this cluster has stopped its work, because it has found the {(Priority > 0 ? "preferred" : "older")} cluster {Id} "
-                + $"at its peer {Address}. Make a backup of this cluster, and start its hosts with empty state directories. "
+                + $"at its peer {Address}. Restore a backup of this cluster into that one, and start the hosts of this one with empty state directories. "
                 + "To keep this cluster instead, run 'swarmctl cluster prefer' in it"
             : $"the peer {Address} belongs to a second cluster, {Id}, which must stop its work. This cluster continues. "
-                + "Make a backup of the second cluster, and start its hosts with empty state directories";
+                + "Restore a backup of the second cluster into this one, and start its hosts with empty state directories";
 
     /// <summary>Reads the label. Null if it is missing or not valid.</summary>
     public static OtherCluster? Find(Annotations? annotations) =>

@@ -192,8 +192,8 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
     private SwarmException CreateLogLostError() =>
         new(
             SwarmErrorCode.FailedPrecondition,
-            $"the log or the keys of this manager of cluster {context.Current.Organization} are missing in {State.Path}. Restore the directory. "
-                + "If there are other managers, "
-                + $"you can also run 'swarmctl node demote {context.Current.NodeId}' on one of them, empty the directory and join again."
+            $"the log or the keys of this manager of cluster {context.Current.Organization} are missing in {State.Path}. "
+                + $"If there are other managers, run 'swarmctl node demote {context.Current.NodeId}' on one of them, empty the directory and join again. "
+                + "With Peers, it is enough to empty the directory. Use an older copy of the directory only for the only manager."
         );
 }

@@ -25,7 +25,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         IMountedVolumesSource,
         IPortStatusSource
 {
-    // Otherwise a task that crashes at each start would fill the disk with its unnamed volumes.
+    // A task that ends by itself within this time has ended early.
     private static readonly TimeSpan MinRunWithData = TimeSpan.FromMinutes(1);
 
     private readonly CancellationTokenSource _closed = new();
@@ -181,7 +181,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 if (await _container.FindIdAsync(stop))
                 {
                     // Callers that want a grace period call shutdown first.
-                    await _container.RemoveAsync(mayHaveData: !_hasEndedEarly, stop);
+                    await _container.RemoveAsync(mayHaveData: services.EarlyEnds.Add(_task.ServiceId, _hasEndedEarly), stop);
                 }
 
                 // A node with networks of the cluster removes all unused networks in the background.

@@ -97,7 +97,7 @@ public sealed class PlannedWorkCommandTests
         (await manager.CtlAsync("service", "create", "--name", "db", "--image", "db", "--volume", "rows:/d")).Succeeded();
         Service service = manager.Writer.Committed.GetByName<Service>("db")!;
         await manager.PutAsync(TestObjects.Task("t", service, 1, TaskState.Pending).WithNodeId(""));
-        (await manager.CtlAsync("service", "forget-data", "db", "--use-copy")).FailedWith("no other node has a copy");
+        (await manager.CtlAsync("service", "forget-data", "db", "--use-copy")).FailedWith("no node reports a copy");
 
         Node node = TestObjects.Node("n2", "node-2");
         node.Description.Engine = new EngineDescription { Labels = { [EngineVolumes.Label] = "rows" } };

@@ -49,8 +49,12 @@ public sealed class DamageTests : DiskTestBase
         return [.. states];
     }
 
-    // A power failure can leave an earlier note of the end of the log. For the last records, that is the same as none.
-    private void LoseEnd() => Disk.Delete(PathOf("log-end"));
+    // A power failure can leave an earlier note of the end of the log. This is the earliest one.
+    private void LoseEnd()
+    {
+        using IBlockFile file = Disk.Open(PathOf("log-end"), writable: true);
+        file.WriteAt(0, [.. new byte[20], .. BitConverter.GetBytes(Crc32C.Append(Crc32C.Start, new byte[20]))]);
+    }
 
     private static string Summary(RaftRecovery found) => $"{found.State.HardState} {found.State.Snapshot} {Text(found.State.Entries)}";
 

@@ -48,6 +48,30 @@ public sealed class RepairTests : DiskTestBase
         }
     }
 
+    [Theory]
+    [InlineData(FileDamage.Deleted)]
+    [InlineData(FileDamage.Shortened)]
+    public void LastSegment_IsOlder_AndTheNoteOfItsEndIsLost_DoesNotOpen(FileDamage damage)
+    {
+        using (RaftDisk disk = Open())
+        {
+            disk.Write(Entries(1, 1, 3, 20), new HardState(1, 7, 0));
+            disk.Sync();
+        }
+
+        SimulatedDisk earlier = Disk.Copy(seed: 1);
+        using (RaftDisk disk = Open())
+        {
+            disk.Write(Entries(1, 4, 3, 20), null);
+            disk.Sync();
+        }
+
+        Disk.Damage(PathOf(Files(".log")[^1]), FileDamage.OlderVersion, earlier);
+        Disk.Damage(PathOf("log-end"), damage, earlier);
+
+        Assert.True(Assert.Throws<LogCorruptedException>(() => Open()).CanRepair);
+    }
+
     [Fact]
     public void LastSegment_DeletedAfterAPowerFailure_DoesNotOpen()
     {

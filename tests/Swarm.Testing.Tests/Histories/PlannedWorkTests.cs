@@ -127,7 +127,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     [Fact]
     public void Image_HasAVolumeWithoutAName_EachChangeThatStopsItsTaskWarns()
     {
-        const string Warning = "db writes /cache to a volume without a name, so each new task starts without these files.";
+        const string Warning = "db has written /cache to a volume without a name. No later task gets these files";
         Call(() => Client.Services.EditAsync("db", static s => s.Task.Container.Image = SimulatedEngine.ImageWithVolume));
         Call(() => Client.Services.WaitAsync("db"));
         ServiceSpec stored = _history.State.GetByName<Service>("db")!.Spec;
@@ -173,6 +173,10 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     {
         Assert.Empty(FindRisks(static s => s.Task.Container.Image = "next"));
         AssertRisk("db will no longer write to the volume rows on node-1", static s => s.Task.Container.Mounts[0].Source = "other");
+        AssertRisk("db will have the volume rows on node-1 at /dta instead of ", static s => s.Task.Container.Mounts[0].Target = "/dta");
+        AssertRisk("db will have the volume rows on node-1 at ", static s =>
+            s.Task.Container.Mounts[0].VolumeOptions = new() { Subpath = "x" }
+        );
         AssertRisk("db will no longer stay with the volume rows on node-1", static s => s.Replicated.Replicas = 2);
         AssertRisk("db stays with the volume rows on node-1, but", static s =>
             s.Task.Placement = new() { Constraints = { "node.role==worker" } }
@@ -186,6 +190,28 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
 
         void AssertRisk(string start, Action<ServiceSpec> change) =>
             Assert.StartsWith(start, Assert.Single(FindRisks(change)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void NewService_GetsAnotherVolumeThanTheOneWithTheData_HasOneWarning()
+    {
+        const string Warning = "will write to other, and not to the volume rows on node-1, which has the data of db.";
+        ServiceSpec renamed = Database();
+        renamed.Annotations.Name = "pg";
+        renamed.Task.Container.Mounts[0].Source = "other";
+        ServiceSpec reader = renamed.Clone();
+        reader.Task.Container.Mounts[0].Readonly = true;
+
+        Assert.Empty(Call(() => Client.Services.FindDataRisksAsync(renamed, null)));
+        Assert.Contains(Warning, FindRisk(renamed, "db"), StringComparison.Ordinal);
+        Assert.StartsWith("pg reads the volume other, which no node has", FindRisk(reader), StringComparison.Ordinal);
+
+        _history.Cluster.Call(() => Client.Services.RemoveAsync("db"));
+        renamed.Annotations.Name = "db";
+        Assert.Contains(Warning, FindRisk(renamed), StringComparison.Ordinal);
+
+        string FindRisk(ServiceSpec spec, params string[] removed) =>
+            Assert.Single(Call(() => Client.Services.FindDataRisksAsync(spec, null, removed)));
     }
 
     [Fact]

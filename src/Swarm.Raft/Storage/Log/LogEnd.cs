@@ -16,6 +16,9 @@ internal readonly record struct LogEnd(ulong Segment, long Offset, uint Chain)
 {
     internal const int Size = 24;
 
+    /// <summary>Gets the position before the first segment. A new log stores it first, so a log never lacks this file.</summary>
+    internal static LogEnd Start => default;
+
     /// <summary>Gets the position that no log reaches. It is stored while the files of a damaged log are moved.</summary>
     internal static LogEnd Discarded => new(ulong.MaxValue, 0, 0);
 

@@ -86,7 +86,7 @@ internal sealed class LogRecovery
 
         if (numbers.Count == 0)
         {
-            return end is { } missing ? throw CreateMissingSegment(directory, missing) : null;
+            return end is { } missing && missing != LogEnd.Start ? throw CreateMissingSegment(directory, missing) : null;
         }
 
         var recovery = new LogRecovery(end, acceptsLostEnd);
@@ -135,6 +135,12 @@ internal sealed class LogRecovery
                     End,
                     $"its records end here, without the one that was durable at offset {end.Offset} of segment {end.Segment}"
                 )
+            );
+        }
+        else if (_end is null && PreparedLength > 0)
+        {
+            OnLostEnd(
+                new LogCorruptedException(Path.Combine(directory, FileNames.End), 0, "without it, nothing shows that the log is complete")
             );
         }
     }

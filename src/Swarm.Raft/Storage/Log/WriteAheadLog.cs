@@ -27,6 +27,11 @@ internal sealed class WriteAheadLog : IDisposable
     {
         Identity = identity;
         HardState = hardState;
+        if (LogEnd.Read(files, _directory) is null)
+        {
+            LogEnd.Start.Replace(files, _directory);
+        }
+
         _writer = NewSegment(1, 0);
         OpenEnd();
     }
