@@ -144,7 +144,8 @@ public sealed class OldLog
     {
         if (!_isComplete)
         {
-            _files.SyncDirectory(_logPath);
+            // With this position, a tool reads the files as far as they are intact.
+            LogEnd.Start.Replace(_files, _logPath);
             _files.SyncDirectory(directory);
             Write(ReasonPath, file => file.WriteAt(0, Encoding.UTF8.GetBytes(reason + "\n")));
         }

@@ -15,7 +15,7 @@ public sealed class LoadTableTests : IAsyncDisposable
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
     private static readonly ScalingSettings Settings = new(0, 5, [ScalingTarget.Parse("metric=web:10")], TimeSpan.Zero, "");
 
-    private readonly World _world = new();
+    private readonly World _world = new(new OrchestrationOptions { Admission = World.Admission });
     private readonly LoadTable _table = new();
     private readonly ServiceSpec _spec = new()
     {

@@ -121,7 +121,7 @@ public sealed class RepairTests : DiskTestBase
 
             RaftRecovery found = RaftDisk.Inspect(Home, null, copy);
             Assert.Equal((HardState.Repair, 0, false), (found.State.HardState, found.State.Entries.Length, found.IsNew));
-            Assert.Equal([.. kept, "reason.txt"], copy.List(Home + "old-logs/1"));
+            Assert.Equal([.. kept, "log-end", "reason.txt"], copy.List(Home + "old-logs/1"));
         }
     }
 
@@ -157,7 +157,7 @@ public sealed class RepairTests : DiskTestBase
         string path = RaftDisk.BeginRepair(Options, Me, "a test", null, Disk);
 
         Assert.Equal($"{earlierRepairs + 1}", Path.GetFileName(path));
-        Assert.Equal([.. kept, "reason.txt"], Disk.List(path));
+        Assert.Equal([.. kept, "log-end", "reason.txt"], Disk.List(path));
     }
 
     [Fact]
