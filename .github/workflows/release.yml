@@ -1,4 +1,4 @@
-# Creates the packages and the release files of a tag. A person publishes them: see CONTRIBUTING.md.
+# Creates the packages and the release files of a tag. A person publishes them: see docs/contributing/releases.md.
 name: Release
 
 on:

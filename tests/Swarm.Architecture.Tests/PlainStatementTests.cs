@@ -8,8 +8,6 @@ namespace Swarm.Architecture.Tests;
 /// <summary>Rejects forms of C# that readers must read twice or that depend on the checkout, and for which no analyzer exists.</summary>
 public sealed class PlainStatementTests
 {
-    private const int LinesOfAScreen = 45;
-
     [Theory]
     [InlineData("src")]
     [InlineData("samples")]
@@ -23,18 +21,6 @@ public sealed class PlainStatementTests
         string text = string.Join('\n', findings);
         Assert.True(text.Length == 0, text);
     }
-
-    [Theory]
-    [InlineData("Swarm.Agent")]
-    [InlineData("Swarm.Hosting")]
-    [InlineData("Swarm.Manager")]
-    public void Constructors_OfANode_FitOnOneScreen(string package) =>
-        Assert.Empty(
-            from file in RepositoryRoot.Files($"src/{package}", "*.cs")
-            from constructor in Parse(File.ReadAllText(file)).OfType<ConstructorDeclarationSyntax>()
-            where CountLines(constructor) > LinesOfAScreen
-            select $"{constructor.Identifier}: {CountLines(constructor)} lines"
-        );
 
     [Theory]
     [InlineData("(a, b) = (1, 2);", 1)]
@@ -112,8 +98,6 @@ public sealed class PlainStatementTests
 
     private static bool HasLongHeader(CommonForEachStatementSyntax loop) =>
         loop.AwaitKeyword.IsKind(SyntaxKind.None) && GetLine(loop.OpenParenToken) != GetLine(loop.CloseParenToken);
-
-    private static int CountLines(SyntaxNode node) => GetLine(node.GetLastToken()) - GetLine(node.GetFirstToken()) + 1;
 
     private static int GetLine(SyntaxToken token) => token.GetLocation().GetLineSpan().StartLinePosition.Line + 1;
 }

@@ -73,17 +73,17 @@ public sealed partial class TidyTests
         );
 
     [Fact]
-    public void Scripts_NamedInContributing_Exist()
+    public void Scripts_NamedOnTheirPage_Exist()
     {
-        string text = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "CONTRIBUTING.md"));
+        string text = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "docs", "contributing", "scripts.md"));
 
         AssertNone(Script().Matches(text).Select(m => m.Value).Distinct().Where(s => !File.Exists(Path.Combine(RepositoryRoot.Path, s))));
     }
 
     [Fact]
-    public void Scripts_InEng_AreNamedInContributing()
+    public void Scripts_InEng_AreNamedOnTheirPage()
     {
-        string text = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "CONTRIBUTING.md"));
+        string text = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "docs", "contributing", "scripts.md"));
 
         AssertNone(
             RepositoryRoot.Files("eng", "*.sh").Select(RepositoryRoot.Relative).Where(s => !text.Contains(s, StringComparison.Ordinal))
