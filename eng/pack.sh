@@ -12,11 +12,9 @@ need_dotnet
 need unzip unzip
 prefix=$(dotnet msbuild src/Swarm.Api -getProperty:SwarmPackagePrefix)
 
-# pack_baseline: creates the packages of the last tag before this commit, and prints their folder. Before the first tag, the commit that has
-# last changed the shipped API counts.
+# pack_baseline COMMIT: creates the packages of a release, and prints their folder.
 pack_baseline() {
-  local commit folder
-  commit=$(git describe --tags --abbrev=0 HEAD^ 2>/dev/null || git log -1 --format=%H -- 'src/*/PublicAPI.Shipped.txt')
+  local commit=$1 folder
   folder=$PWD/artifacts/baseline/$commit-$prefix
   if [ ! -e "$folder/complete" ]; then
     rm -rf artifacts/baseline
@@ -33,7 +31,15 @@ pack_baseline() {
 options=(-p:ContinuousIntegrationBuild=true)
 case "${1:-}" in
   --no-build) options=(--no-build); shift ;;
-  --check-api) baseline=$(pack_baseline); options+=("-p:SwarmBaseline=$baseline"); shift ;;
+  --check-api)
+    shift
+    if release=$(git describe --tags --abbrev=0 HEAD^ 2>/dev/null); then
+      baseline=$(pack_baseline "$release")
+      options+=("-p:SwarmBaseline=$baseline")
+    else
+      echo "There is no release yet, so the API is compared with nothing."
+    fi
+    ;;
 esac
 out=${1:-artifacts/package}
 mkdir -p "$out"
