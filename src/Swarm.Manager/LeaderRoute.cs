@@ -40,7 +40,7 @@ public sealed class LeaderRoute : IAsyncDisposable
 
     internal bool IsLocal => _connection is null;
 
-    /// <summary>True if the leader has an earlier version, so that the sessions of nodes must be forwarded to it.</summary>
+    /// <summary>True if the leader is a SwarmKit manager, so that the sessions of nodes must be forwarded to it.</summary>
     internal bool ServesAllNodes
     {
         get => Volatile.Read(ref field);

@@ -120,9 +120,8 @@ public sealed class NeighborTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Restart_TaskOfAnEarlierVersion_NewProgramsHaveItsUser()
+    public async Task Restart_WithAnotherDefaultUser_NewProgramsHaveItsUser()
     {
-        // Earlier versions ran tasks as nobody, and their records contain no user.
         _fixture.Options.DefaultUser = LibC.IsRoot ? "nobody" : "";
         ITaskController controller = Create("web", "echo user $(id -u); exec sleep 1000");
         await controller.PrepareAsync();

@@ -34,9 +34,6 @@ internal static class NodeReference
                 new Api.Ext.CapabilitiesRequest(),
                 cancellationToken: run.Cancellation
             );
-
-            // Earlier versions do not set the id.
-            Cli.Require(manager.NodeId.Length > 0, Unknown);
             return manager.NodeId;
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)

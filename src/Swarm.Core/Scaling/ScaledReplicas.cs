@@ -7,7 +7,7 @@ namespace Swarm.Core.Internal;
 
 /// <summary>Separates what a user requests from the number of replicas that scaling chose. Pure functions.</summary>
 /// <remarks>
-/// The stored spec contains the chosen number, so all clients and older managers see it. <see cref="ChosenLabel"/> repeats the number. A client
+/// The stored spec contains the chosen number, so all clients and SwarmKit managers see it. <see cref="ChosenLabel"/> repeats the number. A client
 /// that reads, changes and writes a spec sends this label back. If the numbers then differ, a person has entered a number. A spec from a file
 /// or a program does not have the label. Its range applies, and its number is only the start of a new service.
 /// </remarks>

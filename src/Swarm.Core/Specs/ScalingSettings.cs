@@ -44,7 +44,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         spec.Annotations.Labels.Keys.Any(static label => label.StartsWith(GatewayLabelPrefix, StringComparison.Ordinal));
 
     /// <summary>Gets the settings of a service.</summary>
-    /// <returns>The settings. Null if the service does not scale, or if an older manager has accepted invalid labels.</returns>
+    /// <returns>The settings. Null if the service does not scale, or if a SwarmKit manager has accepted invalid labels.</returns>
     public static ScalingSettings? Find(ServiceSpec? spec)
     {
         try
@@ -136,7 +136,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         return isHttpWithoutUser && (!isInTasks || url.Host == "task");
     }
 
-    /// <summary>Rejects misspelled labels. Only new and changed labels are checked, because earlier versions accepted all labels.</summary>
+    /// <summary>Rejects misspelled labels. Only new and changed labels are checked, because SwarmKit accepts all labels.</summary>
     /// <exception cref="SwarmException">InvalidArgument: the message lists the labels.</exception>
     public static void RequireKnownLabels(ServiceSpec spec, ServiceSpec? stored)
     {

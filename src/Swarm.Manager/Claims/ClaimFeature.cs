@@ -14,7 +14,7 @@ namespace Swarm.Manager;
 internal sealed class ClaimFeature : ManagerFeature
 {
     public override IReadOnlyList<string> ResourceKinds =>
-        [ClaimRecords.ClaimKind, ClaimRecords.WorkKind, ClaimRecords.LeaseKind, ClaimRecords.CountersKind, PreviousVersionLeases.Kind];
+        [ClaimRecords.ClaimKind, ClaimRecords.WorkKind, ClaimRecords.LeaseKind, ClaimRecords.CountersKind];
 
     public override IReadOnlyList<string> BackupKinds => [ClaimRecords.ClaimKind, ClaimRecords.WorkKind, ClaimRecords.CountersKind];
 

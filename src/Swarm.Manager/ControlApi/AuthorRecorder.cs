@@ -16,7 +16,7 @@ namespace Swarm.Manager;
 /// <summary>Stores who made a change, in the transaction of this change. <see cref="ChangeRecords"/> reads the records. Immutable.</summary>
 internal sealed class AuthorRecorder(ServerCallContext context)
 {
-    private static readonly ResourceRing Ring = new(ChangeRecords.Kind, "changeslog", ChangeRecords.MaxRecords);
+    private static readonly ResourceRing Ring = new("changeslog", ChangeRecords.MaxRecords);
 
     private readonly ICallerIdentity? _caller = context.FindCaller();
     private readonly CallOrigin _origin = CallOrigin.Read(context.RequestHeaders ?? Metadata.Empty);

@@ -140,7 +140,7 @@ internal sealed partial class DispatcherMachine
     /// <summary>The link to the leader has ended.</summary>
     public void OnLinkClosed() => _reports.OnClosed();
 
-    /// <summary>The leader has an earlier version, and must serve all nodes itself. So the nodes must connect again.</summary>
+    /// <summary>The leader is a SwarmKit manager, and must serve all nodes itself. So the nodes must connect again.</summary>
     public void OnLinkRejected()
     {
         if (_liveness is null)

@@ -14,7 +14,7 @@ namespace Swarm.Manager;
 /// <list type="bullet">
 /// <item>A machine that was installed again joins as a new node. It gets the name of its former node when that node is DOWN or removed.</item>
 /// <item>A node that changes its name gets only a name that no other node has, also no node that is DOWN.</item>
-/// <item>Nodes that have the same name since an earlier version keep it. Otherwise their tasks would end.</item>
+/// <item>Nodes that got the same name from a SwarmKit leader keep it. Otherwise their tasks would end.</item>
 /// </list>
 /// </remarks>
 internal static class HostnameClaims

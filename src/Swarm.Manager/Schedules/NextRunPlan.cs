@@ -194,7 +194,7 @@ internal sealed class NextRunPlan
             return (Outcome.Paused, "the schedule was paused");
         }
 
-        // A person has started this run, or a leader of an earlier version, which keeps no history.
+        // A person has started this run, or a SwarmKit leader, which keeps no history.
         if (_job.LastRun is { } last && planned <= last.Start && last.Start <= _now && !IsPlanned(last.Number))
         {
             return (Outcome.Skipped, "another run has started at this time or later");

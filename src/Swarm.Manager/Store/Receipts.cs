@@ -22,7 +22,7 @@ internal static class Receipts
     /// <summary>The maximum number of receipts. A new one replaces the oldest one.</summary>
     public const int MaxReceipts = 256;
 
-    private static readonly ResourceRing Ring = new(Kind, "receiptlog", MaxReceipts);
+    private static readonly ResourceRing Ring = new("receiptlog", MaxReceipts);
 
     /// <summary>Runs a write, unless an earlier attempt of the call has run it.</summary>
     /// <returns>The result of the write. Each reader of the cluster can read it, so it must not be secret.</returns>

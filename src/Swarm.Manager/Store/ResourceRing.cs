@@ -7,10 +7,9 @@ namespace Swarm.Manager;
 
 /// <summary>Keeps the last resources of a kind, without reading all of them for each new one. Thread-safe.</summary>
 /// <remarks>The ids count down. So the newest resource is the first one with the prefix, and the id of the oldest one follows from it.</remarks>
-/// <param name="kind">The kind of the resources.</param>
-/// <param name="idPrefix">The start of their ids: ten letters, so that the ids have the usual length.</param>
+/// <param name="idPrefix">The start of the ids: ten letters, so that the ids have the usual length.</param>
 /// <param name="capacity">The maximum number of resources.</param>
-internal sealed class ResourceRing(string kind, string idPrefix, int capacity)
+internal sealed class ResourceRing(string idPrefix, int capacity)
 {
     private const long FirstNumber = 899_999_999_999_999;
 
@@ -23,7 +22,7 @@ internal sealed class ResourceRing(string kind, string idPrefix, int capacity)
     {
         long next = FindNewest(tx) - 1 ?? FirstNumber;
         Volatile.Write(ref _newest, next);
-        if ((tx.Get<Resource>(GetId(next + capacity)) ?? FindOldestIfFull(tx)) is { } oldest)
+        if (tx.Get<Resource>(GetId(next + capacity)) is { } oldest)
         {
             tx.Remove<Resource>(oldest.Id);
         }
@@ -44,12 +43,5 @@ internal sealed class ResourceRing(string kind, string idPrefix, int capacity)
 
         string? id = tx.ByIdPrefix<Resource>(idPrefix).FirstOrDefault()?.Id;
         return long.TryParse(id?[idPrefix.Length..], NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;
-    }
-
-    // Leaders of an earlier version use random ids.
-    private Resource? FindOldestIfFull(IStoreTransaction tx)
-    {
-        List<Resource> stored = [.. tx.ResourcesByKind(kind)];
-        return stored.Count >= capacity ? stored.MinBy(static r => r.Meta?.Version?.Index) : null;
     }
 }

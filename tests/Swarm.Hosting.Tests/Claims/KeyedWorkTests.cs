@@ -229,36 +229,6 @@ public sealed class KeyedWorkTests : IDisposable
     }
 
     [Fact]
-    public void LeaseOfThePreviousVersion_EndsBeforeAClaimIsGranted_AndTokensContinue()
-    {
-        const long Term = 1L << 60;
-        const string Name = PreviousVersionLeases.Kind + ".Billing";
-        _world.Start(hosts: 1);
-        Write(static tx =>
-            ManagedKinds.Write(
-                tx,
-                PreviousVersionLeases.Kind,
-                "",
-                Name,
-                new Lease
-                {
-                    NodeId = "old",
-                    HolderId = "old",
-                    Term = Term,
-                }
-            )
-        );
-        _world.Stop(_world.Hosts[0]);
-        _world.Application = static node => node.AddLeaderOnly<Billing>("Billing");
-
-        _world.Start(_world.Hosts[0]);
-
-        Assert.InRange(_world.Until(() => _world.Tenants.Count == 1), 15, 22);
-        Assert.Equal(Term + 1, _world.Tenants[0].Context.FencingToken);
-        Assert.Equal(Term + 1, ManagedKinds.ReadPayload<Lease>(_world.State.GetByName<Resource>(Name))!.Term);
-    }
-
-    [Fact]
     public void LeaderOnlyWorkThatHasReturned_DoesNotMove()
     {
         _world.Application = static node => node.AddLeaderOnly<Billing>("a").AddLeaderOnly<Billing>("b").AddLeaderOnly<Billing>("c");

@@ -234,7 +234,7 @@ public sealed class DataRuleTests
     [Theory]
     [InlineData("swarm.ext.v1.client", "Swarm.Ext.V1.Client")]
     [InlineData("swarm.ext.v1.claim", "Swarm.Ext.V1.Claim")]
-    [InlineData("swarm.ext.v1.lease", "Swarm.Ext.V1.Lease")]
+    [InlineData("swarm.ext.v1.host-lease", "Swarm.Ext.V1.Host-Lease")]
     [InlineData("swarm.ext.v1.service-revision", "Swarm.Ext.V1.Service-Revision")]
     [InlineData("swarm.ext.v1.rebalancing", "Swarm.Ext.V1.Rebalancing")]
     public async Task ResourceReserved_Rejected(string kind, string inOtherCase)

@@ -10,27 +10,14 @@ public sealed class ResourceRingTests
     private const string Kind = "notes";
     private const int Capacity = 4;
 
-    // Each letter is one write: by this version (n), or by a leader of the previous version (o).
-    [Theory]
-    [InlineData("nnnnnnnnnnnn")]
-    [InlineData("oooooonnnnnnnn")]
-    [InlineData("nnnnnoonnnnnnonnooooonnnnnn")]
-    public async Task Ring_WithLeadersOfBothVersions_AlwaysHasTheLastResources(string writes)
+    [Fact]
+    public async Task Ring_TwoLeadersTakeTurns_AlwaysHasTheLastResources()
     {
         await using var world = new World();
-        var ring = new ResourceRing(Kind, "notesnotes", Capacity);
-        for (int i = 0; i < writes.Length; i++)
+        ResourceRing[] rings = [new("notesnotes", Capacity), new("notesnotes", Capacity)];
+        for (int i = 0; i < 20; i++)
         {
-            world.Do(tx =>
-            {
-                if (writes[i] == 'o' && i >= Capacity)
-                {
-                    tx.Remove<Resource>(tx.GetByName<Resource>($"n{i - Capacity}")!.Id);
-                }
-
-                string id = writes[i] == 'o' ? tx.Ids.NewId() : ring.MakeRoom(tx);
-                ManagedKinds.Write(tx, Kind, "", $"n{i}", new Annotations(), id);
-            });
+            world.Do(tx => ManagedKinds.Write(tx, Kind, "", $"n{i}", new Annotations(), rings[i / 3 % 2].MakeRoom(tx)));
 
             Assert.Equal(
                 Enumerable.Range(0, i + 1).TakeLast(Capacity).Select(static n => $"n{n}").ToHashSet(),

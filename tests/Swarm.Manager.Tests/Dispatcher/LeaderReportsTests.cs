@@ -191,7 +191,7 @@ public sealed class LeaderReportsTests
     }
 
     [Fact]
-    public void LeaderOfAnEarlierVersion_EndsTheSessions()
+    public void SwarmKitLeader_EndsTheSessions()
     {
         _h.Register("n1");
 

@@ -146,9 +146,7 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
         try
         {
             byte[] file = File.Exists(_path) ? File.ReadAllBytes(_path) : [];
-
-            // Format 1 was a database of SQLite. The agent does not need its content: the tasks continue, and a manager sends their list.
-            if (file.Length > 0 && !file.AsSpan().StartsWith("SQLite format 3\0"u8))
+            if (file.Length > 0)
             {
                 RequireKnownFormat(file);
                 (List<TaskStateWrite> writes, int firstEnd, int end) = TaskStateFormat.Decode(file);
@@ -214,8 +212,6 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
             File.Delete(_path + SafeFile.NewSuffix);
         }
 
-        // The write-ahead log of format 1.
-        File.Delete(_path + "-wal");
         PrivateFiles.SyncDirectory(DirectoryPath);
         _tasks = tasks;
         _end = file.Length;

@@ -322,9 +322,7 @@ internal sealed class ClaimController : IController
         }
 
         work.EndDelays(context.Now);
-        DateTimeOffset? start = work.Kind == WorkKind.LeaderOnly ? PreviousVersionLeases.GetEnd(context.Head, id, context.Time) : null;
-        bool mustWait = status.IsPaused || start > context.Now;
-        if (!TryCreateFixedKeys(context, work, status) || !(mustWait || TryGrant(context, work)))
+        if (!TryCreateFixedKeys(context, work, status) || !(status.IsPaused || TryGrant(context, work)))
         {
             return false;
         }
@@ -335,7 +333,6 @@ internal sealed class ClaimController : IController
         SetTimer(
             context,
             id,
-            start,
             planned,
             work.NextDelayEnd,
             work.Ended.Min?.Due + DeletionDelay,
@@ -424,15 +421,7 @@ internal sealed class ClaimController : IController
     {
         foreach ((ClaimEntry entry, HostIndex host) in plan.TakeWhile(_ => !claims.IsFull))
         {
-            Claim claim = claims.Find(entry.Id)!;
-            if (entry.Work.Kind == WorkKind.LeaderOnly)
-            {
-                PreviousVersionLeases.Grant(claims, claim, host.Lease);
-            }
-            else
-            {
-                claims.Grant(claim, host.Lease);
-            }
+            claims.Grant(claims.Find(entry.Id)!, host.Lease);
         }
     }
 
@@ -478,10 +467,6 @@ internal sealed class ClaimController : IController
         {
             ClaimRecords.RemoveWork(claims.Store, work.Id);
             SetBytes(claims.Counters);
-            if (work.Kind == WorkKind.LeaderOnly)
-            {
-                PreviousVersionLeases.Remove(claims.Store, work.Id);
-            }
         }
     }
 }

@@ -19,7 +19,7 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
     private const string Checksum = "crc32c ";
     private const int MaxSize = 1024 * 1024;
 
-    // Existing files contain this name for RaftPeerKind.Native.
+    // The name of RaftPeerKind.Native in the file.
     private const string NativeKind = "Ours";
 
     public bool Exists => files.Exists(path);
@@ -117,11 +117,7 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
         byte[] bytes = new byte[(int)Math.Min(file.Length, MaxSize)];
         int read = file.ReadAt(0, bytes);
         string text = Encoding.UTF8.GetString(bytes, 0, read);
-        if (text.StartsWith(Checksum, StringComparison.Ordinal))
-        {
-            text = text.Split('\n', 2) is [var first, var rest] && first == GetChecksumLine(rest) ? rest : "";
-        }
-
-        return text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        bool isIntact = text.Split('\n', 2) is [var first, var rest] && first == GetChecksumLine(rest);
+        return isIntact ? text.Split('\n', StringSplitOptions.RemoveEmptyEntries)[1..] : [];
     }
 }

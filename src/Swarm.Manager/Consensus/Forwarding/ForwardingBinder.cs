@@ -7,7 +7,7 @@ namespace Swarm.Manager;
 
 /// <summary>
 /// Adds a <see cref="LeaderForwardingCall"/> to the methods of a service. It works with any messages, because each method has its own
-/// marshallers. This manager serves the sessions of nodes itself, unless the leader has an earlier version.
+/// marshallers. This manager serves the sessions of nodes itself, unless the leader is a SwarmKit manager.
 /// </summary>
 internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBase
 {

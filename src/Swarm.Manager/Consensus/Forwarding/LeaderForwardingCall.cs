@@ -293,7 +293,7 @@ internal sealed class LeaderForwardingCall
         }
     }
 
-    /// <summary>Opens a session on this manager, as soon as it has contact with a leader. Forwards it to a leader of an earlier version.</summary>
+    /// <summary>Opens a session on this manager, as soon as it has contact with a leader. Forwards it to a SwarmKit leader.</summary>
     public async Task SessionAsync<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         TRequest request,

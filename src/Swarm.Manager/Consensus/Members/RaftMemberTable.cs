@@ -260,7 +260,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
 
     /// <summary>
     /// Returns whether a majority agreed to the removal of a member. Also false if this manager does not know it, because it got the removal
-    /// from a SwarmKit manager, or with the snapshot of an earlier version.
+    /// from a SwarmKit manager.
     /// </summary>
     internal bool IsRemovedByQuorum(ulong id)
     {
@@ -332,7 +332,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
     {
         lock (_gate)
         {
-            // SwarmKit's format has no field for the kind of a removal. SwarmKit and earlier versions ignore a repeated id.
+            // SwarmKit's format has no field for the kind of a removal. SwarmKit ignores a repeated id.
             IEnumerable<ulong> byQuorum = _removed.Where(static r => r.Value).Select(static r => r.Key);
             return new ClusterSnapshot { Members = { _members.Values }, Removed = { _removed.Keys, byQuorum } };
         }

@@ -12,7 +12,7 @@ namespace Swarm.Raft.Storage;
 /// <param name="Magic">The type of the file.</param>
 /// <param name="Number">Segment: its position in the log, from 1. Snapshot: its last entry.</param>
 /// <param name="Previous">Segment: the CRC of the last record of the previous segment; 0 for the first segment.</param>
-/// <param name="Length">Segment: the bytes that were prepared for it. The file is never shorter. 0 if they are unknown.</param>
+/// <param name="Length">Segment: the bytes that were prepared for it. The file is never shorter. Snapshot: 0.</param>
 internal readonly record struct FileHeader(ulong Magic, ulong Number, uint Previous, uint Length = 0)
 {
     internal const int Size = 32;

@@ -137,7 +137,7 @@ internal sealed class LogRecovery
                 )
             );
         }
-        else if (_end is null && PreparedLength > 0)
+        else if (_end is null)
         {
             OnLostEnd(
                 new LogCorruptedException(Path.Combine(directory, FileNames.End), 0, "without it, nothing shows that the log is complete")

@@ -154,20 +154,6 @@ public sealed class FileTaskStateStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Load_DatabaseOfThePreviousVersion_IsEmpty_AndTheFirstWriteReplacesIt()
-    {
-        Directory.CreateDirectory(Path.GetDirectoryName(FilePath)!);
-        await File.WriteAllTextAsync(FilePath, "SQLite format 3\0 and pages", Cancelled);
-        await File.WriteAllTextAsync(FilePath + "-wal", "more pages", Cancelled);
-
-        Assert.Empty(await LoadAsync());
-        await WriteAsync([Put("a", null)]);
-
-        Assert.Single(await LoadAsync());
-        Assert.Equal([FilePath, FilePath + ".lock"], Directory.GetFiles(Path.GetDirectoryName(FilePath)!).Order(StringComparer.Ordinal));
-    }
-
-    [Fact]
     [Needs(TestMachine.Linux)]
     public async Task Load_DiskCannotReadTheFile_ContinuesWithANewFile()
     {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
 using Swarm.Manager.Internal;
+using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
 
 namespace Swarm.Manager.Tests.Consensus;
@@ -35,12 +36,12 @@ public sealed class MembersFileTests
     }
 
     [Fact]
-    public void LoadInto_FileOfAnEarlierVersion_HasTheSameNames()
+    public void LoadInto_ThenSave_KeepsTheText()
     {
         const string Text = "member 1 node1 host:1 Ours\nmember 2 node2 host:2 SwarmKit\nmember 3 node3 host:3 Unknown\nremoved 5\n";
         using (IBlockFile file = _disk.Create(Path))
         {
-            file.WriteAt(0, Encoding.UTF8.GetBytes(Text));
+            file.WriteAt(0, WithChecksum(Text));
         }
 
         var members = new RaftMemberTable();
@@ -78,7 +79,7 @@ public sealed class MembersFileTests
     {
         using (IBlockFile file = _disk.Create(Path))
         {
-            file.WriteAt(0, Encoding.UTF8.GetBytes($"removed 5\n{line}\n"));
+            file.WriteAt(0, WithChecksum($"removed 5\n{line}\n"));
         }
 
         var members = new RaftMemberTable();
@@ -136,4 +137,7 @@ public sealed class MembersFileTests
 
         Assert.Equal(0b11, outcomes);
     }
+
+    private static byte[] WithChecksum(string text) =>
+        Encoding.UTF8.GetBytes($"crc32c {Crc32C.Append(Crc32C.Start, Encoding.UTF8.GetBytes(text)):x8}\n{text}");
 }
