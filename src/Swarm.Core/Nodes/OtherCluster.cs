@@ -21,6 +21,9 @@ public sealed record OtherCluster(string Id, long Priority, string Address, bool
     /// <summary>The label of a cluster that an operator has preferred. Of two clusters, the one with the higher number works.</summary>
     public const string PriorityLabel = "swarm.ext.v1.cluster-priority";
 
+    /// <summary>The <see cref="SwarmException.Reason"/> with which a stopped cluster rejects a call.</summary>
+    public const string StoppedReason = "cluster-stopped";
+
     private const string WinsWord = "wins";
     private const string LosesWord = "loses";
 

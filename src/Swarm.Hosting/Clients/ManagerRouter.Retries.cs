@@ -39,12 +39,16 @@ internal sealed partial class ManagerRouter
     public static TimeSpan GetRetryDelay(int failures) => ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, failures);
 
     /// <summary>Creates the error for a caller whose attempts have failed for <see cref="MaxOutage"/>.</summary>
-    public static SwarmException CreateOutageError(SwarmException cause, string advice) =>
-        new(
-            SwarmErrorCode.Unavailable,
-            $"no leader has responded for {MaxOutage.TotalSeconds:0} s ({cause.Message.TrimEnd('.')}). {advice}",
-            cause
-        );
+    public static SwarmException CreateOutageError(SwarmException cause, string advice)
+    {
+        if (cause.Reason == OtherCluster.StoppedReason)
+        {
+            return new SwarmException(cause.Code, cause.Message, cause) { Reason = cause.Reason };
+        }
+
+        string message = $"no leader has responded for {MaxOutage.TotalSeconds:0} s ({cause.Message.TrimEnd('.')}). {advice}";
+        return new SwarmException(SwarmErrorCode.Unavailable, message, cause);
+    }
 
     /// <summary>Repeats an idempotent call with exponential backoff, for <see cref="MaxOutage"/>.</summary>
     /// <exception cref="SwarmException">The rejection by the manager, or Unavailable.</exception>

@@ -36,7 +36,8 @@ public sealed class TwoClustersTests
         Assert.All(world.PodsOf(Younger), static pod =>
             Assert.Contains("swarmctl cluster prefer", pod.Health.Description, StringComparison.Ordinal)
         );
-        Assert.Throws<SwarmException>(() => world.Enqueue(Younger, "rejected"));
+        SwarmException rejected = Assert.Throws<SwarmException>(() => world.Enqueue(Younger, "rejected"));
+        Assert.StartsWith("this cluster has stopped its work", rejected.Message, StringComparison.Ordinal);
         world.AssertKeptRequests();
     }
 

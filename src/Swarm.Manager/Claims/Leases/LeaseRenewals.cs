@@ -100,7 +100,7 @@ internal sealed class LeaseRenewals : IStartable
         RequireTerm(term);
         if (!request.Release && _writer.Committed.FindOtherCluster() is { Wins: true } other)
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable, other.Problem);
+            throw new SwarmException(SwarmErrorCode.Unavailable, other.Problem) { Reason = OtherCluster.StoppedReason };
         }
 
         if (request.Create is not null && ClaimRecords.FindLease(_writer.Committed, request.LeaseId) is null)

@@ -99,7 +99,8 @@ public sealed partial class ManagerStateDirectory
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     $"the log of this manager cannot be used: {Describe(e)}. It knows no other manager that could repair it. "
-                        + "Restore a backup into a new cluster. If only the last changes are damaged, you can continue without them: "
+                        + "If there are others, start them, and demote this node: hosts with Peers do that by themselves. "
+                        + "If it was the only manager, restore a backup into a new cluster. If only the last changes are damaged, you can continue without them: "
                         + "start once with --force-new-cluster (in C#: SwarmNodeOptions.ForceNewCluster). This fails if more is damaged",
                     e
                 );
