@@ -98,7 +98,11 @@ public sealed class StoreWriter : IAsyncDisposable
     public TimeProvider Clock
     {
         get => _time;
-        init => (_time, _clock) = (value, new MonotonicClock(value));
+        init
+        {
+            _time = value;
+            _clock = new MonotonicClock(value);
+        }
     }
 
     /// <summary>Gets the latest committed state. Costs one pointer read.</summary>

@@ -22,6 +22,7 @@ internal sealed partial class ClaimRunner
     private CancellationTokenSource? _stream;
 
     private string _problem = "the node has not started";
+    private string? _problemReason;
     private string _rejection = "";
     private bool _isUnsupported;
     private int _unsupportedCount;
@@ -49,7 +50,7 @@ internal sealed partial class ClaimRunner
             return route;
         }
 
-        throw new SwarmException(SwarmErrorCode.Unavailable, _problem);
+        throw new SwarmException(SwarmErrorCode.Unavailable, _problem) { Reason = _problemReason };
     }
 
     private async Task<T> RetryAsync<T>(Func<ClaimRoute, Task<T>> call, CancellationToken cancellationToken)
@@ -213,6 +214,7 @@ internal sealed partial class ClaimRunner
         _isUnsupported = false;
         _unsupportedCount = 0;
         _problem = response.IsValid ? "no manager has responded in time" : "the leader has ended the lease";
+        _problemReason = null;
         CheckLease();
         if (_lease.IsHeld)
         {
@@ -247,6 +249,7 @@ internal sealed partial class ClaimRunner
         }
 
         _problem = error.Message;
+        _problemReason = error.Reason;
     }
 
     private string FindProblem()

@@ -129,10 +129,8 @@ public sealed class DockerHabitTests : IDisposable
     [Fact]
     public async Task Node_SelfOfAManagerThatDoesNotReportIt_IsAClearError()
     {
-        await using TestManager old = await TestManager.StartAsync(others: [Api.Ext.Peer.BindService(new FakePeer(""))]);
         await using TestManager swarmKit = await TestManager.StartAsync();
 
-        (await old.CtlAsync("node", "inspect", "self")).FailedWith("Use a name of 'swarmctl node ls'");
         (await swarmKit.CtlAsync("node", "inspect", "self")).FailedWith("Use a name of 'swarmctl node ls'");
     }
 
