@@ -6,8 +6,8 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Swarm.Architecture.Tests;
 
 /// <summary>
-/// Checks the top-level folders of all packages. A folder is a topic, unless this class lists it. A topic names at most one type of another topic,
-/// and two topics never use each other. All folders can use the shared folders, which use no topic and have no cycle. The files in the root of a
+/// Checks the top-level folders of all packages. A folder is a topic, unless this class lists it. Two topics never use
+/// each other. All folders can use the shared folders, which use no topic and have no cycle. The files in the root of a
 /// package connect the topics and contain the options, so the rule does not apply to them.
 /// </summary>
 public sealed class FolderTests
@@ -123,8 +123,8 @@ public sealed class FolderTests
 
     [Theory]
     [InlineData("class A { B1 b; Shared s; Options o; int B2 => 0; int C => B2; }", "", "", "")]
-    [InlineData("class A { B1 b; int c = B2.Limit; }", "", "", "A names several types of B: B1, B2")]
-    [InlineData("class A { B1 b; int c = 1.Twice(); }", "", "", "A names several types of B: B1, B2")]
+    [InlineData("class A { B1 b; int c = B2.Limit; }", "", "", "")]
+    [InlineData("class A { int c = 1.Twice(); }", "A a;", "", "A and B use each other: B2 | B and A use each other: A")]
     [InlineData("class A { B1 b; }", "A a;", "", "A and B use each other: B1 | B and A use each other: A")]
     [InlineData("class A { }", "", "A a;", "the shared folder Base uses A: A")]
     [InlineData("class A { All all; }", "", "", "A uses the connecting folder Top: All")]
@@ -202,10 +202,6 @@ public sealed class FolderTests
             else if (uses.Contains((to, from)))
             {
                 problem = $"{from} and {to} use each other";
-            }
-            else if (use.Count() > 1)
-            {
-                problem = $"{from} names several types of {to}";
             }
             else
             {
