@@ -111,7 +111,8 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             ? $"two copies of leader-only work had the same fencing token: {string.Join(", ", hosts.Application.Terms)}"
             : null;
 
-    private string? FindFalseHealth()
+    /// <summary>Notes which managers work. A process can start and end between two checks.</summary>
+    public void ObserveManagers()
     {
         foreach (SimulatedMachine machine in hosts.Machines)
         {
@@ -120,7 +121,11 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
                 _lastWorked[member.RaftId] = Now;
             }
         }
+    }
 
+    private string? FindFalseHealth()
+    {
+        ObserveManagers();
         int working = _voters.Count(id => Now - _lastWorked.GetValueOrDefault(id, Now) <= DetectionTime);
         _fewVotersSince = _voters.Count < 3 ? _fewVotersSince ?? Now : null;
         bool lacksSpare = _voters.Count < 3 ? Now - _fewVotersSince > DetectionTime : working - 1 <= _voters.Count / 2;

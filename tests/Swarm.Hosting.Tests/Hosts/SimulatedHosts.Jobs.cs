@@ -140,6 +140,7 @@ internal sealed partial class SimulatedHosts
             {
                 Note($"a request ends the process of {machine.Name}");
                 _crashes++;
+                _rules.ObserveManagers();
                 TurnOff(machine, silently: false);
 
                 // A container that restarts keeps an emptyDir.

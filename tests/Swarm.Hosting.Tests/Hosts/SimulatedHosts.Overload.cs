@@ -79,10 +79,14 @@ internal sealed partial class SimulatedHosts
         int[] lost = CountLostLeases();
         Machines.ToList().ForEach(static m => m.Host.Load.BlockPool(Minute));
         RunFor(Minute / 4);
+        ulong term = leader.Node.Consensus!.Node.Term;
         TurnOff(leader, silently: false);
         RunFor(Minute / 2);
         Require(Leader is not null, "no leader was elected while the pools were blocked");
-        if (CanElectWithinALease)
+
+        // Each split vote costs up to 2 s. The page of guarantees names this limit.
+        ulong splitVotes = Leader!.Node.Consensus!.Node.Term - term - 1;
+        if (CanElectWithinALease && splitVotes < 2)
         {
             RequireLeases(lost, Machines.Where(m => m != leader), permitted: 0);
         }
