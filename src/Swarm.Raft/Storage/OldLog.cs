@@ -96,7 +96,7 @@ public sealed class OldLog
     /// <exception cref="LogIOException">The disk failed.</exception>
     public void Move(string directory, string reason)
     {
-        LogEnd.Discarded.Replace(_files, directory);
+        LogEnd.Discarded(GetNextChain(directory)).Replace(_files, directory);
         Array.ForEach(ListLog(directory), name =>
             _files.Rename(System.IO.Path.Combine(directory, name), System.IO.Path.Combine(_logPath, name))
         );
@@ -126,6 +126,35 @@ public sealed class OldLog
 
     private static string GetPath(string parent, int number) =>
         System.IO.Path.Combine(parent, ParentName, number.ToString(CultureInfo.InvariantCulture));
+
+    // Two repairs write the same first record. With the same CRCs, a segment of the earlier log would pass as one of the later log.
+    private uint GetNextChain(string directory)
+    {
+        LogEnd? end = LogEnd.Read(_files, directory);
+        if (end is { IsDiscarded: true } interrupted)
+        {
+            return interrupted.Chain;
+        }
+
+        uint chain = Crc32C.Append(end?.Chain ?? Crc32C.Start, Encoding.UTF8.GetBytes(Path));
+        byte[] header = new byte[FileHeader.Size];
+        foreach (string name in ListLog(directory))
+        {
+            try
+            {
+                using IBlockFile file = _files.Open(System.IO.Path.Combine(directory, name), writable: false);
+
+                // The CRC of a header with its own CRC would be a constant.
+                chain = Crc32C.Append(chain, header.AsSpan(0, Math.Min(file.ReadAt(0, header), FileHeader.Size - sizeof(uint))));
+            }
+            catch (LogIOException)
+            {
+                // A file that cannot be read must not prevent its own repair.
+            }
+        }
+
+        return chain;
+    }
 
     private string[] ListLog(string directory) =>
         [.. _files.List(directory).Where(static name => FileNames.IsSegment(name, out _) || FileNames.IsSnapshot(name, out _, out _))];

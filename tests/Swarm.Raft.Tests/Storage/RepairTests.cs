@@ -72,6 +72,30 @@ public sealed class RepairTests : DiskTestBase
         Assert.True(Assert.Throws<LogCorruptedException>(() => Open()).CanRepair);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(6)]
+    public void Segment_IsThatOfAnEarlierRepair_DoesNotOpen(int repairs)
+    {
+        WriteAndKill();
+        for (int i = 0; i < repairs; i++)
+        {
+            RaftDisk.BeginRepair(Options, Me, "a test", null, Disk);
+        }
+
+        using (RaftDisk disk = Open())
+        {
+            disk.Write(Entries(1, 1, 3, 20), new HardState(1, 7, 0));
+            disk.Sync();
+        }
+
+        SimulatedDisk earlier = Disk.Copy(seed: 1);
+        RaftDisk.BeginRepair(Options, Me, "a test", null, Disk);
+        Disk.Damage(PathOf(Assert.Single(Files(".log"))), FileDamage.OlderVersion, earlier);
+
+        Assert.True(Assert.Throws<LogCorruptedException>(() => Open()).CanRepair);
+    }
+
     [Fact]
     public void LastSegment_DeletedAfterAPowerFailure_DoesNotOpen()
     {

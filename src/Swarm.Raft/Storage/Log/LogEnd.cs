@@ -19,8 +19,11 @@ internal readonly record struct LogEnd(ulong Segment, long Offset, uint Chain)
     /// <summary>Gets the position before the first segment. A new log stores it first, so a log never lacks this file.</summary>
     internal static LogEnd Start => default;
 
+    internal bool IsDiscarded => Segment == ulong.MaxValue;
+
     /// <summary>Gets the position that no log reaches. It is stored while the files of a damaged log are moved.</summary>
-    internal static LogEnd Discarded => new(ulong.MaxValue, 0, 0);
+    /// <param name="nextChain">The start of the chain of the next log.</param>
+    internal static LogEnd Discarded(uint nextChain) => new(ulong.MaxValue, 0, nextChain);
 
     /// <summary>Reads the position of a directory. Null if its file is missing or damaged.</summary>
     internal static LogEnd? Read(IBlockFileSystem files, string directory)

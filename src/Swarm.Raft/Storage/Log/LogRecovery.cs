@@ -70,7 +70,7 @@ internal sealed class LogRecovery
     )
     {
         LogEnd? end = LogEnd.Read(files, directory);
-        if (end == LogEnd.Discarded)
+        if (end is { IsDiscarded: true })
         {
             throw new LogCorruptedException(directory, 0, "the start of a repair was interrupted");
         }

@@ -27,12 +27,13 @@ internal sealed class WriteAheadLog : IDisposable
     {
         Identity = identity;
         HardState = hardState;
-        if (LogEnd.Read(files, _directory) is null)
+        LogEnd? end = LogEnd.Read(files, _directory);
+        if (end is null)
         {
             LogEnd.Start.Replace(files, _directory);
         }
 
-        _writer = NewSegment(1, 0);
+        _writer = NewSegment(1, end?.Chain ?? 0);
         OpenEnd();
     }
 
