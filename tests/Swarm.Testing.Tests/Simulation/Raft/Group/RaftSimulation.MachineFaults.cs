@@ -178,7 +178,8 @@ public sealed partial class RaftSimulation
         });
     }
 
-    // Only a minority may be damaged, also in a configuration that some member still uses.
+    // Only a minority may be damaged, also in a configuration that some member still uses. An entry that is not committed yet
+    // can make a learner a voter, so learners count, too.
     private bool CanDamage(SimulatedMember member)
     {
         ConfState members = _invariants.Members;
@@ -192,7 +193,7 @@ public sealed partial class RaftSimulation
             && !members.IsJoint
             && members.IsMember(member.Id)
             && _loop.Now - _lastChange > 10 * Second
-            && 2 * members.Voters.Count(id => id == member.Id || !HasDirectory(id)) < members.Voters.Count
+            && 2 * members.AllIds().Count(id => id == member.Id || !HasDirectory(id)) < members.Voters.Count
             && (!_options.LostDirectories || KeepsFirst(member));
     }
 }
