@@ -178,8 +178,8 @@ public sealed partial class RaftSimulation
         });
     }
 
-    // Only a minority may be damaged, also in a configuration that some member still uses. An entry that is not committed yet
-    // can make a learner a voter, so learners count, too.
+    // Only a minority may be damaged, also in a configuration that some member still uses. A later change can make a
+    // learner a voter, so learners count, too.
     private bool CanDamage(SimulatedMember member)
     {
         ConfState members = _invariants.Members;
