@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -49,9 +50,17 @@ public sealed class FaultyCodeTests : IDisposable
         Assert.Empty(_world.Leader.Node.Status.ClaimProblem);
     }
 
-    [Fact]
-    public void Exception_WhoseMessageThrows_FailsOnlyItsRequest()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Exception_WhoseMessageThrows_FailsOnlyItsRequest(bool isTraced)
     {
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => isTraced && source.Name == SwarmTelemetry.Hosting,
+            Sample = static (ref options) => options.Name == "process" ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
+        };
+        ActivitySource.AddActivityListener(listener);
         _world.OnMail = static _ => throw new UnreadableException();
 
         SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Jobs.RunAsync(new Mail("a")));

@@ -95,7 +95,7 @@ internal sealed class JobTelemetry : IDisposable
     public void Fail(Exception error)
     {
         _errorType = error.GetType().FullName;
-        _activity?.SetStatus(ActivityStatusCode.Error, error.Message).SetTag("error.type", _errorType);
+        _activity?.SetStatus(ActivityStatusCode.Error, ReadMessage(error)).SetTag("error.type", _errorType);
     }
 
     public void Dispose()
@@ -115,6 +115,19 @@ internal sealed class JobTelemetry : IDisposable
         {
             // The request is stored, or its handler has ended. A listener must not change this result.
             ClaimLog.CallbackFailed(_logger, Listener, e);
+        }
+    }
+
+    // The message is code of the application. A job must end in the same way with and without a listener.
+    private static string? ReadMessage(Exception error)
+    {
+        try
+        {
+            return error.Message;
+        }
+        catch (Exception)
+        {
+            return null;
         }
     }
 
