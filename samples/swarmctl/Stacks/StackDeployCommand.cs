@@ -103,7 +103,7 @@ internal static class StackDeployCommand
 
             // The spec in the file lacks the ids that the stored one has, so only the plan knows whether it has changed.
             ServiceSpec spec = change.Action == StackAction.Keep ? stored! : stack.Services.First(s => s.Annotations.Name == change.Name);
-            await run.WarnAsync(await run.Client.Services.FindDataRisksAsync(spec, stored, removed, run.Cancellation));
+            await run.WarnAsync(await run.Client.Services.FindDataRisksAsync(spec, stored, removed, stack.Services, run.Cancellation));
         }
     }
 

@@ -32,7 +32,7 @@ internal static class DataNotes
         from path in MountedVolumes.GetUnnamed(task)
         group path by task.ServiceAnnotations?.Name into paths
         select $"{paths.Key} has written {NameText.List([.. paths.Distinct()])} to a volume without a name. No later task gets these files, "
-            + $"but their node keeps them. Data needs a named volume at this path, and a cache the label {LocalVolumes.StayLabel}=false";
+            + $"but their node keeps them, except in a crash loop. Data needs a named volume at this path, and a cache the label {LocalVolumes.StayLabel}=false";
 
     /// <summary>Gets whether a change of a spec stops tasks.</summary>
     public static bool StopsTasks(ServiceSpec stored, ServiceSpec spec) =>
@@ -156,12 +156,12 @@ internal static class DataNotes
     public static IEnumerable<string> FindMissingRead(
         ServiceSpec spec,
         string[] sources,
-        IReadOnlyList<Service> services,
+        IEnumerable<ServiceSpec> others,
         IReadOnlyList<Node> nodes
     ) =>
         from source in sources
         where !LocalVolumes.HasTemplate(source) && nodes.All(n => EngineVolumes.Has(n, source) == false)
-        where !services.Any(s => LocalVolumes.GetSources(s.Spec.Task).Contains(source))
+        where !others.Any(other => LocalVolumes.GetSources(other.Task).Contains(source))
         select $"{spec.Annotations.Name} reads the volume {source}, which no node has and no service writes yet. So it gets an empty one. "
             + "A volume of a stack starts with the name of the stack: see \"swarmctl volume ls\"";
 

@@ -295,6 +295,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="spec">The new spec.</param>
     /// <param name="stored">The current spec. Null for a new service.</param>
     /// <param name="removed">The names of the services that are removed before the change. Default: none.</param>
+    /// <param name="planned">The specs that are deployed together with this one. Default: none.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>One text for each risk, without the last full stop.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
@@ -302,6 +303,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         ServiceSpec spec,
         ServiceSpec? stored,
         IReadOnlyCollection<string>? removed = null,
+        IReadOnlyCollection<ServiceSpec>? planned = null,
         CancellationToken cancellationToken = default
     )
     {
@@ -312,9 +314,9 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             risks.AddRange(await FindUnnamedVolumesAsync(stored.Annotations.Name, cancellationToken));
         }
 
-        // The writer can be in the same stack, and not exist yet.
-        bool isInStack = spec.Annotations.Labels.ContainsKey(ObjectNaming.StackLabel);
-        string[] read = isInStack ? [] : [.. LocalVolumes.GetReadSources(spec.Task).Except(LocalVolumes.GetReadSources(stored?.Task))];
+        // The docker command creates the services of a stack one by one, so the writer may not exist yet.
+        bool mayGetWriter = planned is null && spec.Annotations.Labels.ContainsKey(ObjectNaming.StackLabel);
+        string[] read = mayGetWriter ? [] : [.. LocalVolumes.GetReadSources(spec.Task).Except(LocalVolumes.GetReadSources(stored?.Task))];
         if (LocalVolumes.GetSources(spec.Task).Count == 0 && LocalVolumes.GetSources(stored?.Task).Count == 0 && read.Length == 0)
         {
             return risks;
@@ -331,7 +333,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         removed ??= [];
         Service[] services = [.. (await ListAsync(cancellationToken: cancellationToken)).ExceptBy(removed, ObjectNaming.GetName)];
         risks.AddRange(DataNotes.FindOtherWriters(spec, added, services));
-        risks.AddRange(DataNotes.FindMissingRead(spec, read, services, nodes));
+        risks.AddRange(DataNotes.FindMissingRead(spec, read, [.. services.Select(static s => s.Spec), .. planned ?? []], nodes));
         if (stored is null)
         {
             IReadOnlyList<DataLocation> all = await new VolumeOperations(Calls).ListLocationsAsync(null, cancellationToken);

@@ -181,7 +181,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 if (await _container.FindIdAsync(stop))
                 {
                     // Callers that want a grace period call shutdown first.
-                    await _container.RemoveAsync(mayHaveData: services.EarlyEnds.Add(_task.ServiceId, _hasEndedEarly), stop);
+                    await _container.RemoveAsync(mayHaveData: services.EarlyEnds.Add(_task.ServiceId, _task.Id, _hasEndedEarly), stop);
                 }
 
                 // A node with networks of the cluster removes all unused networks in the background.

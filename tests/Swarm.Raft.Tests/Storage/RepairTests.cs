@@ -97,6 +97,20 @@ public sealed class RepairTests : DiskTestBase
     }
 
     [Fact]
+    public void Segment_CannotBeRead_IsRepaired()
+    {
+        const int InputOutputError = 5;
+        WriteAndKill();
+        Disk.Fault = static (operation, path, _) =>
+            operation == DiskOperation.Read && path.EndsWith(".log", StringComparison.Ordinal) ? InputOutputError : 0;
+
+        RaftDisk.BeginRepair(Options, Me, "a test", null, Disk);
+
+        Disk.Fault = null;
+        Assert.Equal(HardState.Repair, RaftDisk.Inspect(Home, null, Disk).State.HardState);
+    }
+
+    [Fact]
     public void LastSegment_DeletedAfterAPowerFailure_DoesNotOpen()
     {
         WriteAndKill();

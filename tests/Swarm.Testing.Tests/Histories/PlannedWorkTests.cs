@@ -215,6 +215,35 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     }
 
     [Fact]
+    public void Volume_IsDeleted_ANewSpecHasAWarning()
+    {
+        Call(() => Client.Services.EditAsync("db", static s => s.Replicated.Replicas = 0));
+        _history.RunFor(TimeSpan.FromSeconds(30));
+        _history.Disks["node-1"].Volumes.Clear();
+        _history.RunFor(TimeSpan.FromMinutes(1));
+
+        Assert.StartsWith(
+            "db stays with the volume rows on node-1, but it was deleted",
+            Assert.Single(FindRisks(static _ => { })),
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public void Reader_InAStack_HasAWarning_UnlessItsWriterIsPlanned()
+    {
+        ServiceSpec writer = Database();
+        writer.Annotations.Labels[ObjectNaming.StackLabel] = "shop";
+        writer.Task.Container.Mounts[0].Source = "other";
+        ServiceSpec reader = writer.Clone();
+        reader.Annotations.Name = "backup";
+        reader.Task.Container.Mounts[0].Readonly = true;
+
+        Assert.Empty(Call(() => Client.Services.FindDataRisksAsync(reader, null, planned: [reader, writer])));
+        Assert.Single(Call(() => Client.Services.FindDataRisksAsync(reader, null, planned: [reader])));
+    }
+
+    [Fact]
     public void Canary_EndsTheWait_AndAcceptsOnlyItsPromotion()
     {
         AssertRejected("service web has no canaries to promote", () => Client.Services.PromoteAsync("web"));
