@@ -62,7 +62,7 @@ groups:
         expr: max by (service) (swarm_cluster_problems{problem="queue-stuck"}) > 0
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "Requests of the job {{ $labels.service }} cannot start. 'swarmctl work ls' says why." }
+        annotations: { summary: "Jobs of the queue {{ $labels.service }} cannot start. 'swarmctl work ls' says why." }
       - alert: SwarmHostCertificateExpires
         expr: min by (host) (swarm_cluster_host_certificate_remaining_seconds) < 7 * 86400
         for: 1h

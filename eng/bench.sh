@@ -4,7 +4,7 @@
 #
 #   calibrate [SECONDS]       this machine: CPU, durable writes of 4 KiB, TLS round trips (default: 2 s for each). Most benchmarks run this one first.
 #                             Publish its result with your figures, otherwise they cannot be compared
-#   claims [KEYS] [REQUESTS]  jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, and no test of waiting requests)
+#   claims [KEYS] [JOBS]  jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, and no test of waiting jobs)
 #   peers [--keys N] [--seconds N] [PEER...]
 #                             claims, and then the same work with wolverine, hangfire, orleans and akka (default: all, 10000 keys, 3 s for each
 #                             round of jobs). It installs PostgreSQL, and starts a temporary server

@@ -20,7 +20,7 @@ await app.RunAsync();
 
 // In its own method, so that the empty application does not load our assemblies.
 static void AddNode(WebApplicationBuilder builder) =>
-    builder.Services.AddSwarmNode(builder.Configuration.GetSection("Swarm")).AddWork<Mailer>("mailer").AddLeaderOnly<Billing>();
+    builder.Services.AddSwarmNode(builder.Configuration.GetSection("Swarm")).AddReplicated<Mailer>("mailer").AddLeaderOnly<Billing>();
 
 namespace SmallHost
 {

@@ -4,7 +4,7 @@ using Swarm.Hosting;
 namespace EmbeddedHost;
 
 /// <summary>Work that runs on at most one host at a time.</summary>
-internal sealed class Bookkeeper(LeaderTerm term) : BackgroundService
+internal sealed class Bookkeeper(LeaderContext term) : BackgroundService
 {
     protected override Task ExecuteAsync(CancellationToken stoppingToken)
     {

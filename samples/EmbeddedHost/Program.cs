@@ -15,10 +15,10 @@ builder
 
         // Programs on the same machine need their own name, port and directory.
         node.Hostname = name;
-        node.Listen = builder.Configuration["listen"] ?? "127.0.0.1:4301";
+        node.Addresses.Listen = builder.Configuration["listen"] ?? "127.0.0.1:4301";
         node.StateDirectory = Path.GetFullPath(Path.Combine(builder.Configuration["cluster-dir"] ?? "embedded", name));
     })
-    .AddWork<Greeter>("greeter", replicas: 6)
+    .AddReplicated<Greeter>("greeter", replicas: 6)
     .AddLeaderOnly<Bookkeeper>();
 builder.Services.AddHealthChecks().AddSwarmNode();
 builder.Services.AddServiceDiscovery().AddSwarmEndpoints();

@@ -11,9 +11,9 @@ internal sealed class MailHandler : IJobHandler<SendMail>
 {
     private static readonly TimeSpan SendTime = TimeSpan.FromMilliseconds(50);
 
-    public async Task HandleAsync(SendMail request, JobAttempt attempt, CancellationToken cancellationToken)
+    public async Task HandleAsync(SendMail job, JobAttempt attempt, CancellationToken cancellationToken)
     {
         await Task.Delay(SendTime, cancellationToken);
-        Console.WriteLine($"mail {request.Order}");
+        Console.WriteLine($"mail {job.Order}");
     }
 }

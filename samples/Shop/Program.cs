@@ -6,7 +6,7 @@ using Swarm.Samples.Shop;
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder
     .Services.AddSwarmNode(builder.Configuration.GetSection("Swarm"))
-    .AddJob<SendMail, MailHandler>(job => job.Concurrency = 20)
+    .AddJobQueue<SendMail, MailHandler>(queue => queue.Concurrency = 20)
     .AddKeyedWork<TenantSync>("tenant")
     .AddLocks();
 builder.Services.AddHealthChecks().AddSwarmNode();
@@ -23,9 +23,9 @@ WebApplication app = builder.Build();
 app.MapHealthChecks("/health");
 app.MapSwarmProbes();
 
-// The id makes the request idempotent, so a customer can repeat it on another host.
-app.MapPost("/orders/{order}", (int order, IJobQueue jobs, CancellationToken stop) =>
-    jobs.EnqueueAsync(new SendMail(order), new() { Id = $"mail-{order}" }, stop)
+// The id makes the job idempotent, so a customer can repeat it on another host.
+app.MapPost("/orders/{order}", async (int order, IJobClient jobs, CancellationToken stop) =>
+    (await jobs.EnqueueAsync(new SendMail(order), new() { Id = $"mail-{order}" }, stop)).Id
 );
 
 // The lock prevents that two imports mix their lists.

@@ -137,17 +137,17 @@ internal static class ClusterFlags
         {
             if (!isLeaving)
             {
-                node.JoinAddress = parsed.GetValue(JoinAddr)!;
-                node.JoinToken = parsed.GetValue(JoinToken)!;
+                node.Cluster.JoinAddress = parsed.GetValue(JoinAddr)!;
+                node.Cluster.JoinToken = parsed.GetValue(JoinToken)!;
                 node.StartTimeout = JoinTimeout;
-                node.AutoLock = parsed.GetValue(AutoLock);
-                node.ExternalAuthorities = authorities;
-                node.ForceNewCluster = parsed.GetValue(ForceNewCluster);
+                node.NewCluster.AutoLock = parsed.GetValue(AutoLock);
+                node.NewCluster.ExternalAuthorities = authorities;
+                node.Recovery.ForceNewCluster = parsed.GetValue(ForceNewCluster);
             }
 
-            node.AddressPools = parsed.GetValue(AddressPools) is { Length: > 0 } pools ? SplitPools(pools) : node.AddressPools;
-            node.SubnetSize = parsed.GetValue(SubnetSize);
-            node.DataPathPort = parsed.GetValue(DataPathPort);
+            node.NewCluster.AddressPools = parsed.GetValue(AddressPools) is { Length: > 0 } pools ? SplitPools(pools) : node.NewCluster.AddressPools;
+            node.NewCluster.SubnetSize = parsed.GetValue(SubnetSize);
+            node.NewCluster.DataPathPort = parsed.GetValue(DataPathPort);
         };
     }
 

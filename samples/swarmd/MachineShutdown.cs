@@ -5,23 +5,18 @@ using Swarm.Hosting;
 
 namespace Swarmd;
 
-/// <summary>Finds out whether the machine is shutting down. Then the tasks of the node cannot continue without it.</summary>
-internal static class MachineShutdown
+/// <summary>Stops the tasks with the node if the machine is shutting down, because they cannot continue without it then.</summary>
+internal sealed class MachineShutdown : IHostedService
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
 
-    /// <summary>Stops the tasks with the node if the machine is shutting down, although they usually continue.</summary>
-    /// <param name="services">The services of the host.</param>
-    public static void StopTasks(IServiceCollection services) =>
-        services
-            .AddOptions<SwarmNodeOptions>()
-            .Configure<IHostApplicationLifetime>(
-                static (node, lifetime) =>
-                {
-                    // The host stops the node only after this callback.
-                    lifetime.ApplicationStopping.Register(() => node.StopTasksOnShutdown |= IsInProgress());
-                }
-            );
+    // The host stops the node only after this callback. The start of the node can delay StartAsync for a long time.
+    public MachineShutdown(SwarmNode node, IHostApplicationLifetime lifetime) =>
+        lifetime.ApplicationStopping.Register(() => node.StopsTasksOnShutdown |= IsInProgress());
+
+    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     // Returns false if there is no systemd, for example in a container.
     private static bool IsInProgress()

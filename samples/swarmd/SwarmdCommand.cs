@@ -358,24 +358,24 @@ internal static partial class SwarmdCommand
         ISwarmBuilder builder = host.Services.AddSwarmNode(node =>
         {
             node.StateDirectory = stateDirectory;
-            node.StateDirectoryTimeout = TimeSpan.Zero;
+            node.Storage.LockTimeout = TimeSpan.Zero;
             node.Hostname = parsed.GetValue(Hostname)!;
             configureCluster(node);
-            node.Listen = parsed.GetValue(ListenRemote)!;
-            node.ListenControlApi = parsed.GetValue(ListenControl)!;
-            node.Advertise = parsed.GetValue(Advertise)!;
-            node.UnlockKey = unlockKey;
-            node.StopTasksOnShutdown = isLeaving || !parsed.GetValue(KeepTasks);
-            node.DataPathAddress = parsed.GetValue(DataPathAddr)!;
-            node.GenericResources = parsed.GetValue(GenericResources) ?? [];
-            node.AllowExec = !parsed.GetValue(NoExec);
+            node.Addresses.Listen = parsed.GetValue(ListenRemote)!;
+            node.Addresses.ControlSocket = parsed.GetValue(ListenControl)!;
+            node.Addresses.Advertise = parsed.GetValue(Advertise)!;
+            node.Storage.UnlockKey = unlockKey;
+            node.Tasks.StopOnShutdown = isLeaving || !parsed.GetValue(KeepTasks);
+            node.Addresses.DataPath = parsed.GetValue(DataPathAddr)!;
+            node.Placement.GenericResources = parsed.GetValue(GenericResources) ?? [];
+            node.Tasks.AllowExec = !parsed.GetValue(NoExec);
 
             // A node that is locked or cannot start can still leave with --force.
-            node.IsClusterOptional = isShort || api is { IsIdle: true };
+            node.Cluster.IsOptional = isShort || api is { IsIdle: true };
         });
         if (parsed.GetValue(KeepTasks))
         {
-            MachineShutdown.StopTasks(host.Services);
+            host.Services.AddHostedService<MachineShutdown>();
         }
 
         if (executors.Contains(RuntimePlugins.Docker))

@@ -112,10 +112,10 @@ public static class SwarmClusterExtensions
                     .WithEnvironment("DOTNET_ENVIRONMENT", builder.Environment.EnvironmentName)
                     .WithEnvironment("Swarm__Peers", string.Join(',', addresses))
                     .WithEnvironment("Swarm__Secret", secret)
-                    .WithEnvironment("Swarm__Listen", address)
+                    .WithEnvironment("Swarm__Addresses__Listen", address)
                     .WithEnvironment("Swarm__Hostname", host)
                     .WithEnvironment("Swarm__StateDirectory", Path.Combine(CreateDirectory(builder), "state"))
-                    .WithEnvironment("Swarm__IsEphemeral", "false")
+                    .WithEnvironment("Swarm__Storage__IsEphemeral", "false")
             );
             configure?.Invoke(hosts[^1]);
         }

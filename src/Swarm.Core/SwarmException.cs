@@ -2,7 +2,7 @@
 namespace Swarm.Core;
 
 /// <summary>An error that can occur in normal operation. It has a code for programs and a message of one line for people.</summary>
-public sealed class SwarmException : Exception
+public class SwarmException : Exception
 {
     /// <summary>Creates an error with the code <see cref="SwarmErrorCode.Internal"/>.</summary>
     public SwarmException()

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Diagnostics;
 using Swarm.Api;
 using Swarm.Client;
@@ -7,6 +8,7 @@ using Swarm.Hosting.Life;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 
@@ -20,6 +22,8 @@ public class SwarmNode : IAsyncDisposable
     private readonly NodeContext _context;
     private readonly NodeTelemetry _telemetry;
     private readonly NodeLifeRunner _life;
+    private readonly NodeStatusReader _status;
+    private volatile IReadOnlyList<HostFeature> _features = [];
     private bool _isStarted;
     private Task? _stopped;
 
@@ -27,21 +31,22 @@ public class SwarmNode : IAsyncDisposable
     /// <param name="options">The options of the node.</param>
     /// <param name="dependencies">The dependencies of the node. The node disposes only the task store.</param>
     /// <exception cref="SwarmException">InvalidArgument: an option is not valid.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public SwarmNode(SwarmNodeOptions options, SwarmNodeDependencies dependencies)
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(dependencies);
         options.Validate();
 
-        dependencies.Peers =
-            options.Peers.Count > 0 ? new PeerList(options.Peers, dependencies.Network, dependencies.Mailboxes.Time) : null;
         _context = new NodeContext(options, dependencies);
-        _telemetry = new NodeTelemetry(_context);
-        _life = new NodeLifeRunner(_context, _telemetry);
+        _telemetry = new NodeTelemetry(this, dependencies.Meters);
+        _life = new NodeLifeRunner(_context, _telemetry.TaskStarts);
+        _status = new NodeStatusReader(_context, _life);
+        _telemetry.Observe();
         dependencies.Manager.ForceNewCluster = () => _context.Mailbox.Post(RecoverAsync);
         if (dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
         {
-            mailboxes.UnhandledException += OnUnhandledException;
+            mailboxes.UnhandledException += _life.OnUnhandledException;
         }
     }
 
@@ -63,13 +68,12 @@ public class SwarmNode : IAsyncDisposable
     /// Gets the source of the node's credentials. It contains the new certificate after each renewal. When the node enters another cluster,
     /// it gets a new source.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual NodeCredentialsSource Credentials => _context.Credentials;
 
     /// <summary>Gets the manager part. Null on a worker, and while the manager part is not running.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual SwarmManager? Manager => _life.Manager;
-
-    /// <summary>Gets the replicated log of the manager part, also while the manager part is starting. Null if there is none.</summary>
-    internal ManagerConsensus? Consensus => _life.Consensus;
 
     /// <summary>
     /// Gets a client for the control API of the cluster. The application and its tasks can use it. On a manager, the client calls the
@@ -82,52 +86,25 @@ public class SwarmNode : IAsyncDisposable
     /// Gets the IP address or host name of this node for other nodes, without a port. It comes from the options, or from the call that
     /// created or joined the cluster. Empty if they contain no such address. Also known while the node is locked.
     /// </summary>
-    public virtual string AdvertisedHost => NodeAddresses.FindHost(_context.Options.Advertise, _context.Options.Listen);
+    public virtual string AdvertisedHost => NodeAddresses.FindHost(_context.Addresses.Advertise, _context.Addresses.Listen);
 
     /// <summary>Gets the current status of the node.</summary>
-    public virtual SwarmNodeStatus Status => _telemetry.Status();
+    public virtual SwarmNodeStatus Status => _status.Read([.. Features.SelectMany(static feature => feature.Problems)]);
 
-    /// <summary>Gets a task that completes when a start of the node depends on other machines. Such a start can take minutes.</summary>
-    internal Task NeedsOthers => _context.NeedsOthers;
-
-    /// <inheritdoc cref="NodeLifeRunner.Router"/>
-    internal ManagerRouter Router => _life.Router;
-
-    /// <inheritdoc cref="NodeTelemetry.Load"/>
-    internal LoadMonitor Load => _telemetry.Load;
-
-    /// <summary>Gets the number of managers for which a new node waits before it is ready. Null if the node has no peers that change roles.</summary>
-    internal int? ManagersOfPeers => _context.Configured.Peers.Count > 0 ? _context.Configured.Managers : null;
-
-    /// <inheritdoc cref="NodeContext.IsEphemeral"/>
-    internal bool IsEphemeral => _context.IsEphemeral;
-
-    /// <inheritdoc cref="SwarmNodeOptions.WaitsForRestore"/>
-    internal bool WaitsForRestore => _context.Options.WaitsForRestore;
-
-    /// <inheritdoc cref="PeerFormation.Founders"/>
-    internal int Founders => _context.Peers?.Founders ?? 0;
-
-    /// <summary>Sets what is wrong with the lease or the claims of this host, for the health check. Empty if all is well.</summary>
-    internal string ClaimProblem
+    /// <summary>Gets or sets whether the tasks stop with the node. The node reads this value when it stops.</summary>
+    /// <value>Default: <see cref="NodeTaskOptions.StopOnShutdown"/>. The tasks of an ephemeral node always stop.</value>
+    public virtual bool StopsTasksOnShutdown
     {
-        set => _telemetry.ClaimProblem = value;
+        get => _context.StopsTasks;
+        set => _life.SetStopsTasks(value);
     }
 
-    /// <summary>Sets the reason why the declared services are not written yet, for the health check. Empty if there is none.</summary>
-    internal string DeclarationProblem
-    {
-        set => _telemetry.DeclarationProblem = value;
-    }
+    internal NodeContext Context => _context;
 
-    /// <summary>
-    /// Sets the action that runs when the manager part has started after <see cref="StartAsync"/>: after a promotion, or when the node has
-    /// created, joined or unlocked a cluster. Set it before the start of the node.
-    /// </summary>
-    internal Action OnPromoted
-    {
-        set => _life.OnPromoted = value;
-    }
+    internal NodeLifeRunner Life => _life;
+
+    /// <summary>Gets the features of the host. A node without a host has none.</summary>
+    internal IReadOnlyList<HostFeature> Features => _features;
 
     /// <summary>
     /// Starts the node. A node that belongs to a cluster continues there. Otherwise it creates or joins a cluster, as its options say.
@@ -138,7 +115,7 @@ public class SwarmNode : IAsyncDisposable
     /// <returns>Completes when the node is running.</returns>
     /// <exception cref="SwarmException">
     /// The node cannot start. Everything was stopped again, permanently. The message says why and what to do. With
-    /// <see cref="SwarmNodeOptions.IsClusterOptional"/>, the start succeeds, and <see cref="SwarmNodeStatus.State"/> shows the problem.
+    /// <see cref="NodeClusterOptions.IsOptional"/>, the start succeeds, and <see cref="SwarmNodeStatus.State"/> shows the problem.
     /// </exception>
     /// <exception cref="OperationCanceledException">
     /// The start was cancelled, or the node was stopped during the start. Everything was stopped again.
@@ -153,14 +130,14 @@ public class SwarmNode : IAsyncDisposable
             }
 
             _isStarted = true;
-            _telemetry.Load.Start();
+            _life.Load.Start();
             using Activity? activity = NodeTelemetry.Activities.StartActivity("swarm.node.start");
             try
             {
                 await _life.EnterAsync(_life.ConfiguredEntry, cancellationToken);
                 activity?.SetTag("swarm.node.id", NodeId).SetTag("swarm.cluster.id", ClusterId);
             }
-            catch (SwarmException e) when (_context.Options.IsClusterOptional)
+            catch (SwarmException e) when (_context.Options.Cluster.IsOptional)
             {
                 activity?.SetStatus(ActivityStatusCode.Error, e.Message);
                 HostingLog.OutsideCluster(_context.Logger, _life.State, e.Message);
@@ -208,7 +185,7 @@ public class SwarmNode : IAsyncDisposable
             () =>
             {
                 _context.ForgetCluster();
-                _context.Options = _context.CreateOptions(configure);
+                _context.UseOptions(_context.CreateOptions(configure));
             },
             cancellationToken
         );
@@ -242,10 +219,10 @@ public class SwarmNode : IAsyncDisposable
                 );
             }
 
-            SwarmNodeOptions previous = _context.Options;
+            UsedAddresses previous = _context.Addresses;
             SwarmNodeOptions options = _context.CreateOptions(configure ?? (static _ => { }));
             bool isEntering = false;
-            _context.SaveAddresses(options);
+            _context.SaveAddresses(UsedAddresses.Of(options));
             try
             {
                 await _life.PauseAsync();
@@ -255,7 +232,7 @@ public class SwarmNode : IAsyncDisposable
                 }
 
                 isEntering = true;
-                _context.Options = options;
+                _context.UseOptions(options);
                 _context.ForcesNewCluster = true;
                 await EnterInMailboxAsync(EntryKind.None, cancellationToken);
             }
@@ -263,7 +240,7 @@ public class SwarmNode : IAsyncDisposable
             {
                 // Otherwise each later start would use an address that may not work. A locked node still needs the new address. If the node
                 // was stopped during its start, its state is still Manager.
-                _context.SaveAddresses(isEntering ? previous : _context.Options);
+                _context.SaveAddresses(isEntering ? previous : _context.Addresses);
                 throw;
             }
         });
@@ -316,15 +293,14 @@ public class SwarmNode : IAsyncDisposable
             () =>
             {
                 _context.ForgetCluster();
-                _context.Options = _context.CreateOptions(configure);
-                _context.JoinAddresses = [manager];
-                _context.JoinToken = token;
+                _context.UseOptions(_context.CreateOptions(configure));
+                _context.Membership = new TokenMembership(_context, [manager], token);
             },
             cancellationToken
         );
     }
 
-    /// <summary>Continues a locked manager. Needs <see cref="SwarmNodeOptions.IsClusterOptional"/>.</summary>
+    /// <summary>Continues a locked manager. Needs <see cref="NodeClusterOptions.IsOptional"/>.</summary>
     /// <param name="unlockKey">The unlock key of the cluster, SWMKEY-1-….</param>
     /// <param name="cancellationToken">Cancels the start. The manager is then still locked.</param>
     /// <returns>Completes when the node is running.</returns>
@@ -359,7 +335,7 @@ public class SwarmNode : IAsyncDisposable
         _context.Mailbox.RunAsync(() => _life.LeaveAsync(force, cancellationToken));
 
     /// <summary>
-    /// Stops the node permanently. Also stops its tasks if <see cref="SwarmNodeOptions.StopTasksOnShutdown"/> is true. If the node is
+    /// Stops the node permanently. Also stops its tasks if <see cref="StopsTasksOnShutdown"/> is true. If the node is
     /// starting, the start is cancelled first. A leader transfers its leadership. A manager with <see cref="SwarmNodeOptions.Peers"/> waits
     /// until another node has taken its vote: for two thirds of the host's <c>ShutdownTimeout</c> (default: 20 s; at most 45 s), and 5 s more if
     /// a successor has joined. An ephemeral node then leaves its cluster. A second call waits for the first.
@@ -376,62 +352,18 @@ public class SwarmNode : IAsyncDisposable
         await StopAsync();
         if (_context.Dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
         {
-            mailboxes.UnhandledException -= OnUnhandledException;
+            mailboxes.UnhandledException -= _life.OnUnhandledException;
         }
 
         _life.Dispose();
         _telemetry.Dispose();
     }
 
-    /// <inheritdoc cref="Handover.Begin"/>
-    internal void BeginHandover() => _context.Mailbox.Post(_life.BeginHandover);
-
-    /// <summary>Stops the tasks of the node, if it stops them with the host. The node continues to run. Does not throw.</summary>
-    /// <param name="limit">Ends the wait. Null means no limit.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    internal Task DrainAsync(TimeSpan? limit, CancellationToken cancellationToken) =>
-        _context.Mailbox.RunAsync(async () =>
-        {
-            if (
-                !_context.StopsTasks
-                || _stopped is not null
-                || _telemetry.Phase != SwarmNodePhase.Running
-                || _telemetry.Agent() is not { TaskCounts.Count: > 0 } agent
-            )
-            {
-                return;
-            }
-
-            var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            using ITimer timer = _context.Time.CreateTimer(
-                _ => ended.TrySetResult(),
-                null,
-                limit ?? Timeout.InfiniteTimeSpan,
-                Timeout.InfiniteTimeSpan
-            );
-            using CancellationTokenRegistration cancellation = cancellationToken.Register(() => ended.TrySetResult());
-            agent.DrainAsync().GetAwaiter().OnCompleted(() => ended.TrySetResult());
-            await ended.Task;
-        });
-
-    /// <summary>Lets the health check report shared data that are missing or not usable.</summary>
-    internal void AddToHealth(SharedDataFollower follower) => _telemetry.SharedData.Enqueue(follower);
-
-    /// <summary>Treats the failure of a task like an unhandled exception in a part of the node.</summary>
-    internal void Observe(Task task) => _context.Mailbox.Observe(task);
-
-    // The state of the part is unknown now. A node that stops is safer than a leader that works wrongly: the other nodes replace it.
-    private void OnUnhandledException(object? sender, MailboxExceptionEventArgs e)
+    /// <summary>Lets the features of the host follow this node. Call it once, before the start.</summary>
+    internal void Attach(HostFeature[] features)
     {
-        HostingLog.UnhandledException(_context.Logger, e.MailboxName, e.Exception);
-        if (
-            _telemetry.TrySetUnhandledError(
-                $"unexpected error in the part '{e.MailboxName}' of this node: {e.Exception.Message.TrimEnd('.')}. The log has the details. Restart the application"
-            )
-        )
-        {
-            _context.Mailbox.Post(() => _life.OnFault(e.Exception));
-        }
+        _features = features;
+        _life.OnPromoted = () => Array.ForEach(features, static feature => feature.OnPromoted());
     }
 
     // The operator has got the response, and waits for a leader.
@@ -490,7 +422,7 @@ public class SwarmNode : IAsyncDisposable
         }
         finally
         {
-            _telemetry.Load.Stop();
+            _life.Load.Stop();
             await _context.Dependencies.Tasks.DisposeAsync();
         }
     }

@@ -26,17 +26,16 @@ public static class SwarmServiceCollectionExtensions
     private static readonly TimeSpan MaxHandoverTimeout = TimeSpan.FromSeconds(45);
 
     /// <summary>
-    /// Adds a node that starts and stops with the host. Add at least one executor to the returned builder. To replace a default service,
-    /// register your own before this call: clock, mailboxes, stores, transport or certificates.
+    /// Adds a node that starts and stops with the host. Add queues, other work or executors to the returned builder.
     /// </summary>
     /// <param name="services">The services of the application.</param>
     /// <param name="configure">
     /// Sets the options of the node. Default: no changes. Then the node creates its own cluster, which only this machine can reach.
     /// </param>
-    /// <returns>The builder, to add executors.</returns>
+    /// <returns>The builder, to add work and executors.</returns>
     /// <remarks>
     /// The node is checked when the host starts. If an option is not valid, the start throws an <see cref="OptionsValidationException"/>. If
-    /// the node cannot start for another reason, it throws a <see cref="SwarmException"/>. Examples are a missing executor and a port that is
+    /// the node cannot start for another reason, it throws a <see cref="SwarmException"/>. Examples are a node without work and a port that is
     /// in use.
     /// <para>
     /// In a web application, this method decorates the <c>IServer</c> of Kestrel. The only effect: if the host is stopped while the node starts,
@@ -81,14 +80,7 @@ public static class SwarmServiceCollectionExtensions
             services.AddSingleton(CreateNode);
             services.TryAddSingleton(s => s.GetRequiredService<SwarmNode>().Client);
             services.TryAddSingleton<Func<GatewayStorage?>>(static s => () => FindGatewayStorage(s));
-            services.AddSingleton(static s =>
-                ActivatorUtilities.CreateInstance<ServiceDeclarer>(s, s.GetRequiredService<IMailboxFactory>().Time)
-            );
-            services.AddSingleton(static s => new NodeProbes(
-                s.GetRequiredService<SwarmNode>(),
-                s.GetService<ClaimRunner>() is { } claims ? () => claims.HasLease : static () => true,
-                s.GetRequiredService<IHostApplicationLifetime>()
-            ));
+            services.AddSingleton<NodeProbes>();
             services.AddSingleton<SwarmNodeHostedService>();
             services.AddHostedService(static s => s.GetRequiredService<SwarmNodeHostedService>());
             services
@@ -111,10 +103,11 @@ public static class SwarmServiceCollectionExtensions
     /// <summary>Adds a node that starts and stops with the host, and reads its options from a configuration.</summary>
     /// <param name="services">The services of the application.</param>
     /// <param name="configuration">
-    /// A section whose keys are the properties of <see cref="SwarmNodeOptions"/>. A list is an array, or a text with commas. A time has the form
+    /// A section whose keys are the paths in <see cref="SwarmNodeOptions"/>, such as <c>Peers</c> and <c>Addresses:Listen</c>.
+    /// A list is an array, or a text with commas. A time has the form
     /// <c>90s</c> or <c>00:01:30</c>. The section can be empty or missing.
     /// </param>
-    /// <returns>The builder, to add executors.</returns>
+    /// <returns>The builder, to add work and executors.</returns>
     /// <remarks>If a key is unknown or its value has the wrong form, the start of the host throws a <see cref="SwarmException"/> that names the key.</remarks>
     public static ISwarmBuilder AddSwarmNode(this IServiceCollection services, IConfiguration configuration)
     {
@@ -136,19 +129,18 @@ public static class SwarmServiceCollectionExtensions
         // First check what can be wrong, then create services that open files. Create the directory before the executors, because they
         // store data in it. Its error messages are the clearest. It is also unlocked only after the executors have stopped.
         SwarmNodeOptions options = services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value;
-        if (services.GetService<IServiceProviderIsService>()?.IsService(typeof(IExecutor)) == false)
+        IServiceProviderIsService? registered = services.GetService<IServiceProviderIsService>();
+        if (registered?.IsService(typeof(IExecutor)) == false)
         {
-            throw NoExecutor();
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "the node has no executor and no work. Add a queue, other work or an executor to the result of AddSwarmNode(…)."
+            );
         }
 
         SwarmManagerOptions manager = CreateManagerOptions(services);
         INodeIdentityStore identity = services.GetRequiredService<INodeIdentityStore>();
         IExecutor[] executors = [.. services.GetServices<IExecutor>()];
-        if (executors.Length == 0)
-        {
-            throw NoExecutor();
-        }
-
         IIdGenerator ids = services.GetRequiredService<IIdGenerator>();
         INodeTransport transport = services.GetRequiredService<INodeTransport>();
         var dependencies = new SwarmNodeDependencies
@@ -173,20 +165,21 @@ public static class SwarmServiceCollectionExtensions
             Meters = services.GetService<IMeterFactory>(),
             Network = services.GetService<MachineNetwork>() ?? MachineNetwork.For(transport),
             Agent = CreateAgentOptions(services, options),
+            HasClaims = registered?.IsService(typeof(ClaimRunner)) == true,
+            HandoverTimeout = GetHandoverTimeout(services),
         };
-
-        // The rest of the time is for the stop of the node's parts.
-        if (StopTimes.Of(services).Timeout * 2 / 3 is { } limit)
-        {
-            dependencies.HandoverTimeout = limit < MaxHandoverTimeout ? limit : MaxHandoverTimeout;
-        }
 
         // A worker must report wrong options now, and not at its promotion.
         dependencies.Consensus.Validate();
         manager.ValidateLimits();
-        var node = new SwarmNode(options, dependencies);
-        node.Router.HasClaims = services.GetService<IServiceProviderIsService>()?.IsService(typeof(ClaimRunner)) == true;
-        return node;
+        return new SwarmNode(options, dependencies);
+    }
+
+    // The rest of the time is for the stop of the node's parts.
+    private static TimeSpan GetHandoverTimeout(IServiceProvider services)
+    {
+        TimeSpan limit = (StopTimes.Of(services).Timeout * 2 / 3) ?? SwarmNodeDependencies.DefaultHandoverTimeout;
+        return limit < MaxHandoverTimeout ? limit : MaxHandoverTimeout;
     }
 
     // A node with another store for its identity has no directory.
@@ -230,9 +223,6 @@ public static class SwarmServiceCollectionExtensions
 
         return agent;
     }
-
-    private static SwarmException NoExecutor() =>
-        new(SwarmErrorCode.InvalidArgument, "the node has no executor. Add at least one to the result of AddSwarmNode(…).");
 
     private sealed class SwarmBuilder(IServiceCollection services) : ISwarmBuilder
     {

@@ -84,16 +84,10 @@ public static class SwarmTestServiceCollectionExtensions
     {
         node.Peers = [];
         node.Secret = null;
-        node.Managers = null;
-        node.IsEphemeral = null;
-        node.JoinAddress = "";
-        node.JoinToken = "";
-        node.Listen = "127.0.0.1:4242";
-        node.Advertise = "";
-        node.HttpPort = 0;
-        node.ListenControlApi = "";
-        node.IsClusterOptional = false;
-        node.Availability = NodeSpec.Types.Availability.Active;
+        node.Cluster = new();
+        node.Storage.IsEphemeral = null;
+        node.Addresses = new() { Listen = "127.0.0.1:4242" };
+        node.Placement.Availability = NodeSpec.Types.Availability.Active;
     }
 
     private sealed class TestStart(IServiceProvider services) : IHostedLifecycleService

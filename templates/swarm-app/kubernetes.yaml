@@ -56,7 +56,7 @@ spec:
           env:
             - name: Swarm__Peers
               value: dns-name-peers
-            - name: Swarm__IsEphemeral
+            - name: Swarm__Storage__IsEphemeral
               value: "true"
             # The last manager waits two thirds of this time for its successor, from which a cache of DNS can hide it for 30 s.
             - name: DOTNET_SHUTDOWNTIMEOUTSECONDS

@@ -55,21 +55,11 @@ public sealed class OptionsTests : IDisposable
                 "InProcessExecutorOptions:ApplicationStarted", // The host sets it.
                 "RaftGroupOptions:Authority", // AuthorityPath
                 "RaftGroupOptions:Certificate", // CertificatePath
-                "SwarmAgentOptions:GenericResources", // SwarmNodeOptions.GenericResources
+                "SwarmAgentOptions:GenericResources", // SwarmNodeOptions.Placement.GenericResources
                 "SwarmManagerOptions:Services", // gRPC services are code.
             ],
             types.SelectMany(static type => FindUnbound(type, type.Name)).Order(StringComparer.Ordinal)
         );
-    }
-
-    [Fact]
-    public void NodeOptions_EachProperty_HasAKey()
-    {
-        IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection([new("Unknown", "1")]).Build();
-
-        SwarmException error = Assert.Throws<SwarmException>(() => NodeConfiguration.Read(configuration, new SwarmNodeOptions()));
-
-        Assert.All(typeof(SwarmNodeOptions).GetProperties(), property => Assert.Matches($" {property.Name}[,.]", error.Message));
     }
 
     [Fact]

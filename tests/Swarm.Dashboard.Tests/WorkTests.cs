@@ -8,7 +8,7 @@ using Swarm.Testing;
 
 namespace Swarm.Dashboard.Tests;
 
-/// <summary>Shows and changes jobs, keyed work, leader-only work and locks with the API of the page.</summary>
+/// <summary>Shows and changes queues, keyed work, leader-only work and locks with the API of the page.</summary>
 public sealed class WorkTests : IAsyncLifetime
 {
     private TestCluster _cluster = null!;
@@ -50,7 +50,7 @@ public sealed class WorkTests : IAsyncLifetime
     [Fact]
     public async Task Claims_OfALongQueue_AreLimitedForEachState()
     {
-        IReadOnlyList<ClaimRow> claims = (await ReadAsync("job/mail")).Claims;
+        IReadOnlyList<ClaimRow> claims = (await ReadAsync("queue/mail")).Claims;
 
         Assert.Equal(
             ["2 failed", "1 running", "100 waiting"],
@@ -62,7 +62,7 @@ public sealed class WorkTests : IAsyncLifetime
     [Fact]
     public async Task Claims_WithAKey_HaveThisClaimWithoutItsData()
     {
-        string body = (await _app.GetAsync("api/claims?work=job/mail&key=order-219")).Body;
+        string body = (await _app.GetAsync("api/claims?work=queue/mail&key=order-219")).Body;
 
         Assert.Contains("order-219", body, StringComparison.Ordinal);
         Assert.DoesNotMatch($"{SampleWork.Data}|{Convert.ToBase64String(Encoding.UTF8.GetBytes(SampleWork.Data))}", body);
@@ -80,15 +80,15 @@ public sealed class WorkTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("retry", "job/mail", "refund-1", "waiting")]
-    [InlineData("retryFailed", "job/mail", "refund-2", "waiting")]
-    [InlineData("deleteFailed", "job/mail", "refund-2", null)]
-    [InlineData("cancel", "job/mail", "order-219", null)]
+    [InlineData("retry", "queue/mail", "refund-1", "waiting")]
+    [InlineData("retryFailed", "queue/mail", "refund-2", "waiting")]
+    [InlineData("deleteFailed", "queue/mail", "refund-2", null)]
+    [InlineData("cancel", "queue/mail", "order-219", null)]
     [InlineData("cancel", "key/tenant", "acme.com/eu", "stopping")]
-    [InlineData("delete", "job/mail", "refund-1", null)]
-    [InlineData("revoke", "job/mail", "order-100", "failed")]
+    [InlineData("delete", "queue/mail", "refund-1", null)]
+    [InlineData("revoke", "queue/mail", "order-100", "failed")]
     [InlineData("revoke", "lock/", "import", null)]
-    [InlineData("runJob", "job/report", "", "waiting")]
+    [InlineData("triggerSchedule", "queue/report", "", "waiting")]
     public async Task Action_OnlyOfAnOperator_ChangesTheClaim(string kind, string work, string key, string? expected)
     {
         string confirmed = await PreviewAsync(kind, work, key);
@@ -106,14 +106,14 @@ public sealed class WorkTests : IAsyncLifetime
     [Fact]
     public async Task Pause_WhileTheNumbersChange_LastsUntilResume()
     {
-        string pause = await PreviewAsync("pauseJob", "job/mail");
+        string pause = await PreviewAsync("pauseQueue", "queue/mail");
         await _cluster.Client.Work.RetryFailedAsync("mail", TestContext.Current.CancellationToken);
 
         await _app.PostAsync("api/actions", pause);
-        Assert.True((await ReadAsync("job/mail")).Work.IsPaused);
+        Assert.True((await ReadAsync("queue/mail")).Work.IsPaused);
 
-        await _app.PostAsync("api/actions", await PreviewAsync("resumeJob", "job/mail"));
-        Assert.False((await ReadAsync("job/mail")).Work.IsPaused);
+        await _app.PostAsync("api/actions", await PreviewAsync("resumeQueue", "queue/mail"));
+        Assert.False((await ReadAsync("queue/mail")).Work.IsPaused);
     }
 
     [Fact]
@@ -127,10 +127,10 @@ public sealed class WorkTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("runJob", "job/mail", "", "has no schedule")]
-    [InlineData("pauseJob", "key/tenant", "", "Select a job")]
-    [InlineData("delete", "job/mail", "order-100", "Its state is 'running'")]
-    [InlineData("retry", "job/mail", "other", "has no request 'other'")]
+    [InlineData("triggerSchedule", "queue/mail", "", "has no schedule")]
+    [InlineData("pauseQueue", "key/tenant", "", "Select a queue")]
+    [InlineData("delete", "queue/mail", "order-100", "Its state is 'running'")]
+    [InlineData("retry", "queue/mail", "other", "has no job 'other'")]
     public async Task Preview_ImpossibleAction_SaysWhy(string kind, string work, string key, string error)
     {
         ApiResult preview = await _app.PostAsync("api/actions/preview", ToJson(kind, work, key));

@@ -40,11 +40,11 @@ internal sealed class SeveralExecutorsCluster : IAsyncDisposable
         {
             o.Hostname = name;
             o.StateDirectory = Path.Combine(_home, name);
-            o.Listen = _manager;
+            o.Addresses.Listen = _manager;
             if (name != "one")
             {
-                o.JoinAddress = _manager;
-                o.JoinToken = _hosts[0]
+                o.Cluster.JoinAddress = _manager;
+                o.Cluster.JoinToken = _hosts[0]
                     .Services.GetRequiredService<SwarmNode>()
                     .Manager!.Writer.Committed.All<Cluster>()
                     .Single()

@@ -43,7 +43,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
     {
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/join-with-a-token.md",
-            "AddWork<Report>",
+            "AddReplicated<Report>",
             ("10.0.0.5:4242", $"127.0.0.1:{TestCluster.FreePort()}"),
             ("/var/lib/app/node", Path.Combine(_home, "node"))
         );

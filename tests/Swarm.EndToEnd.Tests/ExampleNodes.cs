@@ -29,7 +29,7 @@ public static class ExampleNodes
             .Services.AddSwarmNode(node =>
             {
                 node.StateDirectory = directory;
-                node.Listen = address;
+                node.Addresses.Listen = address;
             })
             .UseInProcessExecutor(static work =>
                 work.Register(ServiceName, static (context, stop) => Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop))

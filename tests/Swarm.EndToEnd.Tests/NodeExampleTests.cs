@@ -94,7 +94,7 @@ public sealed class NodeExampleTests : IDisposable
 
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/join-with-a-token.md",
-            "IsClusterOptional",
+            "Cluster.IsOptional",
             ("options.IsClusterOptional = true)", $"{{ options.IsClusterOptional = true; options.StateDirectory = \"{_home}/node\"; }})"),
             ("10.0.0.1:4242", address),
             ("SWMTKN-1-…", token),

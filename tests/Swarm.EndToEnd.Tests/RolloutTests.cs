@@ -65,9 +65,9 @@ public sealed class RolloutTests : IAsyncDisposable
                     ["Swarm__Peers"] = string.Join(',', _nodes.Skip(firstPeer).Take(Replicas)),
                     ["Swarm__Secret"] = "0123456789abcdef0123456789abcdef",
                     ["Swarm__Hostname"] = $"host-{host}",
-                    ["Swarm__Listen"] = _nodes[host],
+                    ["Swarm__Addresses__Listen"] = _nodes[host],
                     ["Swarm__StateDirectory"] = Path.Combine(_home, $"{host}"),
-                    ["Swarm__IsEphemeral"] = "true",
+                    ["Swarm__Storage__IsEphemeral"] = "true",
                 },
                 "--urls",
                 _urls[host]

@@ -16,7 +16,7 @@ public sealed class TestingDocumentTests
     }
 
     [Theory]
-    [InlineData("AddWork<Mailer>", "5 of 5 copies run")]
+    [InlineData("AddReplicated<Mailer>", "5 of 5 copies run")]
     [InlineData("cluster.Isolate(", "8 tasks run")]
     [InlineData("Seed = 7", "100 tasks run")]
     public async Task Example_DoesWhatTheDocumentSays(string words, string expected) =>

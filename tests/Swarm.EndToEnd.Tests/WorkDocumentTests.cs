@@ -12,7 +12,7 @@ public sealed class WorkDocumentTests : IDisposable
 
     [Theory]
     [InlineData("docs/guides/background-work.md", "sends mails", "replica 3 sends mails")]
-    [InlineData("docs/guides/leader-only.md", "LeaderTerm term", "creates invoices in term ")]
+    [InlineData("docs/guides/leader-only.md", "LeaderContext term", "creates invoices in term ")]
     [InlineData("docs/guides/deploy-your-application.md", "version: \"1.4.0\"", "hello from version 1.4.0")]
     [InlineData("docs/guides/autoscaling.md", "perReplica: 50", "replica 3 sends mails")]
     public async Task Example_DoesWhatThePageSays(string document, string words, string expected)
@@ -22,7 +22,7 @@ public sealed class WorkDocumentTests : IDisposable
             words,
             (
                 "node => node.StateDirectory = \"/var/lib/app/node\"",
-                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Listen = \"127.0.0.1:{TestCluster.FreePort()}\"; }}"
+                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Addresses.Listen = \"127.0.0.1:{TestCluster.FreePort()}\"; }}"
             ),
             ("await builder.Build().RunAsync();", RunUntil(expected))
         );
@@ -76,13 +76,13 @@ public sealed class WorkDocumentTests : IDisposable
         const string Run = """
             using IHost host = builder.Build();
             await host.StartAsync();
-            IJobQueue jobs = host.Services.GetRequiredService<IJobQueue>();
-            await jobs.WaitAsync<Invoices>(await jobs.TriggerAsync<Invoices>());
+            EnqueueResult added = await host.Services.GetRequiredService<JobSchedules>().TriggerAsync("invoices");
+            await host.Services.GetRequiredService<JobQueues>().GetQueue("invoices").WaitAsync(added.Id);
             await host.StopAsync();
             """;
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/schedules.md",
-            "AddJob<Invoices>",
+            "AddSchedule<Invoices>",
             ("/var/lib/app/node", $"{_home}/node"),
             ("await builder.Build().RunAsync();", Run)
         );
@@ -92,7 +92,7 @@ public sealed class WorkDocumentTests : IDisposable
 
     [Theory]
     [Level(TestLevel.Smoke)]
-    [InlineData("docs/guides/job-queue.md", "AddJob<SendMail, MailHandler>", "sent the mail of order 7")]
+    [InlineData("docs/guides/job-queue.md", "AddJobQueue<SendMail, MailHandler>", "sent the mail of order 7")]
     [InlineData("docs/guides/locks.md", "AddLocks()", "imports with the fencing token ")]
     public async Task QueueAndLock_DoWhatThePageSays(string page, string words, string expected)
     {
@@ -169,17 +169,17 @@ public sealed class WorkDocumentTests : IDisposable
         // The first relay cannot write, so it ends after its first request.
         string program = $$"""
             var builder = Host.CreateApplicationBuilder();
-            builder.Services.AddSwarmNode(node => node.StateDirectory = "{{_home}}/node").AddJob<SendMail, Handler>();
+            builder.Services.AddSwarmNode(node => node.StateDirectory = "{{_home}}/node").AddJobQueue<SendMail, Handler>();
             using IHost host = builder.Build();
             await host.StartAsync();
-            var queue = host.Services.GetRequiredService<IJobQueue>();
-            await queue.PauseAsync<SendMail>();
+            var queue = host.Services.GetRequiredService<JobQueues>().GetQueue<SendMail>();
+            await queue.PauseAsync();
             foreach (string mode in new[] { "ReadOnly", "ReadWrite" })
             {
                 using var orders = new Microsoft.Data.Sqlite.SqliteConnection("{{database.ConnectionString}};Mode=" + mode);
                 orders.Open();
-                await RelayAsync(orders, queue, default).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                Console.WriteLine(string.Join(' ', (await queue.ListAsync<SendMail>(JobRequestState.Waiting)).Select(r => r.Id)));
+                await RelayAsync(orders, host.Services.GetRequiredService<IJobClient>(), default).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                Console.WriteLine(string.Join(' ', (await queue.ListAsync()).Select(r => r.Id)));
             }
 
             await host.StopAsync();
@@ -211,7 +211,7 @@ public sealed class WorkDocumentTests : IDisposable
         // The program runs alone here. The tests of Swarm.Hosting start several peers.
         string printed = await DocumentedCode.RunAsync(
             "README.md",
-            "AddWork<Mailer>",
+            "AddReplicated<Mailer>",
             ("node.Peers = [\"app-1\", \"app-2\", \"app-3\"];", $"node.StateDirectory = \"{_home}/node\";"),
             ("await builder.Build().RunAsync();", RunUntil(expected))
         );

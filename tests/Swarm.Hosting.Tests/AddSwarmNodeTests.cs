@@ -28,7 +28,7 @@ public sealed class AddSwarmNodeTests : IDisposable
     [Fact]
     public async Task Start_WrongOption_FailsBeforeAnythingIsMade()
     {
-        using IHost host = Build(o => o.JoinAddress = "127.0.0.1:1", "state");
+        using IHost host = Build(o => o.Cluster.JoinAddress = "127.0.0.1:1", "state");
 
         OptionsValidationException e = await Assert.ThrowsAsync<OptionsValidationException>(() =>
             host.StartAsync(TestContext.Current.CancellationToken)
@@ -63,9 +63,9 @@ public sealed class AddSwarmNodeTests : IDisposable
             o =>
             {
                 o.StateDirectory = state.Length > 0 ? _temporary.At(state) : "";
-                o.JoinAddress = address;
-                o.JoinToken = token;
-                o.Listen = listen;
+                o.Cluster.JoinAddress = address;
+                o.Cluster.JoinToken = token;
+                o.Addresses.Listen = listen;
             },
             "state"
         );
@@ -86,11 +86,11 @@ public sealed class AddSwarmNodeTests : IDisposable
         string address = FreeAddress();
         using var taken = new TcpListener(IPEndPoint.Parse(address));
         taken.Start();
-        using IHost host = Build(o => o.Listen = address, "state");
+        using IHost host = Build(o => o.Addresses.Listen = address, "state");
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => host.StartAsync(TestContext.Current.CancellationToken));
 
-        Assert.EndsWith("set another --listen-remote-api (in C#: SwarmNodeOptions.Listen).", e.Message, StringComparison.Ordinal);
+        Assert.EndsWith("set another --listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen).", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -130,8 +130,8 @@ public sealed class AddSwarmNodeTests : IDisposable
         using IHost host = Build(
             static o =>
             {
-                o.Listen = FreeAddress();
-                o.Advertise = "192.0.2.7:4242";
+                o.Addresses.Listen = FreeAddress();
+                o.Addresses.Advertise = "192.0.2.7:4242";
             },
             "state"
         );
@@ -147,7 +147,7 @@ public sealed class AddSwarmNodeTests : IDisposable
     public async Task Start_DeclaredServiceNotValid_NamesTheService()
     {
         var spec = new ServiceSpec { Annotations = new Annotations { Name = "zz" } };
-        using IHost host = Build(o => o.Listen = FreeAddress(), "state", more: node => node.DeclareService(spec));
+        using IHost host = Build(o => o.Addresses.Listen = FreeAddress(), "state", more: node => node.DeclareService(spec));
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => host.StartAsync(TestContext.Current.CancellationToken));
 
@@ -166,7 +166,7 @@ public sealed class AddSwarmNodeTests : IDisposable
             .AddSwarmNode(o =>
             {
                 o.StateDirectory = state;
-                o.Listen = FreeAddress();
+                o.Addresses.Listen = FreeAddress();
             });
         builder.Services.AddSingleton<IExecutor>(new AsyncExecutorFactory(state).Make);
         IHost host = builder.Build();
@@ -208,7 +208,7 @@ public sealed class AddSwarmNodeTests : IDisposable
             .AddSwarmNode(o =>
             {
                 o.StateDirectory = _temporary.At("state");
-                o.Listen = FreeAddress();
+                o.Addresses.Listen = FreeAddress();
             })
             .UseInProcessExecutor(_ => { });
         await using ServiceProvider provider = services.BuildServiceProvider();
@@ -228,7 +228,7 @@ public sealed class AddSwarmNodeTests : IDisposable
     {
         string address = FreeAddress();
         using IHost host = Build(
-            o => o.Listen = address,
+            o => o.Addresses.Listen = address,
             "one",
             more: node =>
                 _ = way switch
@@ -250,7 +250,7 @@ public sealed class AddSwarmNodeTests : IDisposable
     public async Task BackgroundPart_Throws_NodeStopsItsPartsAndIsUnhealthy_ApplicationContinues()
     {
         using var log = new NodeKit();
-        using IHost host = Build(o => o.Listen = FreeAddress(), "one", more: node => node.Services.AddSingleton<ILoggerProvider>(log));
+        using IHost host = Build(o => o.Addresses.Listen = FreeAddress(), "one", more: node => node.Services.AddSingleton<ILoggerProvider>(log));
         await host.StartAsync(TestContext.Current.CancellationToken);
         SwarmNode node = host.Services.GetRequiredService<SwarmNode>();
 
@@ -290,10 +290,10 @@ public sealed class AddSwarmNodeTests : IDisposable
         using IHost first = Build(
             o =>
             {
-                o.Listen = address;
-                o.ListenControlApi = socket;
+                o.Addresses.Listen = address;
+                o.Addresses.ControlSocket = socket;
                 o.Hostname = "one";
-                o.Availability = NodeSpec.Types.Availability.Drain;
+                o.Placement.Availability = NodeSpec.Types.Availability.Drain;
             },
             "one"
         );
@@ -303,8 +303,8 @@ public sealed class AddSwarmNodeTests : IDisposable
         using IHost second = Build(
             o =>
             {
-                o.JoinAddress = address;
-                o.JoinToken = token;
+                o.Cluster.JoinAddress = address;
+                o.Cluster.JoinToken = token;
                 o.Hostname = "two";
             },
             "two",
@@ -347,7 +347,7 @@ public sealed class AddSwarmNodeTests : IDisposable
 
     private sealed class OwnDiscovery(SwarmNodeOptions options) : IManagerDiscovery
     {
-        public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) => new([options.Listen]);
+        public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) => new([options.Addresses.Listen]);
     }
 
     private sealed class AsyncExecutorFactory(string state)

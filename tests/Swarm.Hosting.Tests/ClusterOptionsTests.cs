@@ -21,12 +21,12 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
         {
             const string Other = "10.0.0.9:5000";
             ManagerPlace place = _kit.Place("a");
-            SwarmNode node = await _kit.StartAsync(place, static o => o.IsClusterOptional = true);
+            SwarmNode node = await _kit.StartAsync(place, static o => o.Cluster.IsOptional = true);
             await node.CreateClusterAsync(
                 static o =>
                 {
-                    o.Listen = Other;
-                    o.Availability = NodeSpec.Types.Availability.Drain;
+                    o.Addresses.Listen = Other;
+                    o.Placement.Availability = NodeSpec.Types.Availability.Drain;
                 },
                 Cancellation
             );
@@ -37,7 +37,7 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             );
             await node.DisposeAsync();
 
-            node = await _kit.StartAsync(place, static o => o.IsClusterOptional = true);
+            node = await _kit.StartAsync(place, static o => o.Cluster.IsOptional = true);
 
             await HasAddressAsync(node, Other);
             await node.LeaveAsync(force: true, Cancellation);
@@ -50,10 +50,10 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
     public Task Create_InvalidOption_IsRejected_AndTheNodeCanTryAgain() =>
         _kit.RunAsync(async () =>
         {
-            SwarmNode node = await _kit.StartAsync(_kit.Place("a"), static o => o.IsClusterOptional = true);
+            SwarmNode node = await _kit.StartAsync(_kit.Place("a"), static o => o.Cluster.IsOptional = true);
 
             SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
-                node.CreateClusterAsync(static o => o.Listen = "nowhere", Cancellation)
+                node.CreateClusterAsync(static o => o.Addresses.Listen = "nowhere", Cancellation)
             );
 
             Assert.Equal((SwarmErrorCode.InvalidArgument, SwarmNodeState.NoCluster), (error.Code, node.Status.State));
@@ -72,8 +72,8 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
 
             SwarmNode b = await _kit.StartAsync(placeB, o =>
             {
-                o.JoinAddress = $"{placeB.Address}, 10.0.0.99:4242, {placeA.Address}";
-                o.JoinToken = token;
+                o.Cluster.JoinAddress = $"{placeB.Address}, 10.0.0.99:4242, {placeA.Address}";
+                o.Cluster.JoinToken = token;
             });
 
             Assert.Equal((a.ClusterId, NodeRole.Manager), (b.ClusterId, b.Role));
@@ -93,7 +93,7 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             await nodes[0].DisposeAsync();
             await nodes[2].DisposeAsync();
 
-            await kept.ForceNewClusterAsync(static o => o.Listen = "10.0.0.9:4242", Cancellation);
+            await kept.ForceNewClusterAsync(static o => o.Addresses.Listen = "10.0.0.9:4242", Cancellation);
 
             await _kit.WaitUntilAsync("it leads alone", () => kept.Manager is { Writer.IsLeading: true, ManagerStatuses.Members.Count: 1 });
             await HasAddressAsync(kept, "10.0.0.9:4242");
@@ -109,7 +109,7 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
     public Task ForceNewCluster_NodeWithoutALog_IsRejected() =>
         _kit.RunAsync(async () =>
         {
-            SwarmNode node = await _kit.StartAsync(_kit.Place("a"), static o => o.IsClusterOptional = true);
+            SwarmNode node = await _kit.StartAsync(_kit.Place("a"), static o => o.Cluster.IsOptional = true);
 
             SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
                 node.ForceNewClusterAsync(cancellationToken: Cancellation)
@@ -127,7 +127,7 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             SwarmNode node = await _kit.StartAsync(place);
             await _kit.StartAsync(other);
 
-            await Assert.ThrowsAsync<SwarmException>(() => node.ForceNewClusterAsync(o => o.Listen = other.Address, Cancellation));
+            await Assert.ThrowsAsync<SwarmException>(() => node.ForceNewClusterAsync(o => o.Addresses.Listen = other.Address, Cancellation));
 
             Assert.Equal(SwarmNodeState.Failed, node.Status.State);
             Assert.Null(place.Identity.LoadAddresses());
@@ -145,7 +145,7 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             Task forced = node.ForceNewClusterAsync(
                 o =>
                 {
-                    o.Listen = "10.0.0.9:4242";
+                    o.Addresses.Listen = "10.0.0.9:4242";
                     stopped = node.StopAsync();
                 },
                 Cancellation
@@ -174,7 +174,7 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             SwarmNode node = await _kit.StartAsync(place);
             stop = () => node.StopAsync();
 
-            Task forced = node.ForceNewClusterAsync(static o => o.Listen = "10.0.0.9:4242", Cancellation);
+            Task forced = node.ForceNewClusterAsync(static o => o.Addresses.Listen = "10.0.0.9:4242", Cancellation);
 
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => forced);
             await stopped;

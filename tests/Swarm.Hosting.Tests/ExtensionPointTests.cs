@@ -174,7 +174,7 @@ public sealed class ExtensionPointTests : IDisposable
                 .AddSwarmNode(o =>
                 {
                     o.StateDirectory = _temporary.At("state");
-                    o.Listen = AddSwarmNodeTests.FreeAddress();
+                    o.Addresses.Listen = AddSwarmNodeTests.FreeAddress();
                 })
                 .UseInProcessExecutor(static _ => { })
         );

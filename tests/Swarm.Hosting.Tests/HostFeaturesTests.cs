@@ -160,8 +160,7 @@ public sealed class HostFeaturesTests : IDisposable
         await host.StartAsync(TestContext.Current.CancellationToken);
         SwarmNode node = host.Services.GetRequiredService<SwarmNode>();
 
-        // The node is ready a moment before the session is counted.
-        await Eventually.TrueAsync(() => node.Status.IsReady && values.ContainsKey("swarm.node.sessions.opened"));
+        await Eventually.TrueAsync(() => node.Status.IsReady);
 
         listener.RecordObservableInstruments();
 
@@ -194,8 +193,8 @@ public sealed class HostFeaturesTests : IDisposable
         Node(builder, _ => { });
         builder.Services.Configure<SwarmNodeOptions>(o =>
         {
-            o.Listen = AddSwarmNodeTests.FreeAddress();
-            o.Peers = [o.Listen, AddSwarmNodeTests.FreeAddress()];
+            o.Addresses.Listen = AddSwarmNodeTests.FreeAddress();
+            o.Peers = [o.Addresses.Listen, AddSwarmNodeTests.FreeAddress()];
             o.Secret = PeersTests.Secret;
         });
         using IHost host = builder.Build();
@@ -264,7 +263,7 @@ public sealed class HostFeaturesTests : IDisposable
             .AddSwarmNode(o =>
             {
                 o.StateDirectory = _temporary.At("state");
-                o.Listen = AddSwarmNodeTests.FreeAddress();
+                o.Addresses.Listen = AddSwarmNodeTests.FreeAddress();
             })
             .UseInProcessExecutor(register);
 

@@ -15,7 +15,7 @@ public sealed class HostLifeTests : IDisposable
     public void Dispose() => _temporary.Dispose();
 
     [Fact]
-    public async Task LockAndEnqueue_WorkBeforeTheHostStarts_AndTheRequestRunsAfterIt()
+    public async Task LockAndEnqueue_WorkBeforeTheHostStarts_AndTheJobRunsAfterIt()
     {
         using IHost host = Build();
 
@@ -44,14 +44,14 @@ public sealed class HostLifeTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task AnotherServiceFailsToStart_ItsErrorArrives_AndNoRequestHasRun(bool isFirst)
+    public async Task AnotherServiceFailsToStart_ItsErrorArrives_AndNoJobHasRun(bool isFirst)
     {
         using IHost host = Build(services =>
             services.Insert(
                 isFirst ? 0 : services.Count,
                 ServiceDescriptor.Singleton<IHostedService>(s => new Starter(async stop =>
                 {
-                    await s.GetRequiredService<IJobQueue>().EnqueueAsync(new Work(), null, stop);
+                    await s.GetRequiredService<IJobClient>().EnqueueAsync(new Work(), null, stop);
                     throw new IOException("no database");
                 }))
             )
@@ -65,12 +65,12 @@ public sealed class HostLifeTests : IDisposable
 
     // solid_queue#755: a worker missed SIGTERM during its start, and took jobs.
     [Fact]
-    public async Task StopDuringTheStartOfAnotherService_NoRequestRuns()
+    public async Task StopDuringTheStartOfAnotherService_NoJobRuns()
     {
         IHost host = Build(static services =>
             services.AddSingleton<IHostedService>(static s => new Starter(async stop =>
             {
-                await s.GetRequiredService<IJobQueue>().EnqueueAsync(new Work(), null, stop);
+                await s.GetRequiredService<IJobClient>().EnqueueAsync(new Work(), null, stop);
                 s.GetRequiredService<IHostApplicationLifetime>().StopApplication();
             }))
         );
@@ -84,7 +84,7 @@ public sealed class HostLifeTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task TwoStopsAtTheSameTime_BothWaitForTheRequest(bool isConcurrent)
+    public async Task TwoStopsAtTheSameTime_BothWaitForTheJob(bool isConcurrent)
     {
         using IHost host = Build(services =>
             services.Configure<HostOptions>(options => options.ServicesStartConcurrently = options.ServicesStopConcurrently = isConcurrent)
@@ -102,14 +102,14 @@ public sealed class HostLifeTests : IDisposable
 
     // Hangfire#2074: a job got an ObjectDisposedException after the end of a WebApplicationFactory.
     [Fact]
-    public async Task HostIsDisposedWithoutAStop_TheRequestIsCancelled_AndHasNotFailed()
+    public async Task HostIsDisposedWithoutAStop_TheJobIsCancelled_AndHasNotFailed()
     {
         for (int run = 0; run < 4; run++)
         {
             _probe.Started = new(TaskCreationOptions.RunContinuationsAsynchronously);
             using IHost host = Build();
             await StartRequestAsync(host);
-            Assert.Equal(new JobRequestStatus("a", JobRequestState.Running, 0, ""), await FindAsync(host));
+            Assert.Equal(new JobInfo { Id = "a", State = JobState.Running }, await FindAsync(host));
         }
 
         Assert.True(_probe.Ended.Task.IsCompleted);
@@ -134,7 +134,7 @@ public sealed class HostLifeTests : IDisposable
         string directory = Directory.CreateDirectory(_temporary.At("node")).FullName;
         using var other = new FileStream(Path.Combine(directory, "lock"), FileMode.Create, FileAccess.ReadWrite, FileShare.None);
         using IHost impatient = Build(static s =>
-            s.Configure<SwarmNodeOptions>(static node => node.StateDirectoryTimeout = TimeSpan.FromSeconds(0.2))
+            s.Configure<SwarmNodeOptions>(static node => node.Storage.LockTimeout = TimeSpan.FromSeconds(0.2))
         );
         var log = new NodeKit();
         using IHost patient = Build(services => services.AddSingleton<Microsoft.Extensions.Logging.ILoggerProvider>(log));
@@ -194,11 +194,11 @@ public sealed class HostLifeTests : IDisposable
         Assert.True(_probe.Ended.Task.IsCompleted);
     }
 
-    private static Task<string> EnqueueAsync(IHost host) =>
-        host.Services.GetRequiredService<IJobQueue>().EnqueueAsync(new Work(), new() { Id = "a" });
+    private static Task<EnqueueResult> EnqueueAsync(IHost host) =>
+        host.Services.GetRequiredService<IJobClient>().EnqueueAsync(new Work(), new() { Id = "a" });
 
-    private static async Task<JobRequestStatus> FindAsync(IHost host) =>
-        (await host.Services.GetRequiredService<IJobQueue>().FindAsync<Work>("a"))!;
+    private static async Task<JobInfo> FindAsync(IHost host) =>
+        (await host.Services.GetRequiredService<JobQueues>().GetQueue<Work>().FindAsync("a"))!;
 
     private async Task StartRequestAsync(IHost host)
     {
@@ -214,7 +214,7 @@ public sealed class HostLifeTests : IDisposable
             .Services.AddSingleton(_probe)
             .AddSingleton<CertificateIssuer>(TestIssuer.Instance)
             .AddSwarmNode(node => node.StateDirectory = _temporary.At("node"))
-            .AddJob<Work, Handler>(static job => (job.ShutdownGrace, job.Retries) = (TimeSpan.FromSeconds(0.2), 0))
+            .AddJobQueue<Work, Handler>(static queue => (queue.ShutdownGrace, queue.Retry.MaxRetries) = (TimeSpan.FromSeconds(0.2), 0))
             .AddLocks();
         configure?.Invoke(builder.Services);
         return builder.Build();
@@ -231,7 +231,7 @@ public sealed class HostLifeTests : IDisposable
 
     private sealed class Handler(Probe probe) : IJobHandler<Work>
     {
-        public async Task HandleAsync(Work request, JobAttempt attempt, CancellationToken cancellationToken)
+        public async Task HandleAsync(Work job, JobAttempt attempt, CancellationToken cancellationToken)
         {
             probe.Started.TrySetResult();
             try

@@ -64,11 +64,7 @@ internal sealed class ManagerKit : IAsyncDisposable
     public SwarmNode Node(ManagerPlace place, Action<SwarmNodeOptions>? configure = null)
     {
         var options = new SwarmNodeOptions
-        {
-            Hostname = place.Name,
-            Listen = place.Address,
-            StartTimeout = TestLimits.Hang,
-        };
+        { Hostname = place.Name, Addresses = { Listen = place.Address }, StartTimeout = TestLimits.Hang };
         configure?.Invoke(options);
         var mailboxes = new ShiftedMailboxes(_mailboxes, () => place.ClockShift);
         var wire = new InMemoryNodeTransport(
@@ -118,8 +114,8 @@ internal sealed class ManagerKit : IAsyncDisposable
     public Task<SwarmNode> JoinAsync(ManagerPlace place, SwarmNode manager, ManagerPlace at, NodeRole role) => StartAsync(place, options =>
         {
             JoinTokens tokens = manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens;
-            options.JoinAddress = at.Address;
-            options.JoinToken = role == NodeRole.Manager ? tokens.Manager : tokens.Worker;
+            options.Cluster.JoinAddress = at.Address;
+            options.Cluster.JoinToken = role == NodeRole.Manager ? tokens.Manager : tokens.Worker;
         });
 
     /// <summary>Starts managers. The first one creates the cluster.</summary>

@@ -15,12 +15,15 @@ public sealed class NodeConfigurationTests
 
     [Theory]
     [InlineData("Peer=a", "'Swarm:Peer' is unknown")]
+    [InlineData("Listen=a", "'Swarm:Listen' is unknown. Use Addresses:Listen.")]
+    [InlineData("Leases:Time=6s", "'Swarm:Leases:Time' is unknown. Use Duration, LongJobDuration.")]
+    [InlineData("Cluster=a", "'Swarm:Cluster' must be a section")]
     [InlineData("Peers=", "'Swarm:Peers' is empty")]
-    [InlineData("Listen:0=a", "'Swarm:Listen' must have one value")]
-    [InlineData("Managers=three", "'Swarm:Managers' must be a whole number")]
+    [InlineData("Addresses:Listen:0=a", "'Swarm:Addresses:Listen' must have one value")]
+    [InlineData("Cluster:Managers=three", "'Swarm:Cluster:Managers' must be a whole number")]
     [InlineData("StartTimeout=30", "'Swarm:StartTimeout' must be a time")]
-    [InlineData("Rebalance=7", "'Swarm:Rebalance' must be one of")]
-    [InlineData("EngineLabels=zone", "'Swarm:EngineLabels' must be a section")]
+    [InlineData("Placement:Rebalance=7", "'Swarm:Placement:Rebalance' must be one of")]
+    [InlineData("Placement:EngineLabels=zone", "'Swarm:Placement:EngineLabels' must be a section")]
     [InlineData("Secret=" + PeersTests.Secret, "Secret is set, but Peers is empty")]
     public void Read_WrongKeyOrValue_NamesTheKey(string keys, string words) =>
         Assert.Contains(words, Assert.Throws<SwarmException>(() => Read(keys).Validate()).Message, StringComparison.Ordinal);
@@ -28,9 +31,31 @@ public sealed class NodeConfigurationTests
     [Fact]
     public void Read_EachOption_HasAKey()
     {
-        string known = Assert.Throws<SwarmException>(() => Read("Other=1")).Message.Split("Use ")[1].TrimEnd('.');
+        IEnumerable<string> paths = typeof(SwarmNodeOptions)
+            .GetProperties()
+            .SelectMany(static option =>
+                option.PropertyType.Name.EndsWith("Options", StringComparison.Ordinal)
+                    ? option.PropertyType.GetProperties().Select(inner => $"{option.Name}:{inner.Name}")
+                    : [option.Name]
+            );
 
-        Assert.Equal(typeof(SwarmNodeOptions).GetProperties().Select(static p => p.Name).Order(StringComparer.Ordinal), known.Split(", "));
+        Assert.Equal(paths.Order(StringComparer.Ordinal), NodeConfiguration.Keys.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void Copy_OfTheOptions_SharesNoGroupAndNoList()
+    {
+        SwarmNodeOptions options = Read("Peers=a,b Cluster:FoundingHosts=a Placement:GenericResources=a=1");
+
+        SwarmNodeOptions copy = options.Copy();
+
+        Assert.NotSame(options.Peers, copy.Peers);
+        Assert.NotSame(options.Cluster.FoundingHosts, copy.Cluster.FoundingHosts);
+        Assert.NotSame(options.Placement.EngineLabels, copy.Placement.EngineLabels);
+        Assert.All(
+            typeof(SwarmNodeOptions).GetProperties().Where(static p => p.PropertyType.Name.EndsWith("Options", StringComparison.Ordinal)),
+            group => Assert.NotSame(group.GetValue(options), group.GetValue(copy))
+        );
     }
 
     private static SwarmNodeOptions Read(string keys)

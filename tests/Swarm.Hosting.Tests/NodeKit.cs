@@ -84,9 +84,9 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
         );
     }
 
-    public static SwarmNodeOptions Manager() => new() { Listen = ManagerAddress };
+    public static SwarmNodeOptions Manager() => new() { Addresses = { Listen = ManagerAddress } };
 
-    public static SwarmNodeOptions Worker(string token) => new() { JoinAddress = ManagerAddress, JoinToken = token };
+    public static SwarmNodeOptions Worker(string token) => new() { Cluster = { JoinAddress = ManagerAddress, JoinToken = token } };
 
     public static string WorkerToken(SwarmNode manager) =>
         manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Worker;

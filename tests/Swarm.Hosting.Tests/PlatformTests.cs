@@ -92,10 +92,10 @@ public sealed class PlatformTests : IDisposable
             );
             await WaitAsync("the work runs", () => _running.Count<Mailer>() == 3 && _running.Count<Billing>() == 1);
 
-            IJobQueue jobs = third.Services.GetRequiredService<IJobQueue>();
-            Assert.Equal("sent 7", await jobs.RunAsync(new Mail(7), cancellationToken: Cancel).WaitAsync(TestLimits.Hang, Cancel));
+            IJobClient jobs = third.Services.GetRequiredService<IJobClient>();
+            Assert.Equal("sent 7", (await jobs.EnqueueAndWaitAsync(new Mail(7), cancellationToken: Cancel).WaitAsync(TestLimits.Hang, Cancel)).Text);
             int reports = _running.Reports;
-            await jobs.TriggerAsync<Report>(Cancel);
+            await third.Services.GetRequiredService<JobSchedules>().TriggerAsync("report", Cancel);
             await WaitAsync("the report has run", () => _running.Reports > reports);
             await using (await second.Services.GetRequiredService<IClusterLocks>().AcquireAsync("import", Cancel))
             {
@@ -120,14 +120,14 @@ public sealed class PlatformTests : IDisposable
             {
                 node.Peers = _peers;
                 node.Secret = PeersTests.Secret;
-                node.Listen = _peers[peer];
-                node.ListenControlApi = _temporary.At($"{peer}.sock");
+                node.Addresses.Listen = _peers[peer];
+                node.Addresses.ControlSocket = _temporary.At($"{peer}.sock");
                 node.StateDirectory = _temporary.At($"node-{peer}");
             })
-            .AddWork<Mailer>("mailer", replicas: 3)
+            .AddReplicated<Mailer>("mailer", replicas: 3)
             .AddLeaderOnly<Billing>()
-            .AddJob<Report>("report", cron: "30 3 * * *", timeZone: "Europe/Vienna")
-            .AddJob<Mail, MailHandler>()
+            .AddSchedule<Report>("report", cron: "30 3 * * *", new() { TimeZone = "Europe/Vienna" })
+            .AddJobQueue<Mail, MailHandler>()
             .AddKeyedWork<Tenant>("tenant")
             .AddLocks();
         return builder.Build();
@@ -173,9 +173,9 @@ public sealed class PlatformTests : IDisposable
 
     private sealed class Tenant(Running running) : Work(running);
 
-    private sealed class Report(Running running) : BackgroundService
+    private sealed class Report(Running running) : IJobHandler<EmptyJob>
     {
-        protected override Task ExecuteAsync(CancellationToken stoppingToken)
+        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken)
         {
             running.AddReport();
             return Task.CompletedTask;
@@ -184,9 +184,9 @@ public sealed class PlatformTests : IDisposable
 
     private sealed class MailHandler : IJobHandler<Mail>
     {
-        public Task HandleAsync(Mail request, JobAttempt attempt, CancellationToken cancellationToken)
+        public Task HandleAsync(Mail job, JobAttempt attempt, CancellationToken cancellationToken)
         {
-            attempt.Result = $"sent {request.Order}";
+            attempt.SetResult($"sent {job.Order}");
             return Task.CompletedTask;
         }
     }

@@ -2,6 +2,7 @@
 using Microsoft.Extensions.Configuration;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
@@ -18,14 +19,14 @@ public sealed class SwarmNodeOptionsTests
             { "no token", "the join token for 127.0.0.1:4242 is missing. Run 'swarmctl cluster inspect default'" },
             { "no address", "there is a join token, but no address of a manager to join" },
             { "bad token", "join token" },
-            { "join address", "'manager' is not an address of the form HOST:PORT (--join-addr, in C#: SwarmNodeOptions.JoinAddress)" },
-            { "join port", "'manager:65536' is not an address of the form HOST:PORT (--join-addr, in C#: SwarmNodeOptions.JoinAddress)" },
-            { "listen", "'0.0.0.0' is not an address of the form HOST:PORT (--listen-remote-api, in C#: SwarmNodeOptions.Listen)" },
-            { "advertise", "':4242' is not an address of the form HOST:PORT (--advertise-remote-api, in C#: SwarmNodeOptions.Advertise)" },
+            { "join address", "'manager' is not an address of the form HOST:PORT (--join-addr, in C#: SwarmNodeOptions.Cluster.JoinAddress)" },
+            { "join port", "'manager:65536' is not an address of the form HOST:PORT (--join-addr, in C#: SwarmNodeOptions.Cluster.JoinAddress)" },
+            { "listen", "'0.0.0.0' is not an address of the form HOST:PORT (--listen-remote-api, in C#: SwarmNodeOptions.Addresses.Listen)" },
+            { "advertise", "':4242' is not an address of the form HOST:PORT (--advertise-remote-api, in C#: SwarmNodeOptions.Addresses.Advertise)" },
             { "socket", "the path of the control socket has 108 bytes, but the limit is 107" },
             { "timeout", "StartTimeout must be greater than zero" },
-            { "even managers", "SwarmNodeOptions.Managers is 2. Set it to 1, 3, 5 or 7" },
-            { "many managers", "SwarmNodeOptions.Managers is 9. Set it to 1, 3, 5 or 7" },
+            { "even managers", "SwarmNodeOptions.Cluster.Managers is 2. Set it to 0, 1, 3, 5 or 7" },
+            { "many managers", "SwarmNodeOptions.Cluster.Managers is 9. Set it to 0, 1, 3, 5 or 7" },
             { "pools", "the address pools 10.0.0.0/8 and 10.20.0.0/16 overlap: use separate ranges" },
             { "subnet size", "subnet size is out of range: 31" },
             { "data path port", "the port for traffic between tasks must be from 1024 to 49151, but it is 80" },
@@ -37,18 +38,7 @@ public sealed class SwarmNodeOptionsTests
     [Fact]
     public void Validate_EverythingGiven_IsAccepted() =>
         new SwarmNodeOptions
-        {
-            StateDirectory = "/tmp/x",
-            JoinAddress = "manager:4242",
-            JoinToken = Token,
-            Listen = "[::]:4242",
-            ListenControlApi = new string('s', SwarmNodeOptions.MaxSocketPath),
-            Advertise = "example.org:1",
-            AddressPools = ["10.20.0.0/16", "10.30.0.0/16"],
-            SubnetSize = 26,
-            DataPathPort = 7789,
-            DataPathAddress = "eth1",
-        }.Validate();
+        { StateDirectory = "/tmp/x", Cluster = { JoinAddress = "manager:4242", JoinToken = Token }, Addresses = { Listen = "[::]:4242", ControlSocket = new string('s', SwarmNodeOptions.MaxSocketPath), Advertise = "example.org:1", DataPath = "eth1" }, NewCluster = { AddressPools = ["10.20.0.0/16", "10.30.0.0/16"], SubnetSize = 26, DataPathPort = 7789 } }.Validate();
 
     [Theory]
     [MemberData(nameof(Rejected))]
@@ -68,24 +58,19 @@ public sealed class SwarmNodeOptionsTests
             resources = ["license=3"];
         List<ExternalCA> authorities = [new()];
         var options = new SwarmNodeOptions
-        {
-            AddressPools = pools,
-            GenericResources = resources,
-            ExternalAuthorities = authorities,
-            EngineLabels = { ["disk"] = "ssd" },
-        };
+        { NewCluster = { AddressPools = pools, ExternalAuthorities = authorities }, Placement = { GenericResources = resources, EngineLabels = { ["disk"] = "ssd" } } };
 
         SwarmNodeOptions copy = options.Copy();
-        copy.EngineLabels["zone"] = "a";
+        copy.Placement.EngineLabels["zone"] = "a";
         pools.Clear();
         resources.Clear();
         authorities.Clear();
 
-        Assert.Equal("disk", string.Join(' ', options.EngineLabels.Keys));
-        Assert.Equal("disk zone", string.Join(' ', copy.EngineLabels.Keys));
-        Assert.Equal("10.20.0.0/16", Assert.Single(copy.AddressPools));
-        Assert.Equal("license=3", Assert.Single(copy.GenericResources));
-        Assert.Single(copy.ExternalAuthorities);
+        Assert.Equal("disk", string.Join(' ', options.Placement.EngineLabels.Keys));
+        Assert.Equal("disk zone", string.Join(' ', copy.Placement.EngineLabels.Keys));
+        Assert.Equal("10.20.0.0/16", Assert.Single(copy.NewCluster.AddressPools));
+        Assert.Equal("license=3", Assert.Single(copy.Placement.GenericResources));
+        Assert.Single(copy.NewCluster.ExternalAuthorities);
     }
 
     [Fact]
@@ -105,28 +90,28 @@ public sealed class SwarmNodeOptionsTests
 
         options.Validate();
         Assert.Equal(["app-1", "app-2", "app-3"], options.Peers);
-        Assert.Equal((PeersTests.Secret, 3, false), (options.Secret, options.Managers, options.HasListenPort));
-        Assert.Equal(Timeout.InfiniteTimeSpan, options.ClusterTimeout);
+        Assert.Equal((PeersTests.Secret, 3, false), (options.Secret, options.WantedManagers, UsedAddresses.Of(options).HasListenPort));
+        Assert.Equal(Timeout.InfiniteTimeSpan, options.Cluster.Timeout);
     }
 
     private static SwarmNodeOptions Wrong(string what) =>
         what switch
         {
             "state" => new() { StateDirectory = "" },
-            "no token" => new() { JoinAddress = "127.0.0.1:4242" },
-            "no address" => new() { JoinToken = Token },
-            "bad token" => new() { JoinAddress = "127.0.0.1:4242", JoinToken = Token[..^3] },
-            "join address" => new() { JoinAddress = "manager", JoinToken = Token },
-            "join port" => new() { JoinAddress = "manager:65536", JoinToken = Token },
-            "listen" => new() { Listen = "0.0.0.0" },
-            "advertise" => new() { Advertise = ":4242" },
-            "socket" => new() { ListenControlApi = new string('s', SwarmNodeOptions.MaxSocketPath + 1) },
+            "no token" => new() { Cluster = { JoinAddress = "127.0.0.1:4242" } },
+            "no address" => new() { Cluster = { JoinToken = Token } },
+            "bad token" => new() { Cluster = { JoinAddress = "127.0.0.1:4242", JoinToken = Token[..^3] } },
+            "join address" => new() { Cluster = { JoinAddress = "manager", JoinToken = Token } },
+            "join port" => new() { Cluster = { JoinAddress = "manager:65536", JoinToken = Token } },
+            "listen" => new() { Addresses = { Listen = "0.0.0.0" } },
+            "advertise" => new() { Addresses = { Advertise = ":4242" } },
+            "socket" => new() { Addresses = { ControlSocket = new string('s', SwarmNodeOptions.MaxSocketPath + 1) } },
             "timeout" => new() { StartTimeout = TimeSpan.Zero },
-            "even managers" => new() { Managers = 2 },
-            "many managers" => new() { Managers = 9 },
-            "pools" => new() { AddressPools = ["10.0.0.0/8", "10.20.0.0/16"] },
-            "subnet size" => new() { SubnetSize = 31 },
-            "data path port" => new() { DataPathPort = 80 },
+            "even managers" => new() { Cluster = { Managers = 2 } },
+            "many managers" => new() { Cluster = { Managers = 9 } },
+            "pools" => new() { NewCluster = { AddressPools = ["10.0.0.0/8", "10.20.0.0/16"] } },
+            "subnet size" => new() { NewCluster = { SubnetSize = 31 } },
+            "data path port" => new() { NewCluster = { DataPathPort = 80 } },
             _ => throw new ArgumentOutOfRangeException(nameof(what), what, null),
         };
 }

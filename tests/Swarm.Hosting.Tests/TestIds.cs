@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
 using Swarm.Hosting;
 using Xunit.Sdk;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Tests;
 

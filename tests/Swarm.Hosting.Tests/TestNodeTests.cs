@@ -31,7 +31,7 @@ public sealed class TestNodeTests
                         Assert.Equal("Healthy", await http.GetStringAsync(new Uri("/health", UriKind.Relative)));
                         Assert.Equal(
                             $"mail {number}",
-                            await shop.Jobs.RunAsync(new Mail(number), new() { Id = "same" }).WaitAsync(TestLimits.Hang)
+                            (await shop.Jobs.EnqueueAndWaitAsync(new Mail(number), new() { Id = "same" }).WaitAsync(TestLimits.Hang)).Text
                         );
                     })
                 )
@@ -45,8 +45,8 @@ public sealed class TestNodeTests
         await shop.Jobs.EnqueueAsync(new Mail(2), new() { Id = "early", Delay = Day - TimeSpan.FromMilliseconds(1) });
 
         shop.Clock.Advance(Day - TimeSpan.FromMilliseconds(1));
-        await shop.Jobs.WaitAsync<Mail>("early").WaitAsync(TestLimits.Hang);
-        Assert.Equal(JobRequestState.Waiting, (await shop.Jobs.FindAsync<Mail>("late"))!.State);
+        await shop.Queues.GetQueue<Mail>().WaitAsync("early").WaitAsync(TestLimits.Hang);
+        Assert.Equal(JobState.Waiting, (await shop.Queues.GetQueue<Mail>().FindAsync("late"))!.State);
 
         shop.Clock.Advance(TimeSpan.FromMilliseconds(1));
         Assert.Equal(["mail 2", "mail 1"], [await shop.NextAsync(), await shop.NextAsync()]);
@@ -57,7 +57,7 @@ public sealed class TestNodeTests
     {
         await using var shop = new Shop();
         await shop.Jobs.EnqueueAsync(new Mail(1, Failures: 1), new() { Id = "a" });
-        await Eventually.TrueAsync("the attempt fails", async () => await shop.Jobs.FindAsync<Mail>("a") is { Failures: 1 });
+        await Eventually.TrueAsync("the attempt fails", async () => await shop.Queues.GetQueue<Mail>().FindAsync("a") is { Failures: 1 });
 
         shop.Clock.Advance(Day);
 
@@ -87,7 +87,7 @@ public sealed class TestNodeTests
         for (int day = 1; day <= 3; day++)
         {
             shop.Clock.SetUtcNow(new DateTimeOffset(2000, 1, day, 3, 30, 0, TimeSpan.Zero));
-            await shop.Jobs.WaitAsync<Report>($"2000-01-0{day}T03:30Z").WaitAsync(TestLimits.Hang);
+            await shop.Queues.GetQueue("report").WaitAsync($"2000-01-0{day}T03:30Z").WaitAsync(TestLimits.Hang);
             Assert.Equal("report", await shop.NextAsync());
         }
     }
@@ -141,7 +141,9 @@ public sealed class TestNodeTests
 
         public bool HasSchedule { get; init; }
 
-        public IJobQueue Jobs => Get<IJobQueue>();
+        public IJobClient Jobs => Get<IJobClient>();
+
+        public JobQueues Queues => Get<JobQueues>();
 
         public T Get<T>()
             where T : notnull => Services.GetRequiredService<T>();
@@ -168,22 +170,22 @@ public sealed class TestNodeTests
                     node.Secret = PeersTests.Secret;
                 })
                 .AddSharedDataProtection()
-                .AddJob<Mail, MailHandler>(static job => job.RetryDelay = TimeSpan.FromHours(1))
+                .AddJobQueue<Mail, MailHandler>(static queue => queue.Retry.Delay = TimeSpan.FromHours(1))
                 .AddKeyedWork<Tenant>("tenant")
                 .AddLocks();
             if (HasSchedule)
             {
-                node.AddJob<Report>("report", cron: "30 3 * * *");
+                node.AddSchedule<Report>("report", cron: "30 3 * * *");
             }
         }
     }
 
     private sealed class MailHandler(ChannelWriter<string> events) : IJobHandler<Mail>
     {
-        public async Task HandleAsync(Mail request, JobAttempt attempt, CancellationToken cancellationToken)
+        public async Task HandleAsync(Mail job, JobAttempt attempt, CancellationToken cancellationToken)
         {
-            attempt.Result = attempt.Number > request.Failures ? $"mail {request.Number}" : throw new IOException("the server is busy");
-            await events.WriteAsync(attempt.Result, cancellationToken);
+            attempt.SetResult(attempt.Number > job.Failures ? $"mail {job.Number}" : throw new IOException("the server is busy"));
+            await events.WriteAsync(attempt.Result.Text, cancellationToken);
         }
     }
 
@@ -194,8 +196,8 @@ public sealed class TestNodeTests
         public Task StopAsync(CancellationToken cancellationToken) => events.WriteAsync("tenant stops", CancellationToken.None).AsTask();
     }
 
-    private sealed class Report(ChannelWriter<string> events) : BackgroundService
+    private sealed class Report(ChannelWriter<string> events) : IJobHandler<EmptyJob>
     {
-        protected override Task ExecuteAsync(CancellationToken stoppingToken) => events.WriteAsync("report", stoppingToken).AsTask();
+        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) => events.WriteAsync("report", cancellationToken).AsTask();
     }
 }

@@ -124,13 +124,13 @@ public sealed class WebApplicationTests : IDisposable
             {
                 node.Hostname = name;
                 node.StateDirectory = _temporary.At(name);
-                node.Listen = _peers[name == "one" ? 0 : 1];
-                node.ClusterTimeout = timeout ?? Timeout.InfiniteTimeSpan;
+                node.Addresses.Listen = _peers[name == "one" ? 0 : 1];
+                node.Cluster.Timeout = timeout ?? Timeout.InfiniteTimeSpan;
                 if (name != "alone")
                 {
                     node.Peers = _peers;
                     node.Secret = PeersTests.Secret;
-                    node.Managers = 1;
+                    node.Cluster.Managers = 1;
                 }
             })
             .UseInProcessExecutor(static _ => { });

@@ -3,18 +3,18 @@ using Swarm.Hosting;
 
 namespace Swarm.Overload.Host;
 
-internal sealed record QuickRequest(string Group, int Position);
+internal sealed record QuickJob(string Group, int Position);
 
-internal sealed record EndlessRequest;
+internal sealed record EndlessJob;
 
-internal sealed record BlockingRequest(BlockMode Mode, int Milliseconds);
+internal sealed record BlockingJob(BlockMode Mode, int Milliseconds);
 
 /// <summary>Writes one entry to the log, and waits for 20 ms.</summary>
-internal sealed class QuickHandler(Recorder recorder, ILogger<QuickHandler> logger) : IJobHandler<QuickRequest>
+internal sealed class QuickHandler(Recorder recorder, ILogger<QuickHandler> logger) : IJobHandler<QuickJob>
 {
-    public Task HandleAsync(QuickRequest request, JobAttempt attempt, CancellationToken cancellationToken) =>
+    public Task HandleAsync(QuickJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
         recorder.HoldAsync(
-            new($"quick/{attempt.Id}", attempt.FencingToken, request.Position, request.Group),
+            new($"quick/{attempt.Id}", attempt.FencingToken, job.Position, job.Group),
             async () =>
             {
                 logger.LogInformation("handles {Id}", attempt.Id);
@@ -25,9 +25,9 @@ internal sealed class QuickHandler(Recorder recorder, ILogger<QuickHandler> logg
 }
 
 /// <summary>Runs until its token is cancelled.</summary>
-internal sealed class EndlessHandler(Recorder recorder) : IJobHandler<EndlessRequest>
+internal sealed class EndlessHandler(Recorder recorder) : IJobHandler<EndlessJob>
 {
-    public Task HandleAsync(EndlessRequest request, JobAttempt attempt, CancellationToken cancellationToken) =>
+    public Task HandleAsync(EndlessJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
         recorder.HoldAsync(
             new($"endless/{attempt.Id}", attempt.FencingToken),
             () => Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, cancellationToken),
@@ -36,14 +36,14 @@ internal sealed class EndlessHandler(Recorder recorder) : IJobHandler<EndlessReq
 }
 
 /// <summary>Keeps the thread that calls it.</summary>
-internal sealed class BlockingHandler(Recorder recorder) : IJobHandler<BlockingRequest>
+internal sealed class BlockingHandler(Recorder recorder) : IJobHandler<BlockingJob>
 {
-    public Task HandleAsync(BlockingRequest request, JobAttempt attempt, CancellationToken cancellationToken) =>
+    public Task HandleAsync(BlockingJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
         recorder.HoldAsync(
             new($"blocking/{attempt.Id}", attempt.FencingToken),
             () =>
             {
-                Blocker.BlockFor(request.Mode, request.Milliseconds, cancellationToken);
+                Blocker.BlockFor(job.Mode, job.Milliseconds, cancellationToken);
                 return Task.CompletedTask;
             },
             cancellationToken

@@ -4,7 +4,7 @@ using Swarm.Hosting;
 namespace Swarm.Overload.Host;
 
 /// <summary>Leader-only work that runs until its token is cancelled.</summary>
-internal sealed class LeaderWork(LeaderTerm term, Recorder recorder) : BackgroundService
+internal sealed class LeaderWork(LeaderContext term, Recorder recorder) : BackgroundService
 {
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
         recorder.HoldAsync(

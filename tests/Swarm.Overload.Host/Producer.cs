@@ -5,7 +5,7 @@ using Swarm.Hosting;
 namespace Swarm.Overload.Host;
 
 /// <summary>Enqueues 20 requests per second, also while earlier calls wait. Two groups get their next request after an acknowledgement.</summary>
-internal sealed class Producer(IJobQueue jobs, Recorder recorder, KnobFile knobs) : BackgroundService
+internal sealed class Producer(IJobClient jobs, Recorder recorder, KnobFile knobs) : BackgroundService
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
@@ -36,7 +36,7 @@ internal sealed class Producer(IJobQueue jobs, Recorder recorder, KnobFile knobs
         {
             if (knobs.Current.IsProducing)
             {
-                _ = TryEnqueueAsync("quick", new QuickRequest("", 0), new EnqueueOptions { Id = NextId() });
+                _ = TryEnqueueAsync("quick", new QuickJob("", 0), new EnqueueOptions { Id = NextId() });
             }
         }
     }
@@ -48,7 +48,7 @@ internal sealed class Producer(IJobQueue jobs, Recorder recorder, KnobFile knobs
             await Task.Delay(Pause, TimeProvider.System, token);
             if (knobs.Current.IsProducing)
             {
-                await EnqueueAsync("quick", new QuickRequest(group, position), group, token);
+                await EnqueueAsync("quick", new QuickJob(group, position), group, token);
             }
         }
     }

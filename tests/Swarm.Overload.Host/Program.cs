@@ -25,10 +25,10 @@ builder.Services.AddSingleton(recorder).AddSingleton(knobs).AddSingleton<HostMon
 builder.Services.AddHealthChecks().AddSwarmNode();
 builder
     .Services.AddSwarmNode(builder.Configuration.GetSection("Swarm"))
-    .AddJob<QuickRequest, QuickHandler>()
-    .AddJob<EndlessRequest, EndlessHandler>()
-    .AddJob<BlockingRequest, BlockingHandler>()
-    .AddJob<TrialRequest, TrialHandler>()
+    .AddJobQueue<QuickJob, QuickHandler>()
+    .AddJobQueue<EndlessJob, EndlessHandler>()
+    .AddJobQueue<BlockingJob, BlockingHandler>()
+    .AddJobQueue<TrialJob, TrialHandler>()
     .AddKeyedWork<KeyWorker>("key")
     .AddLeaderOnly<LeaderWork>()
     .AddLocks();
@@ -41,9 +41,9 @@ app.MapGet("/block", (BlockMode mode) => Blocker.BlockUntil(mode, knobs.Requests
 app.MapPost("/keys", (int count, IKeySet<KeyWorker> keys) =>
     keys.SetAsync(Enumerable.Range(0, count).Select(static i => i.ToString(CultureInfo.InvariantCulture)))
 );
-app.MapPost("/endless", (int count, Producer producer) => EnqueueAsync(producer, count, "endless", new EndlessRequest()));
+app.MapPost("/endless", (int count, Producer producer) => EnqueueAsync(producer, count, "endless", new EndlessJob()));
 app.MapPost("/blocking", (int count, BlockMode mode, int milliseconds, Producer producer) =>
-    EnqueueAsync(producer, count, "blocking", new BlockingRequest(mode, milliseconds))
+    EnqueueAsync(producer, count, "blocking", new BlockingJob(mode, milliseconds))
 );
 
 app.Services.GetRequiredService<HostMonitor>().Start();

@@ -16,7 +16,7 @@ public sealed class ConfigureNodeTests
     [Fact]
     public async Task AddWork_ItsNodeIsKilled_TheCopiesEndAndStartOnOtherNodes()
     {
-        await using TestCluster cluster = await StartAsync(static node => node.AddWork<Reporter>("reporter", replicas: 3));
+        await using TestCluster cluster = await StartAsync(static node => node.AddReplicated<Reporter>("reporter", replicas: 3));
         await cluster.ConvergeAsync();
         string[] starts = await ReadAsync(3);
         string killed = starts[0].Split(' ')[0];
@@ -46,7 +46,7 @@ public sealed class ConfigureNodeTests
     [Fact]
     public async Task AddWork_AllManagersAreKilled_TheFirstOneStartsWithoutALeader()
     {
-        await using TestCluster cluster = await StartAsync(static node => node.AddWork<Reporter>("reporter", replicas: 3));
+        await using TestCluster cluster = await StartAsync(static node => node.AddReplicated<Reporter>("reporter", replicas: 3));
         await cluster.ConvergeAsync();
         foreach (TestClusterNode node in cluster.Nodes)
         {
@@ -63,7 +63,7 @@ public sealed class ConfigureNodeTests
     [Fact]
     public async Task AddWork_AndTheWorkloadOfTheCluster_RunTogether()
     {
-        await using TestCluster cluster = await StartAsync(static node => node.AddWork<Reporter>("reporter"));
+        await using TestCluster cluster = await StartAsync(static node => node.AddReplicated<Reporter>("reporter"));
         await cluster.Client.Services.CreateAsync(TestWorkload.Service("web", replicas: 5));
         await cluster.ConvergeAsync();
 
@@ -75,7 +75,7 @@ public sealed class ConfigureNodeTests
     public async Task StartAsync_ProgramThatIsNotValid_ThrowsItsError()
     {
         ArgumentException e = await Assert.ThrowsAsync<ArgumentException>(() =>
-            StartAsync(static node => node.AddWork<Reporter>("reporter").AddWork<Reporter>("reporter"))
+            StartAsync(static node => node.AddReplicated<Reporter>("reporter").AddReplicated<Reporter>("reporter"))
         );
 
         Assert.Contains("'reporter' is already registered", e.Message, StringComparison.Ordinal);

@@ -355,7 +355,7 @@ public sealed class ScalingTests
                 {
                     _balancers.Add(new Balancer());
                     node.Services.AddSingleton<ITrafficSource>(_balancers[^1]);
-                    node.AddWork<Mailer>("mailer", minReplicas, configure: static s => s.Label(ScalingSettings.WindowLabel, "20s"))
+                    node.AddReplicated<Mailer>("mailer", minReplicas, configure: static s => s.Label(ScalingSettings.WindowLabel, "20s"))
                         .ScaleOn("mailer", () => _queue, perReplica: 50);
                 },
             }

@@ -100,8 +100,8 @@ public sealed class SpreadingWorkTests
                 Time = new FakeTimeProvider(),
                 ConfigureNode = node =>
                 {
-                    node.Services.AddSingleton(new HostProgram(_version, _ledger)).Configure<SwarmNodeOptions>(o => o.Rebalance = _mode);
-                    node.AddWork<Copy>("mailer", replicas: 6, _version)
+                    node.Services.AddSingleton(new HostProgram(_version, _ledger)).Configure<SwarmNodeOptions>(o => o.Placement.Rebalance = _mode);
+                    node.AddReplicated<Copy>("mailer", replicas: 6, _version)
                         .AddLeaderOnly<Only>("a")
                         .AddLeaderOnly<Only>("b")
                         .AddLeaderOnly<Only>("c");
@@ -132,7 +132,7 @@ public sealed class SpreadingWorkTests
 
     private sealed class Copy(HostProgram program, InProcessTaskContext task) : Work(program, program.Ledger.Copies, task.TaskName);
 
-    private sealed class Only(HostProgram program, LeaderTerm term) : Work(program, program.Ledger.Leases, term.Name);
+    private sealed class Only(HostProgram program, LeaderContext term) : Work(program, program.Ledger.Leases, term.Name);
 
     // Not a BackgroundService: it would run on the thread pool, and the fake clock would not wait for it.
     private abstract class Work(HostProgram program, ConcurrentDictionary<string, HostProgram> running, string name) : IHostedService

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting.Internal;
 using System.Net;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -25,9 +26,9 @@ builder
     .Services.AddSingleton(TestIssuer.Instance)
     .AddSingleton<INodeTransport>(services => new PlainTransport(services.GetRequiredService<ILoggerFactory>(), control))
     .AddSwarmNode(builder.Configuration.GetSection("Node"))
-    .AddWork<Mailer>("mailer", replicas: 3)
+    .AddReplicated<Mailer>("mailer", replicas: 3)
     .AddLeaderOnly<Billing>()
-    .AddJob<Report>("report", cron: "30 3 * * *");
+    .AddSchedule<Report>("report", cron: "30 3 * * *");
 await builder.Build().RunAsync();
 return 0;
 
@@ -49,9 +50,9 @@ internal sealed class Billing : BackgroundService
     }
 }
 
-internal sealed class Report : BackgroundService
+internal sealed class Report : IJobHandler<EmptyJob>
 {
-    protected override Task ExecuteAsync(CancellationToken stoppingToken)
+    public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken)
     {
         Console.WriteLine("report runs");
         return Task.CompletedTask;

@@ -150,7 +150,7 @@ public sealed class WindowsNodeTests : IAsyncDisposable
         [
             $"--Control={machine.Control}",
             $"--Node:Hostname={machine.Name}",
-            $"--Node:Listen={machine.Address}",
+            $"--Node:Addresses:Listen={machine.Address}",
             $"--Node:StateDirectory={WindowsPath(machine.Name)}",
         ];
         _processes.Add(NodeProcess.StartProgram(Wine, [], ["run", Program, .. own, .. options]));

@@ -117,7 +117,7 @@ internal sealed class HostComparison(string application, string precompiled, str
             [
                 $"StateDirectory={folder}/state",
                 $"Hostname={name}",
-                $"Listen={peer}",
+                $"Addresses:Listen={peer}",
                 $"Peers={string.Join(',', peers)}",
                 $"Secret={Secret}",
             ];

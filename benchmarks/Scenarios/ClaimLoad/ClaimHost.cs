@@ -9,7 +9,7 @@ using Swarm.Hosting;
 namespace ClaimLoad;
 
 /// <summary>One process of <see cref="ClaimScenario"/>. It reads a command and a number from each line, and responds with one number.</summary>
-internal sealed class ClaimHost(IJobQueue jobs, IKeySet<ClaimHost.Tenant> tenants, IClusterLocks locks, SwarmNode node)
+internal sealed class ClaimHost(IJobClient jobs, JobQueues queues, IKeySet<ClaimHost.Tenant> tenants, IClusterLocks locks, SwarmNode node)
 {
     private static readonly ConcurrentQueue<double> Latencies = new();
     private static int _handled;
@@ -27,10 +27,10 @@ internal sealed class ClaimHost(IJobQueue jobs, IKeySet<ClaimHost.Tenant> tenant
                 options.Peers = peers.Split(',');
                 options.Secret = "0123456789abcdefghijklmnopqrstuvwxyz";
                 options.Hostname = Path.GetFileName(directory);
-                options.Listen = address;
+                options.Addresses.Listen = address;
                 options.StateDirectory = directory;
             })
-            .AddJob<Mail, MailHandler>(static job => job.Concurrency = 100)
+            .AddJobQueue<Mail, MailHandler>(static queue => queue.Concurrency = 100)
             .AddKeyedWork<Tenant>("tenant")
             .AddLocks();
         using IHost host = builder.Build();
@@ -62,10 +62,10 @@ internal sealed class ClaimHost(IJobQueue jobs, IKeySet<ClaimHost.Tenant> tenant
                 return 0;
             case "probe":
                 // All processes of a machine have the same monotonic clock.
-                await jobs.RunAsync(new Mail(Stopwatch.GetTimestamp()));
+                await jobs.EnqueueAndWaitAsync(new Mail(Stopwatch.GetTimestamp()));
                 return 0;
             case "pause":
-                await (count == 1 ? jobs.PauseAsync<Mail>() : jobs.ResumeAsync<Mail>());
+                await (count == 1 ? queues.GetQueue<Mail>().PauseAsync() : queues.GetQueue<Mail>().ResumeAsync());
                 return 0;
             case "keys":
                 await tenants.SetAsync(Enumerable.Range(0, count).Select(static i => $"tenant-{i}.example.com"));
@@ -106,11 +106,11 @@ internal sealed class ClaimHost(IJobQueue jobs, IKeySet<ClaimHost.Tenant> tenant
 
     internal sealed class MailHandler : IJobHandler<Mail>
     {
-        public Task HandleAsync(Mail request, JobAttempt attempt, CancellationToken cancellationToken)
+        public Task HandleAsync(Mail job, JobAttempt attempt, CancellationToken cancellationToken)
         {
-            if (request.Sent > 0)
+            if (job.Sent > 0)
             {
-                Latencies.Enqueue(Stopwatch.GetElapsedTime(request.Sent).TotalMilliseconds);
+                Latencies.Enqueue(Stopwatch.GetElapsedTime(job.Sent).TotalMilliseconds);
             }
 
             Interlocked.Increment(ref _handled);

@@ -91,7 +91,7 @@ internal sealed class ClaimScenario(List<Process> hosts)
             time.Restart();
             await CallAsync(hosts[0], "pause", 0);
             await WaitAsync("handled", waiting / RequestsOfCaller * RequestsOfCaller);
-            Console.WriteLine($"| until two hosts have run the waiting requests | {time.Elapsed.TotalSeconds:0.0} s |");
+            Console.WriteLine($"| until two hosts have run the waiting jobs | {time.Elapsed.TotalSeconds:0.0} s |");
         }
 
         Console.WriteLine($"| keys that have stopped on the other hosts | {(await CallAllAsync("stops")).Sum()} |");
@@ -128,7 +128,7 @@ internal sealed class ClaimScenario(List<Process> hosts)
         await CallAsync(hosts[0], "pause", 1);
         var time = Stopwatch.StartNew();
         await EnqueueAsync(waiting / RequestsOfCaller);
-        Console.WriteLine($"| enqueue {waiting:N0} requests of a paused job | {time.Elapsed.TotalSeconds:0.0} s |");
+        Console.WriteLine($"| enqueue {waiting:N0} jobs of a paused queue | {time.Elapsed.TotalSeconds:0.0} s |");
         await PrintMemoryAsync("with these requests");
     }
 

@@ -31,7 +31,7 @@ internal sealed class LoadHost : IAsyncDisposable
             .Services.AddSwarmNode(node =>
             {
                 node.StateDirectory = Path.Combine(state.FullName, "node");
-                node.Listen = FreeAddress();
+                node.Addresses.Listen = FreeAddress();
             })
             .UseInProcessExecutor(work => work.Register(Work, (context, stop) => Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop)));
         _host = builder.Build();

@@ -9,6 +9,7 @@ using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Store;
+using Swarm.Hosting.Internal;
 
 namespace LargeSnapshot;
 
@@ -36,14 +37,7 @@ internal sealed class LoadedManager : IAsyncDisposable
         var directory = new NodeStateDirectory(path, issuer);
         var node = new SwarmNode(
             new SwarmNodeOptions
-            {
-                StateDirectory = directory.Path,
-                Hostname = "large",
-                Listen = Address(path),
-                ListenControlApi = Path.Combine(path, "control.sock"),
-                Availability = NodeSpec.Types.Availability.Drain,
-                StartTimeout = TimeSpan.FromMinutes(10),
-            },
+            { StateDirectory = directory.Path, Hostname = "large", Addresses = { Listen = Address(path), ControlSocket = Path.Combine(path, "control.sock") }, Placement = { Availability = NodeSpec.Types.Availability.Drain }, StartTimeout = TimeSpan.FromMinutes(10) },
             new SwarmNodeDependencies
             {
                 Executors = [new InProcessExecutor(mailboxes)],

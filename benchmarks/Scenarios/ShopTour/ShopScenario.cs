@@ -171,9 +171,9 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
                 ["Swarm__Peers"] = string.Join(',', _addresses.Skip(firstPeer).Take(Hosts)),
                 ["Swarm__Secret"] = _secret,
                 ["Swarm__Hostname"] = GetName(host),
-                ["Swarm__Listen"] = _addresses[host],
+                ["Swarm__Addresses__Listen"] = _addresses[host],
                 ["Swarm__StateDirectory"] = Path.Combine(directory, GetName(host)),
-                ["Swarm__IsEphemeral"] = "true",
+                ["Swarm__Storage__IsEphemeral"] = "true",
             },
         };
         Process process = Process.Start(info)!;

@@ -11,6 +11,7 @@ using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Store;
+using Swarm.Hosting.Internal;
 
 namespace Managers;
 
@@ -118,15 +119,7 @@ internal sealed class ManagerCluster : IAsyncDisposable
         _nodes.Add(
             new SwarmNode(
                 new SwarmNodeOptions
-                {
-                    StateDirectory = directory.Path,
-                    Hostname = name,
-                    Listen = address,
-                    ListenControlApi = Path.Combine(_directory, $"{name}.sock"),
-                    JoinAddress = join,
-                    JoinToken = token,
-                    Availability = NodeSpec.Types.Availability.Drain,
-                },
+                { StateDirectory = directory.Path, Hostname = name, Addresses = { Listen = address, ControlSocket = Path.Combine(_directory, $"{name}.sock") }, Cluster = { JoinAddress = join, JoinToken = token }, Placement = { Availability = NodeSpec.Types.Availability.Drain } },
                 new SwarmNodeDependencies
                 {
                     Executors = [new InProcessExecutor(mailboxes)],

@@ -25,25 +25,25 @@ internal static class WorkCommands
         Cli.CreateGroup(
             "work",
             "Manage the queues, keyed work, leader-only work and locks of applications",
-            ChangeKeys(cli, "cancel", "Cancel requests, or remove keys with their checkpoints", static (run, work, key) =>
+            ChangeKeys(cli, "cancel", "Cancel jobs, or remove keys with their checkpoints", static (run, work, key) =>
                 run.Client.Work.CancelAsync(work, key, run.Cancellation)
             ),
             Delete(cli),
             Inspect(cli),
             List(cli),
-            ChangeWork(cli, "pause", "Pause a job: running requests continue, and no others start", static (run, work) =>
+            ChangeWork(cli, "pause", "Pause a queue: running jobs continue, and no others start", static (run, work) =>
                 run.Client.Work.PauseAsync(work, run.Cancellation)
             ),
             Ps(cli),
             Remove(cli),
-            ChangeWork(cli, "resume", "End the pause of a job", static (run, work) => run.Client.Work.ResumeAsync(work, run.Cancellation)),
+            ChangeWork(cli, "resume", "End the pause of a queue", static (run, work) => run.Client.Work.ResumeAsync(work, run.Cancellation)),
             Retry(cli),
             Revoke(cli),
             Run(cli)
         );
 
     private static Argument<string> WorkArgument() =>
-        new("work name") { Description = "Name or ID of the work, for example sendmail, job/sendmail or locks" };
+        new("work name") { Description = "Name or ID of the work, for example sendmail, queue/sendmail or locks" };
 
     private static Command List(Cli cli)
     {
@@ -75,7 +75,7 @@ internal static class WorkCommands
             static text => Parse.Number(text, 0, MaxLimit)
         );
         var flags = new ListFlags();
-        return cli.CreateCommand("ps", "List the requests, keys or locks of one work", [work, state, limit, .. flags.Symbols], async run =>
+        return cli.CreateCommand("ps", "List the jobs, keys or locks of one work", [work, state, limit, .. flags.Symbols], async run =>
         {
             WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
             int rows = (int)(run.Get(limit) ?? DefaultLimit);
@@ -136,7 +136,7 @@ internal static class WorkCommands
     private static Command Run(Cli cli)
     {
         Argument<string> work = WorkArgument();
-        return cli.CreateCommand("run", "Request one more run of a job with a schedule, and print its ID", [work], async run =>
+        return cli.CreateCommand("run", "Request one more run of a queue with a schedule, and print its ID", [work], async run =>
             run.Output.WriteLine(await run.Client.Work.RunAsync(run.Get(work), run.Cancellation))
         );
     }
@@ -144,9 +144,9 @@ internal static class WorkCommands
     private static Command Retry(Cli cli)
     {
         Argument<string> work = WorkArgument();
-        Argument<string[]> keys = new("key") { Description = "IDs of requests, or keys", Arity = ArgumentArity.ZeroOrMore };
-        Option<bool> failed = new("--failed") { Description = "Retry all failed requests of the job" };
-        const string Description = "Start failed requests again, or end the delay of requests or keys";
+        Argument<string[]> keys = new("key") { Description = "IDs of jobs, or keys", Arity = ArgumentArity.ZeroOrMore };
+        Option<bool> failed = new("--failed") { Description = "Retry all failed jobs of the queue" };
+        const string Description = "Start failed jobs again, or end the delay of jobs or keys";
         return cli.CreateCommand("retry", Description, [work, keys, failed], async run =>
         {
             if (SelectsFailed(run, keys, failed))
@@ -163,9 +163,9 @@ internal static class WorkCommands
     private static Command Delete(Cli cli)
     {
         Argument<string> work = WorkArgument();
-        Argument<string[]> keys = new("key") { Description = "IDs of requests", Arity = ArgumentArity.ZeroOrMore };
-        Option<bool> failed = new("--failed") { Description = "Delete all failed requests of the job" };
-        return cli.CreateCommand("delete", "Delete requests that do not run", [work, keys, failed], async run =>
+        Argument<string[]> keys = new("key") { Description = "IDs of jobs", Arity = ArgumentArity.ZeroOrMore };
+        Option<bool> failed = new("--failed") { Description = "Delete all failed jobs of the queue" };
+        return cli.CreateCommand("delete", "Delete jobs that do not run", [work, keys, failed], async run =>
         {
             if (SelectsFailed(run, keys, failed))
             {
@@ -183,7 +183,7 @@ internal static class WorkCommands
         Argument<string> work = WorkArgument();
         Argument<string[]> keys = new("key")
         {
-            Description = "IDs of requests, keys, or names of locks. Leader-only work has none",
+            Description = "IDs of jobs, keys, or names of locks. Leader-only work has none",
             Arity = ArgumentArity.ZeroOrMore,
         };
         return cli.CreateCommand("revoke", "Take work or a lock from its host. The code on this host can still run", [work, keys], run =>
@@ -194,7 +194,7 @@ internal static class WorkCommands
     private static Command Remove(Cli cli)
     {
         Argument<string> work = WorkArgument();
-        Option<bool> force = new("--force", "-f") { Description = "Also delete its requests, keys and checkpoints" };
+        Option<bool> force = new("--force", "-f") { Description = "Also delete its jobs, keys and checkpoints" };
         return cli.CreateCommand("remove", "Remove work that no host has", [work, force], async run =>
         {
             WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
@@ -202,7 +202,7 @@ internal static class WorkCommands
             // While a host has the work, --force does not help, and the leader says why.
             if (found.Hosts == 0 && !run.Get(force))
             {
-                // The numbers of the work do not include retained requests.
+                // The numbers of the work do not include retained jobs.
                 IReadOnlyList<Claim> claims = await run.Client.Work.ListClaimsAsync(found.Id, null, 1, run.Cancellation);
                 Cli.Require(claims.Count == 0, $"{found.Id} is not empty. Use --force to delete what 'swarmctl work ps {found.Id}' shows");
             }

@@ -93,7 +93,7 @@ internal static class NodeCommands
         const string Prefix = "leader/";
         try
         {
-            // With a filter for the kind, the manager would sort the requests of all jobs.
+            // With a filter for the kind, the manager would sort the jobs of all queues.
             ListResourcesResponse claims = await new Control.ControlClient(run.Client.Invoker).ListResourcesAsync(
                 new ListResourcesRequest { Filters = new() { IdPrefixes = { Prefix } } },
                 cancellationToken: run.Cancellation

@@ -12,7 +12,7 @@ namespace Swarm.Client;
 
 /// <summary>Shows and controls the queues, keyed work, leader-only work and locks of applications. Thread-safe.</summary>
 /// <remarks>
-/// A claim is one request, key or caller of a lock. Leader-only work has one claim. Methods with the parameter <c>work</c> also have the
+/// A claim is one job, key or caller of a lock. Leader-only work has one claim. Methods with the parameter <c>work</c> also have the
 /// errors of <see cref="ResolveAsync"/>. They throw InvalidArgument if this kind of work does not have the action.
 /// </remarks>
 public class WorkOperations
@@ -118,7 +118,7 @@ public class WorkOperations
 
     /// <summary>Gets one claim. For a lock, this is the claim of its holder.</summary>
     /// <param name="work">The id or the name of the work.</param>
-    /// <param name="key">The key, the id of the request, or the name of the lock. Default: empty, for leader-only work.</param>
+    /// <param name="key">The key, the id of the job, or the name of the lock. Default: empty, for leader-only work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The claim, with its data.</returns>
     /// <exception cref="SwarmException">
@@ -133,10 +133,10 @@ public class WorkOperations
             : await ReadClaimAsync(found, key, cancellationToken);
     }
 
-    /// <summary>Requests one more run of a job with a schedule. It starts after the earlier runs have ended.</summary>
+    /// <summary>Requests one more run of a queue with a schedule. It starts after the earlier runs have ended.</summary>
     /// <param name="work">The id or the name of the work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The id of the request, when it is stored. The request stays for one hour after its success.</returns>
+    /// <returns>The id of the job, when it is stored. The job stays for one hour after its success.</returns>
     /// <exception cref="SwarmException">FailedPrecondition: the work has no schedule. ResourceExhausted: the queue is full.</exception>
     public virtual async Task<string> RunAsync(string work, CancellationToken cancellationToken = default)
     {
@@ -145,7 +145,7 @@ public class WorkOperations
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{ClaimIds.Describe(found.Id)} has no schedule. Select a job for which 'swarmctl work ls' shows one"
+                $"{ClaimIds.Describe(found.Id)} has no schedule. Select a queue for which 'swarmctl work ls' shows one"
             );
         }
 
@@ -160,41 +160,41 @@ public class WorkOperations
         return request.Key;
     }
 
-    /// <summary>Starts a failed or cancelled request again, or ends the delay of a request or key. A running one does not change.</summary>
+    /// <summary>Starts a failed or cancelled job again, or ends the delay of a job or key. A running one does not change.</summary>
     /// <param name="work">The id or the name of the work.</param>
-    /// <param name="key">The key, or the id of the request.</param>
+    /// <param name="key">The key, or the id of the job.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the change is stored.</returns>
-    /// <exception cref="SwarmException">NotFound: the key does not exist. FailedPrecondition: the request has succeeded.</exception>
+    /// <exception cref="SwarmException">NotFound: the key does not exist. FailedPrecondition: the job has succeeded.</exception>
     public virtual async Task RetryAsync(string work, string key, CancellationToken cancellationToken = default)
     {
         Claim claim = await ReadClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
         await ExecuteAsync(Action.Retry, claim.Work, claim.Key, cancellationToken);
     }
 
-    /// <summary>Starts all failed requests of a job again, in their original order.</summary>
+    /// <summary>Starts all failed jobs of a queue again, in their original order.</summary>
     /// <param name="work">The id or the name of the work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The number of these requests.</returns>
-    /// <exception cref="SwarmException">A call failed. Some requests can already have started.</exception>
+    /// <returns>The number of these jobs.</returns>
+    /// <exception cref="SwarmException">A call failed. Some jobs can already have started.</exception>
     public virtual Task<int> RetryFailedAsync(string work, CancellationToken cancellationToken = default) =>
         ChangeFailedAsync(Action.Retry, work, cancellationToken);
 
-    /// <summary>Deletes all failed requests of a job. One that is retried meanwhile stays.</summary>
+    /// <summary>Deletes all failed jobs of a queue. One that is retried meanwhile stays.</summary>
     /// <param name="work">The id or the name of the work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The number of requests that were failed at the time of the call.</returns>
-    /// <exception cref="SwarmException">A call failed. Some requests can already be deleted.</exception>
+    /// <returns>The number of jobs that were failed at the time of the call.</returns>
+    /// <exception cref="SwarmException">A call failed. Some jobs can already be deleted.</exception>
     public virtual Task<int> DeleteFailedAsync(string work, CancellationToken cancellationToken = default) =>
         ChangeFailedAsync(Action.Delete, work, cancellationToken);
 
-    /// <summary>Cancels a request, or removes a key with its checkpoint. The holder is requested to stop first.</summary>
+    /// <summary>Cancels a job, or removes a key with its checkpoint. The holder is requested to stop first.</summary>
     /// <param name="work">The id or the name of the work.</param>
-    /// <param name="key">The key, or the id of the request.</param>
+    /// <param name="key">The key, or the id of the job.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the change is stored.</returns>
     /// <exception cref="SwarmException">
-    /// NotFound: the key does not exist. FailedPrecondition: the request has failed or succeeded, or the work has fixed keys.
+    /// NotFound: the key does not exist. FailedPrecondition: the job has failed or succeeded, or the work has fixed keys.
     /// </exception>
     public virtual async Task CancelAsync(string work, string key, CancellationToken cancellationToken = default)
     {
@@ -207,12 +207,12 @@ public class WorkOperations
         await ExecuteAsync(Action.Cancel, claim.Work, claim.Key, cancellationToken);
     }
 
-    /// <summary>Deletes a request that does not run.</summary>
+    /// <summary>Deletes a job that does not run.</summary>
     /// <param name="work">The id or the name of the work.</param>
-    /// <param name="key">The id of the request.</param>
+    /// <param name="key">The id of the job.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the change is stored.</returns>
-    /// <exception cref="SwarmException">NotFound: the request does not exist. FailedPrecondition: it is running.</exception>
+    /// <exception cref="SwarmException">NotFound: the job does not exist. FailedPrecondition: it is running.</exception>
     public virtual async Task DeleteAsync(string work, string key, CancellationToken cancellationToken = default)
     {
         Claim claim = await ReadClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
@@ -220,11 +220,11 @@ public class WorkOperations
     }
 
     /// <summary>
-    /// Takes a claim from its holder, without a confirmation. A request fails, and other work gets its next holder. The code of the old holder
+    /// Takes a claim from its holder, without a confirmation. A job fails, and other work gets its next holder. The code of the old holder
     /// can still run, with a lower fencing token.
     /// </summary>
     /// <param name="work">The id or the name of the work.</param>
-    /// <param name="key">The key, the id of the request, or the name of the lock. Default: empty, for leader-only work.</param>
+    /// <param name="key">The key, the id of the job, or the name of the lock. Default: empty, for leader-only work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the change is stored.</returns>
     /// <exception cref="SwarmException">
@@ -253,7 +253,7 @@ public class WorkOperations
         return ExecuteAsync(Action.Revoke, held, cancellationToken);
     }
 
-    /// <summary>Pauses a job: no request starts. Running requests continue.</summary>
+    /// <summary>Pauses a queue: no job starts. Running jobs continue.</summary>
     /// <param name="work">The id or the name of the work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the change is stored.</returns>
@@ -261,7 +261,7 @@ public class WorkOperations
     public virtual Task PauseAsync(string work, CancellationToken cancellationToken = default) =>
         ChangeWorkAsync(Action.Pause, work, cancellationToken);
 
-    /// <summary>Ends the pause of a job.</summary>
+    /// <summary>Ends the pause of a queue.</summary>
     /// <param name="work">The id or the name of the work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the change is stored.</returns>
@@ -269,7 +269,7 @@ public class WorkOperations
     public virtual Task ResumeAsync(string work, CancellationToken cancellationToken = default) =>
         ChangeWorkAsync(Action.Resume, work, cancellationToken);
 
-    /// <summary>Removes work that no host has. This deletes all its requests, keys and checkpoints.</summary>
+    /// <summary>Removes work that no host has. This deletes all its jobs, keys and checkpoints.</summary>
     /// <param name="work">The id or the name of the work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the change is stored.</returns>
@@ -291,9 +291,9 @@ public class WorkOperations
     private async Task<int> ChangeFailedAsync(Action action, string work, CancellationToken cancellationToken)
     {
         WorkSummary found = await ResolveAsync(work, cancellationToken);
-        if (found.Kind != WorkKind.Job)
+        if (found.Kind != WorkKind.Queue)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(found.Id)} has no requests. Select a job");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(found.Id)} has no jobs. Select a queue");
         }
 
         List<Claim> failed = await ReadClaimsAsync(found, State.Failed, limit: 0, cancellationToken);
@@ -316,7 +316,7 @@ public class WorkOperations
             done += response.Results.Count;
             foreach (ClaimResult result in response.Results)
             {
-                // Another caller can have deleted or retried a request since the list was read.
+                // Another caller can have deleted or retried a job since the list was read.
                 if ((StatusCode)result.Code is not (StatusCode.NotFound or StatusCode.FailedPrecondition))
                 {
                     RequireSuccess(result);
@@ -369,7 +369,7 @@ public class WorkOperations
         // Leader-only work is stored as one shard.
         string storedKey = work.Kind == WorkKind.LeaderOnly && key.Length == 0 ? "0" : key;
         ClaimResult result = await ExecuteAsync(Action.Get, work.Id, storedKey, cancellationToken);
-        string noun = work.Kind == WorkKind.Job ? "request" : "key";
+        string noun = work.Kind == WorkKind.Queue ? "job" : "key";
         return result.Claim ?? throw NotFound(work, $"{ClaimIds.Describe(work.Id)} has no {noun} '{key}'");
     }
 

@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Client;
 
-/// <summary>One job, one kind of keyed or leader-only work, or all locks. Immutable.</summary>
+/// <summary>One queue, one kind of keyed or leader-only work, or all locks. Immutable.</summary>
 /// <param name="Id">The id, for example <c>job/sendmail</c>.</param>
 /// <param name="Kind">The kind of the work.</param>
 /// <param name="Name">The name, in lower case. The locks have the name <c>locks</c>.</param>
@@ -22,7 +22,7 @@ public sealed record WorkSummary(string Id, WorkKind Kind, string Name)
     /// <summary>Gets the number of claims whose last attempt has failed.</summary>
     public long Failed { get; init; }
 
-    /// <summary>Gets whether the job is paused.</summary>
+    /// <summary>Gets whether the queue is paused.</summary>
     public bool IsPaused { get; init; }
 
     /// <summary>Gets the text that says that the work is almost full, or cannot continue. Empty if all is well.</summary>

@@ -5,7 +5,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The ids of work and of claims, such as <c>job/mail</c> and <c>job/mail/order-7</c>. Thread-safe.</summary>
+/// <summary>The ids of work and of claims, such as <c>queue/mail</c> and <c>queue/mail/order-7</c>. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClaimIds
 {
@@ -15,13 +15,13 @@ public static class ClaimIds
     /// <summary>The id of the work that contains all locks.</summary>
     public const string Locks = "lock/";
 
-    /// <summary>The group of all requests of a job with a schedule. So its runs never overlap.</summary>
+    /// <summary>The group of all jobs of a queue with a schedule. So its runs never overlap.</summary>
     public const string ScheduleGroup = "schedule";
 
     private const string PlannedTimeFormat = "yyyy-MM-dd'T'HH:mm'Z'";
 
     // In the order of WorkKind.
-    private static readonly string[] Prefixes = ["job/", "key/", "leader/", Locks];
+    private static readonly string[] Prefixes = ["queue/", "key/", "leader/", Locks];
 
     /// <summary>Gets the id of work. Names ignore case.</summary>
     public static string OfWork(WorkKind kind, string name) => Prefixes[(int)kind] + name.ToLowerInvariant();
@@ -32,11 +32,11 @@ public static class ClaimIds
     /// <summary>Gets the id of a claim.</summary>
     public static string Of(Claim claim) => Of(claim.Work, claim.Key);
 
-    /// <summary>Gets the key of the request for a planned time.</summary>
+    /// <summary>Gets the key of the job for a planned time.</summary>
     public static string FormatPlannedTime(DateTimeOffset time) =>
         time.UtcDateTime.ToString(PlannedTimeFormat, CultureInfo.InvariantCulture);
 
-    /// <summary>Gets the planned time from the key of a request. Null if it is another key.</summary>
+    /// <summary>Gets the planned time from the key of a job. Null if it is another key.</summary>
     public static DateTimeOffset? ParsePlannedTime(string key) =>
         DateTimeOffset.TryParseExact(
             key,
@@ -65,27 +65,27 @@ public static class ClaimIds
     /// <summary>Gets the name of work from its id.</summary>
     public static string GetName(string work) => work[(work.IndexOf('/', StringComparison.Ordinal) + 1)..];
 
-    /// <summary>Describes work for a message, for example "the job 'mail'".</summary>
+    /// <summary>Describes work for a message, for example "the queue 'mail'".</summary>
     public static string Describe(string work) =>
         GetKind(work) switch
         {
-            WorkKind.Job => $"the job '{GetName(work)}'",
+            WorkKind.Queue => $"the queue '{GetName(work)}'",
             WorkKind.Keyed => $"the keyed work '{GetName(work)}'",
             WorkKind.LeaderOnly => $"the leader-only work '{GetName(work)}'",
             _ => "the table of locks",
         };
 
-    /// <summary>Describes a claim for a message, for example "the request 'order-7' of the job 'mail'".</summary>
+    /// <summary>Describes a claim for a message, for example "the job 'order-7' of the queue 'mail'".</summary>
     public static string Describe(Claim claim) =>
         GetKind(claim.Work) switch
         {
-            WorkKind.Job => $"the request '{claim.Key}' of {Describe(claim.Work)}",
+            WorkKind.Queue => $"the job '{claim.Key}' of {Describe(claim.Work)}",
             WorkKind.Keyed => $"the key '{claim.Key}' of {Describe(claim.Work)}",
             WorkKind.Lock => $"the lock '{claim.Group}'",
             _ => Describe(claim.Work),
         };
 
-    /// <summary>Gets whether work can have a name. The names of jobs and keyed work have no slash, so the id of each claim is unique.</summary>
+    /// <summary>Gets whether work can have a name. The names of queues and keyed work have no slash, so the id of each claim is unique.</summary>
     public static bool IsValidName(WorkKind kind, string name) =>
         kind switch
         {
@@ -95,6 +95,12 @@ public static class ClaimIds
                 && name.All(static c => char.IsLetterOrDigit(c) || c is '-' or '_' or '.'),
         };
 
+    /// <summary>Says which names <see cref="IsValidName"/> accepts.</summary>
+    public static string DescribeValidNames(WorkKind kind) =>
+        kind == WorkKind.LeaderOnly
+            ? $"1 to {ClaimLimits.MaxKeyLength} characters"
+            : $"1 to {ClaimLimits.MaxNameLength} letters, digits, dots, hyphens and underscores";
+
     /// <summary>Gets whether a text is a result of <see cref="OfWork"/> for a valid name.</summary>
     public static bool IsValidWork(string work)
     {
@@ -102,7 +108,7 @@ public static class ClaimIds
         return GetKind(work) is { } kind && IsValidName(kind, name) && OfWork(kind, name) == work;
     }
 
-    /// <summary>Gets whether a text can be a key, the id of a request, a group or the name of a lock.</summary>
+    /// <summary>Gets whether a text can be a key, the id of a job, a group or the name of a lock.</summary>
     public static bool IsValidKey(string text)
     {
         for (int i = 0; i < text.Length; i++)

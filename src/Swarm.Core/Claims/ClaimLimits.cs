@@ -7,13 +7,13 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClaimLimits
 {
-    /// <summary>The characters in the name of a job or of keyed work.</summary>
+    /// <summary>The characters in the name of a queue or of keyed work.</summary>
     public const int MaxNameLength = 63;
 
-    /// <summary>The characters in a key, the id of a request, a group, or the name of a lock or of leader-only work.</summary>
+    /// <summary>The characters in a key, the id of a job, a group, or the name of a lock or of leader-only work.</summary>
     public const int MaxKeyLength = 256;
 
-    /// <summary>The bytes in the argument of a request.</summary>
+    /// <summary>The bytes in the argument of a job.</summary>
     public const int MaxArgumentBytes = 32 * 1024;
 
     /// <summary>The bytes in a checkpoint or a result.</summary>
@@ -31,7 +31,7 @@ public static class ClaimLimits
     /// <summary>The leases of one node. A host that restarts again and again has several, until they end.</summary>
     public const int MaxLeasesOfNode = 16;
 
-    /// <summary>The requests of one job that a host runs at the same time.</summary>
+    /// <summary>The jobs of one queue that a host runs at the same time.</summary>
     public const int MaxConcurrency = 10_000;
 
     /// <summary>The shards of keyed work.</summary>
@@ -43,7 +43,7 @@ public static class ClaimLimits
     /// <summary>The holders and waiters of all locks.</summary>
     public const int MaxLocks = 100_000;
 
-    /// <summary>A request fails after this number of processes have died while they had it.</summary>
+    /// <summary>A job fails after this number of processes have died while they had it.</summary>
     public const int MaxDeaths = 3;
 
     /// <summary>The earlier processes whose normal stop a node remembers.</summary>
@@ -64,6 +64,6 @@ public static class ClaimLimits
     /// <summary>The longest lease for long claims.</summary>
     public static readonly TimeSpan MaxLongLeaseDuration = TimeSpan.FromHours(1);
 
-    /// <summary>The longest delay of a request, and the longest time for which it stays after its end.</summary>
+    /// <summary>The longest delay of a job, and the longest time for which it stays after its end.</summary>
     public static readonly TimeSpan MaxDelay = TimeSpan.FromDays(366);
 }

@@ -7,7 +7,7 @@ namespace Swarm.Core.Internal;
 
 /// <summary>The bytes that claims can use. Each manager keeps all claims in memory, so they follow the memory of the smallest one.</summary>
 /// <remarks>
-/// Requests have one pool, and keys another one. In a pool, one work can use five sixths of what the others leave. So the next work always
+/// Jobs have one pool, and keys another one. In a pool, one work can use five sixths of what the others leave. So the next work always
 /// finds room. This is the dynamic threshold of Choudhury and Hahne (IEEE/ACM Transactions on Networking, 1998).
 /// </remarks>
 /// <param name="Memory">The bytes that the garbage collector of the manager can use. Null if they are unknown.</param>
@@ -47,7 +47,7 @@ public readonly record struct ClaimSpace(long? Memory)
     public static string Format(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{(double)bytes / Mebibyte:0.#} MiB");
 
     /// <summary>Gets the size of the pool of a kind of work.</summary>
-    public long GetPool(WorkKind kind) => kind == WorkKind.Job ? Bytes / 4 * 3 : Bytes / 4;
+    public long GetPool(WorkKind kind) => kind == WorkKind.Queue ? Bytes / 4 * 3 : Bytes / 4;
 
     /// <summary>Gets the size at which a work accepts no more data.</summary>
     /// <param name="kind">The kind of the work.</param>
@@ -61,10 +61,10 @@ public readonly record struct ClaimSpace(long? Memory)
         return Math.Max(reserve, (pool - (used - own)) * 5 / 6);
     }
 
-    /// <summary>Gets whether the results and errors of a job must not grow any more.</summary>
+    /// <summary>Gets whether the results and errors of a queue must not grow any more.</summary>
     /// <param name="own">Its size.</param>
-    /// <param name="used">The size of all jobs.</param>
-    public bool IsOverfull(long own, long used) => used > GetPool(WorkKind.Job) / 64 * 63 && own > GetLimit(WorkKind.Job, own, used);
+    /// <param name="used">The size of all queues.</param>
+    public bool IsOverfull(long own, long used) => used > GetPool(WorkKind.Queue) / 64 * 63 && own > GetLimit(WorkKind.Queue, own, used);
 
     /// <summary>Gets whether a manager with this space can keep claims of a size.</summary>
     public bool CanHold(long bytes) => !IsLimitedByMemory || bytes <= GetMax(Bytes);

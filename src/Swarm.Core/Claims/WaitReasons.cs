@@ -19,7 +19,7 @@ public static class WaitReasons
             WaitReason.NoHost => "a host that has its code",
             WaitReason.NoReadyHost => "a host that has started, and is active",
             WaitReason.NoFreePlace => "a free place (Concurrency)",
-            WaitReason.NoSpace => "space, which the results of ended requests use (Retention)",
+            WaitReason.NoSpace => "space, which the results of ended jobs use (Retention)",
             WaitReason.Quorum => "a cluster that can lose a manager, because it may have ended its last host",
             WaitReason.OtherSuspect => "the end of other suspects, because it may have ended its last host",
             WaitReason.LostHosts => "the return or removal of its three lost hosts, or for a retry",

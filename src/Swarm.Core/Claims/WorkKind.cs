@@ -4,8 +4,8 @@ namespace Swarm.Core;
 /// <summary>The kinds of exclusive work inside applications.</summary>
 public enum WorkKind
 {
-    /// <summary>A queue of requests. One host runs each request.</summary>
-    Job,
+    /// <summary>A queue of jobs. One host runs each job.</summary>
+    Queue,
 
     /// <summary>A set of keys. One host owns each key.</summary>
     Keyed,

@@ -10,7 +10,7 @@ public static class SwarmTelemetry
     /// <summary>The metrics and activities of a node, and the state of its cluster.</summary>
     public const string Hosting = "Swarm.Hosting";
 
-    /// <summary>The meter for the requests of jobs.</summary>
+    /// <summary>The meter for the jobs.</summary>
     public const string Jobs = "Swarm.Jobs";
 
     /// <summary>The metrics and activities of the agent, which runs the tasks of a node.</summary>

@@ -9,7 +9,7 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Dashboard.Actions;
 
-/// <summary>Plans the actions of jobs, keyed work, leader-only work and locks. Thread-safe.</summary>
+/// <summary>Plans the actions of queues, keyed work, leader-only work and locks. Thread-safe.</summary>
 /// <param name="client">Calls the leader.</param>
 internal sealed class WorkActions(WorkOperations client)
 {
@@ -20,11 +20,11 @@ internal sealed class WorkActions(WorkOperations client)
     {
         return request.Kind switch
         {
-            "pauseJob" => Pause(await GetJobAsync()),
-            "resumeJob" => Resume(await GetJobAsync()),
-            "runJob" => Run(await GetJobAsync()),
-            "retryFailed" => RetryFailed(await GetJobAsync()),
-            "deleteFailed" => DeleteFailed(await GetJobAsync()),
+            "pauseQueue" => Pause(await GetQueueAsync()),
+            "resumeQueue" => Resume(await GetQueueAsync()),
+            "triggerSchedule" => Run(await GetQueueAsync()),
+            "retryFailed" => RetryFailed(await GetQueueAsync()),
+            "deleteFailed" => DeleteFailed(await GetQueueAsync()),
             "retry" => Retry(await GetClaimAsync()),
             "cancel" => Cancel(await GetClaimAsync()),
             "delete" => Delete(await GetClaimAsync()),
@@ -35,10 +35,10 @@ internal sealed class WorkActions(WorkOperations client)
         // The JSON can contain null for each text.
         Task<Claim> GetClaimAsync() => client.GetClaimAsync(request.Id ?? "", request.Key ?? "", cancellationToken);
 
-        async Task<WorkSummary> GetJobAsync()
+        async Task<WorkSummary> GetQueueAsync()
         {
             WorkSummary work = await client.ResolveAsync(request.Id ?? "", cancellationToken);
-            Require(work.Kind == WorkKind.Job, $"{ClaimIds.Describe(work.Id)} has no requests. Select a job");
+            Require(work.Kind == WorkKind.Queue, $"{ClaimIds.Describe(work.Id)} has no jobs. Select a queue");
             return work;
         }
     }
@@ -54,64 +54,64 @@ internal sealed class WorkActions(WorkOperations client)
     private static void Require(bool condition, Claim claim, string verb) =>
         Require(condition, $"you cannot {verb} {ClaimIds.Describe(claim)}. Its state is '{Texts.Of(claim.State)}'");
 
-    // The numbers of a busy job change all the time. With them in the version, nobody could confirm an action.
-    private static ActionPreview Preview(WorkSummary job, string title, string button, string effect, params string[] warnings) =>
-        new(title, button, [effect], warnings, [], job.IsPaused ? "paused" : "active");
+    // The numbers of a busy queue change all the time. With them in the version, nobody could confirm an action.
+    private static ActionPreview Preview(WorkSummary queue, string title, string button, string effect, params string[] warnings) =>
+        new(title, button, [effect], warnings, [], queue.IsPaused ? "paused" : "active");
 
     private static ActionPreview Preview(Claim claim, string verb, string button, string effect, params string[] warnings) =>
         new($"{verb} {ClaimIds.Describe(claim)}?", button, [effect], warnings, [], $"{claim.State} {claim.FencingToken}");
 
-    private static string[] FindObstacles(WorkSummary job) =>
-        job switch
+    private static string[] FindObstacles(WorkSummary queue) =>
+        queue switch
         {
-            { Hosts: 0 } => ["Nothing starts until a host has this job."],
-            { IsPaused: true } => ["Nothing starts until you resume this job."],
+            { Hosts: 0 } => ["Nothing starts until a host has this queue."],
+            { IsPaused: true } => ["Nothing starts until you resume this queue."],
             _ => [],
         };
 
-    private WorkPlan Pause(WorkSummary job)
+    private WorkPlan Pause(WorkSummary queue)
     {
-        Require(!job.IsPaused, $"{job.Name} is already paused");
-        ActionPreview preview = Preview(job, $"Pause {job.Name}?", "Pause", "Running requests continue. All others wait.");
-        return new WorkPlan(preview, cancel => client.PauseAsync(job.Id, cancel), $"{job.Name} is paused.");
+        Require(!queue.IsPaused, $"{queue.Name} is already paused");
+        ActionPreview preview = Preview(queue, $"Pause {queue.Name}?", "Pause", "Running jobs continue. All others wait.");
+        return new WorkPlan(preview, cancel => client.PauseAsync(queue.Id, cancel), $"{queue.Name} is paused.");
     }
 
-    private WorkPlan Resume(WorkSummary job)
+    private WorkPlan Resume(WorkSummary queue)
     {
-        Require(job.IsPaused, $"{job.Name} is not paused");
-        string effect = $"{Words.Count(job.Waiting, "waiting request")} can start.";
-        ActionPreview preview = Preview(job, $"Resume {job.Name}?", "Resume", effect, FindObstacles(job with { IsPaused = false }));
-        return new WorkPlan(preview, cancel => client.ResumeAsync(job.Id, cancel), $"{job.Name} is no longer paused.");
+        Require(queue.IsPaused, $"{queue.Name} is not paused");
+        string effect = $"{Words.Count(queue.Waiting, "waiting request")} can start.";
+        ActionPreview preview = Preview(queue, $"Resume {queue.Name}?", "Resume", effect, FindObstacles(queue with { IsPaused = false }));
+        return new WorkPlan(preview, cancel => client.ResumeAsync(queue.Id, cancel), $"{queue.Name} is no longer paused.");
     }
 
-    private WorkPlan Run(WorkSummary job)
+    private WorkPlan Run(WorkSummary queue)
     {
-        Require(job.Schedule is not null, $"{job.Name} has no schedule. Enqueue its requests in the application");
+        Require(queue.Schedule is not null, $"{queue.Name} has no schedule. Enqueue its jobs in the application");
         const string Effect = "Adds one run. It starts after the earlier runs have ended.";
-        ActionPreview preview = Preview(job, $"Run {job.Name} now?", "Run now", Effect, FindObstacles(job));
-        return new WorkPlan(preview, cancel => client.RunAsync(job.Id, cancel), $"Requested a run of {job.Name}.");
+        ActionPreview preview = Preview(queue, $"Run {queue.Name} now?", "Run now", Effect, FindObstacles(queue));
+        return new WorkPlan(preview, cancel => client.RunAsync(queue.Id, cancel), $"Requested a run of {queue.Name}.");
     }
 
-    private WorkPlan RetryFailed(WorkSummary job)
+    private WorkPlan RetryFailed(WorkSummary queue)
     {
-        Require(job.Failed > 0, $"{job.Name} has no failed requests");
-        string effect = $"Adds {Words.Count(job.Failed, "failed request")} to the end of the queue.";
-        ActionPreview preview = Preview(job, $"Retry all failed requests of {job.Name}?", "Retry all", effect, FindObstacles(job));
-        return new WorkPlan(preview, cancel => client.RetryFailedAsync(job.Id, cancel), $"Retried the failed requests of {job.Name}.");
+        Require(queue.Failed > 0, $"{queue.Name} has no failed jobs");
+        string effect = $"Adds {Words.Count(queue.Failed, "failed request")} to the end of the queue.";
+        ActionPreview preview = Preview(queue, $"Retry all failed jobs of {queue.Name}?", "Retry all", effect, FindObstacles(queue));
+        return new WorkPlan(preview, cancel => client.RetryFailedAsync(queue.Id, cancel), $"Retried the failed jobs of {queue.Name}.");
     }
 
-    private WorkPlan DeleteFailed(WorkSummary job)
+    private WorkPlan DeleteFailed(WorkSummary queue)
     {
-        Require(job.Failed > 0, $"{job.Name} has no failed requests");
-        string effect = $"Deletes {Words.Count(job.Failed, "failed request")} with their data.";
+        Require(queue.Failed > 0, $"{queue.Name} has no failed jobs");
+        string effect = $"Deletes {Words.Count(queue.Failed, "failed request")} with their data.";
         ActionPreview preview = Preview(
-            job,
-            $"Delete all failed requests of {job.Name}?",
+            queue,
+            $"Delete all failed jobs of {queue.Name}?",
             "Delete all",
             effect,
             "You cannot retry them later."
         );
-        return new WorkPlan(preview, cancel => client.DeleteFailedAsync(job.Id, cancel), $"Deleted the failed requests of {job.Name}.");
+        return new WorkPlan(preview, cancel => client.DeleteFailedAsync(queue.Id, cancel), $"Deleted the failed jobs of {queue.Name}.");
     }
 
     private WorkPlan Retry(Claim claim)
@@ -125,22 +125,22 @@ internal sealed class WorkActions(WorkOperations client)
     private WorkPlan Cancel(Claim claim)
     {
         WorkKind? kind = ClaimIds.GetKind(claim.Work);
-        Require(kind is WorkKind.Job or WorkKind.Keyed, "you can cancel only requests and keys");
+        Require(kind is WorkKind.Queue or WorkKind.Keyed, "you can cancel only jobs and keys");
         Require(claim.State is State.Waiting or State.Running, claim, "cancel");
         string effect = claim.State == State.Running ? "Its host is requested to stop it." : "It will not start.";
         ActionPreview preview =
             kind == WorkKind.Keyed
                 ? Preview(claim, "Remove", "Remove the key", effect, "Its checkpoint is deleted.")
-                : Preview(claim, "Cancel", "Cancel the request", effect);
+                : Preview(claim, "Cancel", "Cancel the job", effect);
         string done = kind == WorkKind.Keyed ? "Removed" : "Cancelled";
         return new WorkPlan(preview, cancel => client.CancelAsync(claim.Work, claim.Key, cancel), $"{done} {ClaimIds.Describe(claim)}.");
     }
 
     private WorkPlan Delete(Claim claim)
     {
-        Require(ClaimIds.GetKind(claim.Work) == WorkKind.Job, "you can delete only requests");
+        Require(ClaimIds.GetKind(claim.Work) == WorkKind.Queue, "you can delete only jobs");
         Require(claim.State != State.Running, claim, "delete");
-        ActionPreview preview = Preview(claim, "Delete", "Delete", "Deletes the request with its data.", "You cannot retry it later.");
+        ActionPreview preview = Preview(claim, "Delete", "Delete", "Deletes the job with its data.", "You cannot retry it later.");
         return new WorkPlan(preview, cancel => client.DeleteAsync(claim.Work, claim.Key, cancel), $"Deleted {ClaimIds.Describe(claim)}.");
     }
 
@@ -151,7 +151,7 @@ internal sealed class WorkActions(WorkOperations client)
         string next = ClaimIds.GetKind(claim.Work) switch
         {
             _ when claim.Stop == Claim.Types.Stop.Cancel => "It does not start again.",
-            WorkKind.Job => "The request fails.",
+            WorkKind.Queue => "The job fails.",
             WorkKind.Lock => "The next waiter gets the lock.",
             _ => "It starts again, if possible on another host.",
         };

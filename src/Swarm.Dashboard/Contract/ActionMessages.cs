@@ -31,7 +31,7 @@ internal sealed record ErrorBody(string Error);
 /// <param name="Kind">
 /// For a service: <c>scale</c>, <c>image</c>, <c>rollBack</c>, <c>restart</c> or <c>promoteCanaries</c>.
 /// For a node: <c>drain</c>, <c>pause</c>, <c>activate</c>,
-/// <c>promote</c> or <c>demote</c>. For a job: <c>pauseJob</c>, <c>resumeJob</c>, <c>runJob</c> or <c>deleteFailed</c>,
+/// <c>promote</c> or <c>demote</c>. For a queue: <c>pauseQueue</c>, <c>resumeQueue</c>, <c>triggerSchedule</c> or <c>deleteFailed</c>,
 /// <c>retryFailed</c>. For a claim:
 /// <c>retry</c>, <c>cancel</c>, <c>delete</c> or <c>revoke</c>.
 /// </param>

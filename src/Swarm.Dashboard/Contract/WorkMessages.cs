@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Dashboard.Contract;
 
-/// <summary>One job, one kind of keyed or leader-only work, or all locks.</summary>
+/// <summary>One queue, one kind of keyed or leader-only work, or all locks.</summary>
 /// <param name="Id">The id, for example <c>job/sendmail</c>.</param>
-/// <param name="Kind">The kind: <c>job</c>, <c>keyed</c>, <c>leaderOnly</c> or <c>lock</c>.</param>
+/// <param name="Kind">The kind: <c>queue</c>, <c>keyed</c>, <c>leaderOnly</c> or <c>lock</c>.</param>
 /// <param name="Name">The name. Work of another kind can have the same name.</param>
 /// <param name="Hosts">The number of running hosts that have the code.</param>
 /// <param name="Waiting">The number of claims that wait.</param>
 /// <param name="Running">The number of claims that have a holder.</param>
-/// <param name="Failed">The number of requests whose last attempt has failed.</param>
-/// <param name="IsPaused">True if no request starts.</param>
+/// <param name="Failed">The number of jobs whose last attempt has failed.</param>
+/// <param name="IsPaused">True if no job starts.</param>
 /// <param name="Schedule">The schedule. Null if there is none.</param>
 internal sealed record WorkRow(
     string Id,
@@ -27,7 +27,7 @@ internal sealed record WorkRow(
     public string? Problem { get; init; }
 }
 
-/// <summary>The schedule of a job inside an application.</summary>
+/// <summary>The schedule of a queue inside an application.</summary>
 /// <param name="Rule">The expression and the time zone.</param>
 /// <param name="Next">The next planned time. Null if there is none.</param>
 /// <param name="Problem">What an operator must know. Null if the schedule works.</param>
@@ -39,14 +39,14 @@ internal sealed record WorkSchedule(string Rule, DateTimeOffset? Next, string? P
 /// <param name="Claims">The first failed, running and waiting claims, or the claim with the requested key.</param>
 internal sealed record WorkDetails(WorkRow Work, IReadOnlyList<ClaimRow> Claims);
 
-/// <summary>A request, a key, leader-only work or a caller of a lock. It never contains an argument, a result or a checkpoint.</summary>
+/// <summary>A job, a key, leader-only work or a caller of a lock. It never contains an argument, a result or a checkpoint.</summary>
 /// <param name="Id">The id inside the work.</param>
-/// <param name="Key">The key, the id of the request, or the name of the lock. Empty for leader-only work.</param>
+/// <param name="Key">The key, the id of the job, or the name of the lock. Empty for leader-only work.</param>
 /// <param name="State">The state: <c>waiting</c>, <c>running</c>, <c>failed</c>, <c>succeeded</c> or <c>cancelled</c>.</param>
 /// <param name="Since">The start of the state.</param>
 internal sealed record ClaimRow(string Id, string Key, string State, DateTimeOffset Since)
 {
-    /// <summary>Gets the id of the node that holds the claim, waits for the lock, or on which the request has failed. Otherwise null.</summary>
+    /// <summary>Gets the id of the node that holds the claim, waits for the lock, or on which the job has failed. Otherwise null.</summary>
     public string? Node { get; init; }
 
     /// <summary>Gets the end of the delay of a waiting claim. Null if it has none.</summary>

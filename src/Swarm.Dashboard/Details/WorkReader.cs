@@ -9,7 +9,7 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Dashboard.Details;
 
-/// <summary>Reads jobs, keyed work, leader-only work and locks. Thread-safe.</summary>
+/// <summary>Reads queues, keyed work, leader-only work and locks. Thread-safe.</summary>
 /// <param name="client">Calls the leader.</param>
 internal sealed class WorkReader(WorkOperations client)
 {

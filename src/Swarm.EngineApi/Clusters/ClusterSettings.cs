@@ -30,10 +30,10 @@ internal static class ClusterSettings
         return options =>
         {
             configure(options);
-            options.AutoLock = request.AutoLockManagers;
-            options.AddressPools = request.DefaultAddrPool is { Count: > 0 } pools ? pools : options.AddressPools;
-            options.SubnetSize = request.SubnetSize == 0 ? options.SubnetSize : (int)request.SubnetSize;
-            options.DataPathPort = request.DataPathPort == 0 ? options.DataPathPort : (int)request.DataPathPort;
+            options.NewCluster.AutoLock = request.AutoLockManagers;
+            options.NewCluster.AddressPools = request.DefaultAddrPool is { Count: > 0 } pools ? pools : options.NewCluster.AddressPools;
+            options.NewCluster.SubnetSize = request.SubnetSize == 0 ? options.NewCluster.SubnetSize : (int)request.SubnetSize;
+            options.NewCluster.DataPathPort = request.DataPathPort == 0 ? options.NewCluster.DataPathPort : (int)request.DataPathPort;
         };
     }
 
@@ -55,11 +55,11 @@ internal static class ClusterSettings
         return options =>
         {
             // The option of the node names the machine, and the request selects the port.
-            string own = options.Advertise.Length == 0 ? "" : $"{options.Advertise[..options.Advertise.LastIndexOf(':')]}:{listen.Port}";
-            options.Listen = listen.ToString();
-            options.Advertise = advertise ?? own;
-            options.DataPathAddress = dataPath ?? options.DataPathAddress;
-            options.Availability = availability ?? options.Availability;
+            string own = string.IsNullOrEmpty(options.Addresses.Advertise) ? "" : $"{options.Addresses.Advertise[..options.Addresses.Advertise.LastIndexOf(':')]}:{listen.Port}";
+            options.Addresses.Listen = listen.ToString();
+            options.Addresses.Advertise = advertise ?? own;
+            options.Addresses.DataPath = dataPath ?? options.Addresses.DataPath;
+            options.Placement.Availability = availability ?? options.Placement.Availability;
         };
     }
 

@@ -8,21 +8,21 @@ namespace Swarm.Hosting;
 /// <summary>Log messages of leases and claims. Event ids and names are part of the public contract.</summary>
 internal static partial class ClaimLog
 {
-    /// <summary>Logs the stop of leader-only work. A host can have too many keys and requests for that.</summary>
+    /// <summary>Logs the stop of leader-only work. A host can have too many keys and jobs for that.</summary>
     public static void OnStop(ILogger logger, ClaimRun run)
     {
-        if (run is { Work.Kind: WorkKind.LeaderOnly, Stop: StopReason.Shutdown })
+        if (run is { Work.Rules.IsLogged: true, Stop: StopReason.Shutdown })
         {
             WorkStops(logger, ClaimIds.GetName(run.Claim.Work));
         }
-        else if (run is { Work.Kind: WorkKind.LeaderOnly, Stop: StopReason.Moved })
+        else if (run is { Work.Rules.IsLogged: true, Stop: StopReason.Moved })
         {
             WorkMoves(logger, ClaimIds.GetName(run.Claim.Work));
         }
     }
 
-    [LoggerMessage(EventId = 40, Level = LogLevel.Information, Message = "starts the leader-only work {Work}, term {Term}")]
-    public static partial void WorkStarts(ILogger logger, string work, long term);
+    [LoggerMessage(EventId = 40, Level = LogLevel.Information, Message = "starts the leader-only work {Work} with the fencing token {FencingToken}")]
+    public static partial void WorkStarts(ILogger logger, string work, long fencingToken);
 
     [LoggerMessage(EventId = 41, Level = LogLevel.Information, Message = "stops the leader-only work {Work}, because the host is stopping")]
     public static partial void WorkStops(ILogger logger, string work);
@@ -30,7 +30,7 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 42,
         Level = LogLevel.Warning,
-        Message = "stops its keys, requests, locks and leader-only work, because no manager renewed its lease ({Reason}). "
+        Message = "stops its keys, jobs, locks and leader-only work, because no manager renewed its lease ({Reason}). "
             + "Other hosts can start this work"
     )]
     public static partial void LeaseLost(ILogger logger, string reason);
@@ -52,7 +52,7 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 45,
         Level = LogLevel.Error,
-        Message = "keys, requests, locks and leader-only work cannot run, because the leader of the cluster does not support leases "
+        Message = "keys, jobs, locks and leader-only work cannot run, because the leader of the cluster does not support leases "
             + "of this version. Upgrade all managers. SwarmKit managers do not support them"
     )]
     public static partial void LeasesUnsupported(ILogger logger);
@@ -87,16 +87,16 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 70,
         Level = LogLevel.Warning,
-        Message = "attempt {Attempt} of {Request} failed. The next one starts in {Delay}"
+        Message = "attempt {Attempt} of {Job} failed. The next one starts in {Delay}"
     )]
-    public static partial void AttemptFailed(ILogger logger, uint attempt, string request, string delay, Exception error);
+    public static partial void AttemptFailed(ILogger logger, uint attempt, string job, string delay, Exception error);
 
     [LoggerMessage(
         EventId = 71,
         Level = LogLevel.Error,
-        Message = "{Request} failed in its last attempt ({Attempt}). It does not run again unless you retry it"
+        Message = "{Job} failed in its last attempt ({Attempt}). It does not run again unless you retry it"
     )]
-    public static partial void RequestFailed(ILogger logger, string request, uint attempt, Exception error);
+    public static partial void JobFailed(ILogger logger, string job, uint attempt, Exception error);
 
     [LoggerMessage(EventId = 77, Level = LogLevel.Warning, Message = "{Problem}")]
     public static partial void WorkProblem(ILogger logger, string problem);
@@ -104,30 +104,30 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 78,
         Level = LogLevel.Information,
-        Message = "{Count} long requests continue. They stop in {Seconds} s, unless this host has a lease again"
+        Message = "{Count} long jobs continue. They stop in {Seconds} s, unless this host has a lease again"
     )]
-    public static partial void LongRequestsContinue(ILogger logger, int count, double seconds);
+    public static partial void LongJobsContinue(ILogger logger, int count, double seconds);
 
     [LoggerMessage(
         EventId = 79,
         Level = LogLevel.Warning,
-        Message = "{Request} has ended with an exception {Circumstance}. This is no failed attempt, and it runs again"
+        Message = "{Job} has ended with an exception {Circumstance}. This is no failed attempt, and it runs again"
     )]
-    public static partial void AttemptInterrupted(ILogger logger, string request, string circumstance, Exception error);
+    public static partial void AttemptInterrupted(ILogger logger, string job, string circumstance, Exception error);
 
     [LoggerMessage(
         EventId = 83,
         Level = LogLevel.Warning,
-        Message = "this host cannot read {Request}. Another host gets it. If none can read it, this is a failed attempt"
+        Message = "this host cannot read {Job}. Another host gets it. If none can read it, this is a failed attempt"
     )]
-    public static partial void RequestUnreadable(ILogger logger, string request, Exception error);
+    public static partial void JobUnreadable(ILogger logger, string job, Exception error);
 
     [LoggerMessage(
         EventId = 84,
         Level = LogLevel.Warning,
-        Message = "at a stop, the requests of {Job} get only {Time}, although its ShutdownGrace is longer. Raise HostOptions.ShutdownTimeout"
+        Message = "at a stop, the jobs of {Queue} get only {Time}, although its ShutdownGrace is longer. Raise HostOptions.ShutdownTimeout"
     )]
-    public static partial void GraceShortened(ILogger logger, string job, string time);
+    public static partial void GraceShortened(ILogger logger, string queue, string time);
 
     [LoggerMessage(EventId = 76, Level = LogLevel.Warning, Message = "{Callback} has thrown an exception. This changes no result")]
     public static partial void CallbackFailed(ILogger logger, string callback, Exception error);

@@ -5,7 +5,7 @@ using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 
 namespace Swarm.Hosting;
 
-/// <summary>One execution of a claim on this host: one attempt of a request, one term of a key, or one hold of a lock. Belongs to one mailbox.</summary>
+/// <summary>One execution of a claim on this host: one attempt of a job, one start of a key, or one hold of a lock. Belongs to one mailbox.</summary>
 #pragma warning disable CA1001 // A stop request can arrive after the work has ended. So the source of the token is never disposed.
 internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 #pragma warning restore CA1001
@@ -15,7 +15,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     private volatile bool _hasBegun;
     private volatile bool _isGone;
 
-    /// <summary>Gets or sets the request whose handler has started the calling code. Null for other code.</summary>
+    /// <summary>Gets or sets the job whose handler has started the calling code. Null for other code.</summary>
     public static ClaimRun? Current
     {
         get => Running.Value;
@@ -55,7 +55,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     /// <summary>Gets or sets whether the host has lost a lease during this run.</summary>
     public bool HasSeenOutage { get; set; }
 
-    /// <summary>Gets or sets the request whose handler holds this lock.</summary>
+    /// <summary>Gets or sets the job whose handler holds this lock.</summary>
     public ClaimRun? Caller { get; set; }
 
     /// <summary>Gets or sets why the work must stop. Null if it need not.</summary>
@@ -64,7 +64,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     /// <summary>Gets or sets the time after which the work has ignored its stop request.</summary>
     public DateTimeOffset OverdueAt { get; set; }
 
-    /// <summary>Gets or sets the time at which this request has started, or at which a timer has first found this key starting.</summary>
+    /// <summary>Gets or sets the time at which this job has started, or at which a timer has first found this key starting.</summary>
     public DateTimeOffset? StartingSince { get; set; }
 
     public bool IsOverdue { get; set; }
@@ -90,6 +90,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
                 FencingToken = claim.FencingToken,
                 Failures = claim.Failures,
                 Error = claim.Error,
+                ErrorType = claim.ErrorType,
             },
         };
 
@@ -99,6 +100,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
         string text = $"{error.GetType().Name}: {error.Message}";
         ClaimCommand report = CreateReport(ClaimAction.Failed);
         report.Claim.Error = text[..Math.Min(text.Length, ClaimLimits.MaxErrorLength)];
+        report.Claim.ErrorType = error.GetType().ToString() is { Length: <= ClaimLimits.MaxKeyLength } type ? type : "";
         report.Claim.Failures = failures;
         report.Claim.DelayMs = (long)delay.TotalMilliseconds;
         return report;

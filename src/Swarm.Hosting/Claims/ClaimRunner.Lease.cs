@@ -99,7 +99,7 @@ internal sealed partial class ClaimRunner
         OnLeaseLost();
         if (_runs.NextKeptEnd is { } end)
         {
-            ClaimLog.LongRequestsContinue(Logger, _runs.Kept, Math.Round((end - now).TotalSeconds));
+            ClaimLog.LongJobsContinue(Logger, _runs.Kept, Math.Round((end - now).TotalSeconds));
         }
     }
 
@@ -133,13 +133,14 @@ internal sealed partial class ClaimRunner
         CloseStream();
         _runs.OnLeaseLost(_clock.Now, _lease.RenewedAt + _times.Long.StopAfter);
         Owners.Clear();
+        _watchers.WakeAll();
         _leaseLost.Cancel();
         _leaseLost = new CancellationTokenSource();
     }
 
     private RenewLeaseRequest CreateRenewal()
     {
-        // A request can end its process in its first attempt, while a new cluster has only two voters.
+        // A job can end its process in its first attempt, while a new cluster has only two voters.
         _hasEnoughManagers = _hasEnoughManagers || !IsClusterFragile() || _clock.Now - _startedAt >= MaxWaitForManagers;
         var request = new RenewLeaseRequest
         {
@@ -267,7 +268,7 @@ internal sealed partial class ClaimRunner
 
         if (!_lease.IsHeld)
         {
-            return $"this host has no lease, so it starts no keys, requests or leader-only work: {_problem}";
+            return $"this host has no lease, so it starts no keys, jobs or leader-only work: {_problem}";
         }
 
         List<(string Key, string Text)> problems =
@@ -278,11 +279,11 @@ internal sealed partial class ClaimRunner
         if (
             !HostStarted.IsCancellationRequested
             && _clock.Now - _startedAt >= MaxApplicationStartTime
-            && _work.Any(static w => w.Kind != WorkKind.Lock)
+            && _work.Any(static w => !w.Rules.IsHeldByCaller)
         )
         {
             const string Text =
-                "the application has not started after a minute, so this host runs no requests, keys or leader-only work yet. "
+                "the application has not started after a minute, so this host runs no jobs, keys or leader-only work yet. "
                 + "A hosted service is still in StartAsync, or the program has not called Run";
             problems.Add(("start", Text));
         }
@@ -290,7 +291,7 @@ internal sealed partial class ClaimRunner
         if (WaitsForRestore)
         {
             const string Text =
-                "this host runs no requests, keys or leader-only work until a backup is restored. Run 'swarmctl restore', "
+                "this host runs no jobs, keys or leader-only work until a backup is restored. Run 'swarmctl restore', "
                 + "or start the host without the option WaitsForRestore";
             problems.Add(("restore", Text));
         }
@@ -326,6 +327,7 @@ internal sealed partial class ClaimRunner
             {
                 hasWorked = true;
                 Owners.Apply(call.ResponseStream.Current);
+                _watchers.Apply(call.ResponseStream.Current);
                 Step();
             }
         }

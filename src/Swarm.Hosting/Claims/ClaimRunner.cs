@@ -10,8 +10,8 @@ using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The I/O adapter of <see cref="LeaseMachine"/> and <see cref="ClaimRunsMachine"/>. It renews the lease of this host, receives its claims, and
-/// runs them. <see cref="SwarmNodeHostedService"/> starts and stops it. Members belong to <see cref="Mailbox"/>, unless they are marked as thread-safe.
+/// Renews the lease of this host, receives its claims, and runs them, as <see cref="LeaseMachine"/> and <see cref="ClaimRunsMachine"/> decide. It
+/// also decides the order of the steps of a stop. <see cref="ClaimHostFeature"/> starts and stops it. Members belong to <see cref="Mailbox"/>, unless they are marked as thread-safe.
 /// </summary>
 #pragma warning disable CA1001 // Work can use the tokens after the end of the host. Their sources have no timers.
 internal sealed partial class ClaimRunner
@@ -34,9 +34,11 @@ internal sealed partial class ClaimRunner
     private readonly ClaimRunsMachine _runs;
     private readonly MailboxTimer _timer;
     private readonly ClaimOutbox _calls;
+    private readonly ClaimWatchers _watchers = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Phase _phase;
     private bool _isStepPosted;
+    private volatile string _healthProblem = "";
     private volatile bool _hasLease;
     private volatile bool _hasHadLease;
     private volatile bool _hasEnoughManagers;
@@ -93,7 +95,7 @@ internal sealed partial class ClaimRunner
 
     public ILogger Logger { get; }
 
-    /// <summary>Gets the outbox for reports and locks. They must not wait behind a flood of requests.</summary>
+    /// <summary>Gets the outbox for reports and locks. They must not wait behind a flood of jobs.</summary>
     public ClaimOutbox Reports { get; }
 
     /// <summary>Gets the owners of keys. Thread-safe.</summary>
@@ -112,8 +114,8 @@ internal sealed partial class ClaimRunner
     /// <summary>Gets the clock for the code of the application. Its timers must not run that code on a vital thread. Thread-safe.</summary>
     public TimeProvider ApplicationTime => _mailboxes.Time;
 
-    /// <summary>Gets the receiver of the text for the health check. The text is empty if all is well.</summary>
-    public Action<string> OnProblem { get; init; } = static _ => { };
+    /// <summary>Gets the text for the health check. It is empty if all is well. Thread-safe.</summary>
+    public string Problem => _healthProblem;
 
     /// <summary>Gets a token that is cancelled when the application has started. Until then, the host gets only locks.</summary>
     public CancellationToken HostStarted { get; init; } = new(canceled: true);
@@ -133,8 +135,8 @@ internal sealed partial class ClaimRunner
     /// <summary>Gets the calls of the application that have waited for a long time. Thread-safe.</summary>
     public LongWaits Waits { get; } = new();
 
-    /// <summary>Gets whether this host runs requests. Thread-safe.</summary>
-    public bool HasJobs => _work.Any(static work => work.Kind == WorkKind.Job);
+    /// <summary>Gets whether this host runs jobs. Thread-safe.</summary>
+    public bool HasJobs => _work.Any(static work => work.Rules.IsJob);
 
     /// <summary>Gets the id of this start of the application. Thread-safe.</summary>
     public string ProcessId => _lease.ProcessId;
@@ -182,7 +184,7 @@ internal sealed partial class ClaimRunner
     /// <summary>Takes no more work, and begins to stop what runs. Calls and locks continue. Thread-safe.</summary>
     public void BeginStop() => Mailbox.Post(HandOver);
 
-    /// <summary>Waits until requests and keys have ended, ignore their stop request, or have no time left. Thread-safe.</summary>
+    /// <summary>Waits until jobs and keys have ended, ignore their stop request, or have no time left. Thread-safe.</summary>
     /// <param name="cancellationToken">Ends all grace periods.</param>
     public Task DrainAsync(CancellationToken cancellationToken) =>
         Mailbox.RunAsync(async () =>
@@ -254,6 +256,44 @@ internal sealed partial class ClaimRunner
             },
             cancellationToken
         );
+
+    /// <summary>Waits until a claim neither waits nor runs. The leader tells this host when to read it again. Thread-safe.</summary>
+    /// <returns>The claim. Null if it does not exist.</returns>
+    /// <exception cref="SwarmException">No leader has responded.</exception>
+    public async Task<Claim?> WaitForEndAsync(string work, string key, CancellationToken cancellationToken)
+    {
+        ClaimRun? caller = ClaimRun.Current;
+        long started = ApplicationTime.GetTimestamp();
+        object call = new();
+        try
+        {
+            while (true)
+            {
+                using ClaimWatchers.Watcher watcher = _watchers.Add(ClaimIds.Of(work, key));
+                Claim? claim = await CallAsync(ClaimAction.Watch, work, key, cancellationToken);
+                if (claim is not { State: Claim.Types.State.Waiting or Claim.Types.State.Running })
+                {
+                    return claim;
+                }
+
+                if (ApplicationTime.GetElapsedTime(started) >= LongWaits.MinTime)
+                {
+                    Waits.Set(call, caller, claim);
+                }
+
+                // Only these callers can wait for themselves. To find that, the health check needs the present reason of the wait.
+                bool canBlockItself = caller is not null || !HostStarted.IsCancellationRequested;
+                using ITimer? recheck = canBlockItself
+                    ? ApplicationTime.CreateTimer(_ => watcher.Wake(), null, LongWaits.MinTime, Timeout.InfiniteTimeSpan)
+                    : null;
+                await watcher.WaitAsync(cancellationToken);
+            }
+        }
+        finally
+        {
+            Waits.Remove(call);
+        }
+    }
 
     /// <summary>Lists claims. Thread-safe.</summary>
     /// <exception cref="SwarmException">No leader has responded.</exception>
@@ -341,11 +381,11 @@ internal sealed partial class ClaimRunner
 
     private void WarnOfShortenedGrace()
     {
-        foreach (ClaimWork job in _work.Where(static work => work.Kind == WorkKind.Job))
+        foreach (ClaimWork queue in _work.Where(static work => work.Rules.IsJob))
         {
-            if (job.ShutdownGrace != JobOptions.DefaultShutdownGrace && job.ShutdownGrace > _stopTimes.CancelWork)
+            if (queue.ShutdownGrace != ClaimWork.DefaultShutdownGrace && queue.ShutdownGrace > _stopTimes.CancelWork)
             {
-                ClaimLog.GraceShortened(Logger, ClaimIds.Describe(job.Offer.Work), GoDuration.Format(_stopTimes.CancelWork.Value));
+                ClaimLog.GraceShortened(Logger, ClaimIds.Describe(queue.Offer.Work), GoDuration.Format(_stopTimes.CancelWork.Value));
             }
         }
     }
@@ -414,7 +454,7 @@ internal sealed partial class ClaimRunner
         }
 
         Step();
-        OnProblem(FindProblem());
+        _healthProblem = FindProblem();
     }
 
     // One step serves all inputs that are in the mailbox.
@@ -471,7 +511,7 @@ internal sealed partial class ClaimRunner
         }
 
         // The other services have stopped, so nothing would dispose a lock that is overdue.
-        if (_phase < Phase.Stopping || _runs.Executing.Any(static run => run is not { IsOverdue: true, Work.Kind: WorkKind.Lock }))
+        if (_phase < Phase.Stopping || _runs.Executing.Any(static run => run is not { IsOverdue: true, Work.Rules.IsHeldByCaller: true }))
         {
             return;
         }
@@ -573,7 +613,7 @@ internal sealed partial class ClaimRunner
         }
         catch (Exception e)
         {
-            // The text of an exception and the loggers are code of the application, too. One request must not stop all hosts in turn.
+            // The text of an exception and the loggers are code of the application, too. One job must not stop all hosts in turn.
             var error = new InvalidOperationException($"{e.GetType().Name} was thrown while its error was read or logged");
             report = run.CreateFailure(error, run.Claim.Failures + 1, SwarmDefaults.RestartDelay);
             report.IsFinal = true;

@@ -24,7 +24,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     private readonly HashSet<ClaimRun> _stopping = [];
     private readonly HashSet<ClaimRun> _slowStarts = [];
     private readonly HashSet<ClaimRun> _inHandover = [];
-    private readonly HashSet<ClaimRun> _shortRequests = [];
+    private readonly HashSet<ClaimRun> _shortJobs = [];
     private readonly HashSet<ClaimRun> _kept = [];
     private readonly StartPace _pace = new();
     private Queue<ClaimRun> _keysToHandOver = [];
@@ -48,23 +48,23 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     /// <summary>Gets the time for <see cref="StartDelayed"/>. Null if no key waits for it.</summary>
     public DateTimeOffset? NextStart => _pace.NextTimer;
 
-    /// <summary>Gets the number of long requests that continue, although their lease was lost.</summary>
+    /// <summary>Gets the number of long jobs that continue, although their lease was lost.</summary>
     public int Kept => _kept.Count;
 
-    /// <summary>Gets the time for <see cref="EndKept"/>. Null if no request waits for it.</summary>
+    /// <summary>Gets the time for <see cref="EndKept"/>. Null if no job waits for it.</summary>
     public DateTimeOffset? NextKeptEnd => _kept.Min(static run => run.KeptUntil);
 
     /// <summary>Gets whether the other services of a host that stops need not wait for its work any more.</summary>
     public bool IsDrained(DateTimeOffset now) =>
         now >= _handoverAt + stopTimes.CancelLocks
         || _isOutOfTime
-        || _executing.All(static run => run.IsOverdue || run.Work.Kind == WorkKind.Lock);
+        || _executing.All(static run => run.IsOverdue || run.Work.Rules.IsHeldByCaller);
 
-    /// <summary>Gets whether requests or keys still run, although the host has no more time for them.</summary>
+    /// <summary>Gets whether jobs or keys still run, although the host has no more time for them.</summary>
     public bool MustLeaveWork(DateTimeOffset now) =>
-        now >= _handoverAt + stopTimes.LeaveWork && _executing.Any(static run => run.Work.Kind != WorkKind.Lock);
+        now >= _handoverAt + stopTimes.LeaveWork && _executing.Any(static run => !run.Work.Rules.IsHeldByCaller);
 
-    /// <summary>Stops the long requests for which no new lease has come in time.</summary>
+    /// <summary>Stops the long jobs for which no new lease has come in time.</summary>
     public void EndKept(DateTimeOffset now)
     {
         if (_kept.Count > 0)
@@ -123,7 +123,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         return true;
     }
 
-    /// <summary>Stops all work, except for long requests.</summary>
+    /// <summary>Stops all work, except for long jobs.</summary>
     /// <param name="now">The current time.</param>
     /// <param name="longEnd">The time until which the long claims of this lease last.</param>
     public void OnLeaseLost(DateTimeOffset now, DateTimeOffset longEnd)
@@ -159,7 +159,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         }
 
         _handoverAt = now;
-        _keysToHandOver = new(_assigned.Values.Where(static run => run.Work.Kind == WorkKind.Keyed));
+        _keysToHandOver = new(_assigned.Values.Where(static run => run.Work.Rules.HasManyKeys));
         HandOverKeys(now);
         OnTimer(now);
     }
@@ -193,7 +193,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
             }
         }
 
-        foreach (ClaimRun run in _work.Values.Where(static q => q.Work.Kind == WorkKind.Keyed).SelectMany(static q => q.Starting).ToList())
+        foreach (ClaimRun run in _work.Values.Where(static q => q.Work.Rules.HasManyKeys).SelectMany(static q => q.Starting).ToList())
         {
             run.StartingSince ??= now;
             if (now - run.StartingSince >= MaxStartTime)
@@ -203,9 +203,9 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
             }
         }
 
-        foreach (ClaimRun run in _shortRequests.Where(run => now - run.StartingSince >= LeaseTimes.LongRunTime).ToList())
+        foreach (ClaimRun run in _shortJobs.Where(run => now - run.StartingSince >= LeaseTimes.LongRunTime).ToList())
         {
-            _shortRequests.Remove(run);
+            _shortJobs.Remove(run);
             Outputs.Enqueue(new RunOutput.Extend(run));
         }
 
@@ -232,7 +232,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     {
         OnStarted(run, now);
         _executing.Remove(run);
-        _shortRequests.Remove(run);
+        _shortJobs.Remove(run);
         _kept.Remove(run);
         run.KeptUntil = null;
         _stopping.Remove(run);
@@ -246,7 +246,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         {
             Release(run);
         }
-        else if (run.Stage == RunStage.Ended || run.Work.Kind == WorkKind.LeaderOnly)
+        else if (run.Stage == RunStage.Ended || run.Work.Rules.ReportsReturn)
         {
             // The leader need not know that a key has returned, because such keys must still spread.
             Outputs.Enqueue(new RunOutput.Report(run, report));
@@ -270,7 +270,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     }
 
     private bool HasGraceEnded(ClaimWork work, DateTimeOffset now) =>
-        work.Kind == WorkKind.Lock
+        work.Rules.IsHeldByCaller
             ? now >= _shutdownAt + work.ShutdownGrace || now >= _handoverAt + stopTimes.CancelLocks
             : now >= _handoverAt + work.ShutdownGrace || now >= _handoverAt + stopTimes.CancelWork;
 
@@ -300,7 +300,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
             Remove(id, now);
             if (claim.IsLong)
             {
-                // This host has stopped the request during an outage, and reports its end.
+                // This host has stopped the job during an outage, and reports its end.
                 return;
             }
             run = new ClaimRun(id, claim, queue.Work);
@@ -326,11 +326,11 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
     private void StartNext(StartQueue queue, DateTimeOffset now)
     {
-        // A request that ends during the stop of the host can still need a lock.
-        bool isClosed = _handoverAt is not null && queue.Work.Kind != WorkKind.Lock;
+        // A job that ends during the stop of the host can still need a lock.
+        bool isClosed = _handoverAt is not null && !queue.Work.Rules.IsHeldByCaller;
         while ((isClosed || queue.Starting.Count < queue.Work.MaxStarting) && queue.Waiting.TryPeek(out ClaimRun? run))
         {
-            if (run is { Stage: RunStage.Queued, Work.Kind: WorkKind.Keyed } && !isClosed && !_pace.TryStart(run, now))
+            if (run is { Stage: RunStage.Queued, Work.Rules.HasManyKeys: true } && !isClosed && !_pace.TryStart(run, now))
             {
                 return;
             }
@@ -345,10 +345,10 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
                 run.Stage = RunStage.Starting;
                 queue.Starting.Add(run);
                 _executing.Add(run);
-                if (run.Work.Kind == WorkKind.Job && times.LongDuration > times.Duration)
+                if (run.Work.Rules.IsJob && times.LongDuration > times.Duration)
                 {
                     run.StartingSince = now;
-                    _shortRequests.Add(run);
+                    _shortJobs.Add(run);
                 }
                 Outputs.Enqueue(new RunOutput.Start(run));
             }
@@ -361,7 +361,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         {
             run.SetGone();
             _inHandover.Remove(run);
-            _shortRequests.Remove(run);
+            _shortJobs.Remove(run);
             _kept.Remove(run);
             Stop(run, StopReason.Lost, now);
         }

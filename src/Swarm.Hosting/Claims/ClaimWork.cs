@@ -8,9 +8,14 @@ namespace Swarm.Hosting;
 /// <summary>The code that runs the claims of one work on this host.</summary>
 internal abstract class ClaimWork(WorkOffer offer)
 {
+    public static readonly TimeSpan DefaultShutdownGrace = TimeSpan.FromSeconds(5);
+
     public WorkOffer Offer { get; } = offer;
 
-    public WorkKind Kind { get; } = ClaimIds.GetKind(offer.Work).GetValueOrDefault();
+    public RunRules Rules { get; } = RunRules.Of(ClaimIds.GetKind(offer.Work).GetValueOrDefault());
+
+    /// <summary>Gets whether this host runs the work. Otherwise it only calls it.</summary>
+    public virtual bool IsOffered => true;
 
     /// <summary>Gets the number of runs that can be starting. A run is starting until it calls <see cref="ClaimRunner.OnStarted"/>.</summary>
     public virtual int MaxStarting => int.MaxValue;

@@ -6,7 +6,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>The calls of this host that have waited for a request or a lock for a long time. Finds those that wait for themselves.</summary>
+/// <summary>The calls of this host that have waited for a job or a lock for a long time. Finds those that wait for themselves.</summary>
 internal sealed class LongWaits
 {
     /// <summary>Shorter waits are usual, and are not noted.</summary>
@@ -16,7 +16,7 @@ internal sealed class LongWaits
 
     /// <summary>Notes the last state of a wait. Thread-safe.</summary>
     /// <param name="call">Identifies the call.</param>
-    /// <param name="caller">The request whose handler waits. Null for other code.</param>
+    /// <param name="caller">The job whose handler waits. Null for other code.</param>
     /// <param name="wanted">The claim for which it waits.</param>
     public void Set(object call, ClaimRun? caller, Claim wanted) => _waits[call] = (caller, wanted);
 
@@ -39,7 +39,7 @@ internal sealed class LongWaits
         {
             yield return (
                 "early",
-                $"the application waits for {ClaimIds.Describe(early)} before it has started, but requests run only after the start. "
+                $"the application waits for {ClaimIds.Describe(early)} before it has started, but jobs run only after the start. "
                     + "Use EnqueueAsync in StartAsync, or wait in a BackgroundService"
             );
         }
@@ -59,13 +59,13 @@ internal sealed class LongWaits
             yield return ($"self {caller.Claim.Work}", $"{ClaimIds.Describe(caller.Claim)} waits for {ClaimIds.Describe(wanted)}, {cause}");
         }
 
-        foreach (ClaimWork job in FindBlockedJobs(waits.FindAll(static wait => wait.Wanted.Work != ClaimIds.Locks)))
+        foreach (ClaimWork queue in FindBlockedQueues(waits.FindAll(static wait => wait.Wanted.Work != ClaimIds.Locks)))
         {
             yield return (
-                $"places {job.Offer.Work}",
-                $"all {job.Offer.Concurrency} handlers of {ClaimIds.Describe(job.Offer.Work)} on this host wait for requests that need their "
-                    + "places. If the other hosts do the same, none can continue. Do not wait in a handler, or give the awaited requests "
-                    + "a job of their own"
+                $"places {queue.Offer.Work}",
+                $"all {queue.Offer.Concurrency} handlers of {ClaimIds.Describe(queue.Offer.Work)} on this host wait for jobs that need their "
+                    + "places. If the other hosts do the same, none can continue. Do not wait in a handler, or give the awaited jobs "
+                    + "a queue of their own"
             );
         }
     }
@@ -92,23 +92,23 @@ internal sealed class LongWaits
         return seen.Contains(caller);
 
         ClaimRun? FindHolder(Claim waiter) =>
-            executing.FirstOrDefault(run => run.Work.Kind == WorkKind.Lock && run.Claim.Group == waiter.Group)?.Caller;
+            executing.FirstOrDefault(run => run.Work.Rules.IsHeldByCaller && run.Claim.Group == waiter.Group)?.Caller;
     }
 
-    // All places of such a job wait, and its handlers wait for a free place of it, perhaps through the handlers of other jobs.
-    private static IEnumerable<ClaimWork> FindBlockedJobs(List<(ClaimRun Caller, Claim Wanted)> waits)
+    // All places of such a queue wait, and its handlers wait for a free place of it, perhaps through the handlers of other queues.
+    private static IEnumerable<ClaimWork> FindBlockedQueues(List<(ClaimRun Caller, Claim Wanted)> waits)
     {
         ILookup<string, Claim> wantedBy = waits.ToLookup(static wait => wait.Caller.Claim.Work, static wait => wait.Wanted);
         return waits
             .Select(static wait => wait.Caller)
             .Distinct()
             .CountBy(static run => run.Work)
-            .Where(job => job.Value >= job.Key.Offer.Concurrency && NeedsOwnPlace(job.Key.Offer.Work))
-            .Select(static job => job.Key);
+            .Where(queue => queue.Value >= queue.Key.Offer.Concurrency && NeedsOwnPlace(queue.Key.Offer.Work))
+            .Select(static queue => queue.Key);
 
-        bool NeedsOwnPlace(string job)
+        bool NeedsOwnPlace(string queue)
         {
-            List<string> reached = [job];
+            List<string> reached = [queue];
             for (int i = 0; i < reached.Count; i++)
             {
                 reached.AddRange([.. wantedBy[reached[i]].Select(static claim => claim.Work).Except(reached)]);
@@ -116,7 +116,7 @@ internal sealed class LongWaits
 
             return reached
                 .SelectMany(other => wantedBy[other])
-                .Any(claim => claim.Work == job && claim.WaitReason == WaitReason.NoFreePlace);
+                .Any(claim => claim.Work == queue && claim.WaitReason == WaitReason.NoFreePlace);
         }
     }
 }

@@ -8,9 +8,8 @@ namespace Swarm.Hosting;
 
 /// <summary>Decides whether the platform must restart this host, and whether the host is ready. Each result is a problem, or empty. Thread-safe.</summary>
 /// <param name="node">The node.</param>
-/// <param name="hasLease">Gets whether this host can get the keys and requests of another host.</param>
 /// <param name="lifetime">Knows whether the host has started, or stops.</param>
-internal sealed class NodeProbes(SwarmNode node, Func<bool> hasLease, IHostApplicationLifetime lifetime)
+internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifetime)
 {
     private volatile bool _wasReady;
 
@@ -51,12 +50,12 @@ internal sealed class NodeProbes(SwarmNode node, Func<bool> hasLease, IHostAppli
             return "the host is starting";
         }
 
-        return hasLease() ? null : "this host has no lease yet";
+        return node.Features.Select(static feature => feature.FindStartProblem()).FirstOrDefault(static problem => problem is not null);
     }
 
     private async Task<string> FindClusterProblemAsync(CancellationToken cancellationToken)
     {
-        if (node.ManagersOfPeers is not { } wanted)
+        if (!node.Context.Membership.HandsOverVotes || node.Context.Configured.WantedManagers is not { } wanted)
         {
             return "";
         }

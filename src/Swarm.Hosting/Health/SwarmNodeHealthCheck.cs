@@ -11,7 +11,7 @@ namespace Swarm.Hosting;
 /// Degraded: the node cannot run new tasks, for example because its disk is full. Or an executor does not work. Or the
 /// certificate could not be renewed, and less than a quarter of its lifetime is left. Or a cluster with
 /// <see cref="SwarmNodeOptions.Peers"/> has fewer managers than it should have. Or a manager is not reachable, or the cluster has
-/// two managers. Or a service that the program declares cannot be written. Or the host has no lease for its keys and requests, or
+/// two managers. Or a service that the program declares cannot be written. Or the host has no lease for its keys and jobs, or
 /// such work hangs in its start or ignores its stop request. Or a shared config or a Data Protection key cannot be used.
 /// Or the host is overloaded: its thread pool, its CPU, its garbage collector or its disk delays work.
 /// Or the clock of a manager is wrong. Or the peers have a second cluster, which must stop.
@@ -102,18 +102,18 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 
         if (status.SessionManager.Length == 0)
         {
-            yield return status.Problem.Length > 0 ? $"no session with a manager: {status.Problem}" : "no session with a manager yet";
+            yield return status.SessionProblem.Length > 0 ? $"no session with a manager: {status.SessionProblem}" : "no session with a manager yet";
         }
 
-        bool isCutOff = status.HasManager ? !status.HasLeader : status is { SessionManager: "", Problem.Length: > 0 };
+        bool isCutOff = status.HasManager ? !status.HasLeader : status is { SessionManager: "", SessionProblem.Length: > 0 };
         if (isCutOff && status.RecoveryAdvice.Length > 0)
         {
             yield return status.RecoveryAdvice;
         }
 
-        if (status.MissingSharedData.Length > 0)
+        foreach (FeatureProblem problem in status.FeatureProblems.Where(static problem => problem.IsFailure))
         {
-            yield return $"this host has not loaded {status.MissingSharedData} yet";
+            yield return problem.Text;
         }
     }
 
@@ -148,11 +148,6 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             yield return "this node has not yet replaced the manager that had its address. Do not stop a manager now";
         }
 
-        if (status.DeclarationProblem.Length > 0)
-        {
-            yield return status.DeclarationProblem;
-        }
-
         if (status.LoadProblem.Length > 0)
         {
             yield return $"this host is overloaded: {status.LoadProblem}";
@@ -168,14 +163,9 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             yield return status.ClockProblem;
         }
 
-        if (status.ClaimProblem.Length > 0 && status.OtherCluster is not { Wins: true })
+        foreach (FeatureProblem problem in status.FeatureProblems.Where(static problem => !problem.IsFailure))
         {
-            yield return status.ClaimProblem;
-        }
-
-        if (status.SharedDataProblem.Length > 0)
-        {
-            yield return status.SharedDataProblem;
+            yield return problem.Text;
         }
 
         if (status.AgentProblem.Length > 0)

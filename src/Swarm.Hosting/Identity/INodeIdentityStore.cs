@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Rpc;
 
-namespace Swarm.Hosting;
+namespace Swarm.Hosting.Internal;
 
 /// <summary>Stores the identity of a node across restarts. All calls come from one mailbox.</summary>
 /// <remarks>If a call fails while the node is running, the node logs the error, continues, and tries again if necessary.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeIdentityStore
 {
     /// <summary>Loads the credentials.</summary>
@@ -64,11 +66,11 @@ public interface INodeIdentityStore
 
     /// <summary>Loads the addresses with which the node entered its cluster.</summary>
     /// <returns>The addresses. Null if the options of the node apply, or if this store does not support addresses.</returns>
-    NodeAddressOptions? LoadAddresses() => null;
+    UsedAddresses? LoadAddresses() => null;
 
     /// <summary>Saves the addresses with which the node enters a cluster.</summary>
     /// <param name="addresses">The addresses. Null deletes them, because the options of the node apply.</param>
-    void SaveAddresses(NodeAddressOptions? addresses) { }
+    void SaveAddresses(UsedAddresses? addresses) { }
 
     /// <summary>Loads the ids of the last processes that have begun a normal stop. The jobs that they ran have not ended them.</summary>
     /// <returns>The ids. Empty if none was saved, or if this store does not support them.</returns>

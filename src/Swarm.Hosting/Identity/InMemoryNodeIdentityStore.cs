@@ -14,7 +14,7 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
     private CertificateKeyPair? _root;
     private IReadOnlyList<string> _managers = [];
 
-    private NodeAddressOptions? _addresses;
+    private UsedAddresses? _addresses;
     private int _port;
     private IReadOnlyList<string> _stoppedProcesses = [];
 
@@ -46,10 +46,10 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
     public void SavePort(int port) => _port = port;
 
     /// <inheritdoc/>
-    public NodeAddressOptions? LoadAddresses() => _addresses;
+    public UsedAddresses? LoadAddresses() => _addresses;
 
     /// <inheritdoc/>
-    public void SaveAddresses(NodeAddressOptions? addresses) => _addresses = addresses;
+    public void SaveAddresses(UsedAddresses? addresses) => _addresses = addresses;
 
     /// <inheritdoc/>
     public IReadOnlyList<string> LoadStoppedProcesses() => _stoppedProcesses;

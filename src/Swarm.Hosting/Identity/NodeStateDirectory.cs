@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Collections.Concurrent;
 using System.Globalization;
 using Microsoft.Extensions.Logging;
@@ -9,7 +10,7 @@ using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Unix.Internal;
 
-namespace Swarm.Hosting;
+namespace Swarm.Hosting.Internal;
 
 /// <summary>
 /// The state directory of a node. It contains <c>certificates/</c>, <c>managers</c> (one address on each line), <c>port</c> (if the node
@@ -23,6 +24,7 @@ namespace Swarm.Hosting;
 /// If this object created the directory and nothing was stored in it, <see cref="Dispose"/> deletes it. So a failed start leaves no
 /// directory.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 {
     // Other users cannot list the directory, but they can access subdirectories. Tasks that run as another user have their directories
@@ -131,13 +133,13 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     public void SavePort(int port) => _lines.Write("port", [port.ToString(CultureInfo.InvariantCulture)]);
 
     /// <inheritdoc/>
-    public NodeAddressOptions? LoadAddresses() =>
+    public UsedAddresses? LoadAddresses() =>
         _lines.Read("addresses") is [var listen, var advertise, var dataPath, ..]
-            ? new NodeAddressOptions(listen, advertise, dataPath)
+            ? new UsedAddresses(listen, advertise, dataPath)
             : null;
 
     /// <inheritdoc/>
-    public void SaveAddresses(NodeAddressOptions? addresses)
+    public void SaveAddresses(UsedAddresses? addresses)
     {
         if (addresses is null)
         {
@@ -178,7 +180,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     }
 
     /// <summary>Opens a directory. Blocks while another process has it: IIS and tools start the new process before the old one has ended.</summary>
-    /// <exception cref="SwarmException">As for the constructor, after <see cref="SwarmNodeOptions.StateDirectoryTimeout"/>.</exception>
+    /// <exception cref="SwarmException">As for the constructor, after <see cref="NodeStorageOptions.LockTimeout"/>.</exception>
     internal static NodeStateDirectory OpenWhenFree(
         SwarmNodeOptions options,
         CertificateIssuer issuer,
@@ -192,11 +194,11 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
             {
                 return new NodeStateDirectory(options.StateDirectory, issuer, logger);
             }
-            catch (SwarmException e) when (e.Reason == InUseReason && waited < options.StateDirectoryTimeout)
+            catch (SwarmException e) when (e.Reason == InUseReason && waited < options.Storage.LockTimeout)
             {
                 if (waited == TimeSpan.Zero)
                 {
-                    HostingLog.DirectoryInUse(logger, options.StateDirectory, GoDuration.Format(options.StateDirectoryTimeout));
+                    HostingLog.DirectoryInUse(logger, options.StateDirectory, GoDuration.Format(options.Storage.LockTimeout));
                 }
             }
 

@@ -11,7 +11,7 @@ namespace Swarm.Hosting;
 
 /// <summary>Keeps a local copy of the Data Protection keys, or of one shared config. It starts after the node. Thread-safe.</summary>
 #pragma warning disable CA1001 // A host can stop its services after it has disposed them. The token source has no timer.
-internal abstract class SharedDataFollower : IHostedLifecycleService
+internal abstract class SharedDataFollower : HostFeature
 #pragma warning restore CA1001
 {
     /// <summary>How long the application waits for the cluster. This is enough for an election.</summary>
@@ -43,7 +43,6 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
         _mailboxes = services.GetRequiredService<IMailboxFactory>();
         _mailbox = _mailboxes.Create("sharing");
         Logger = services.GetRequiredService<ILogger<SwarmNode>>();
-        _node.AddToHealth(this);
         IsInspected = services.GetService<InspectionTool>() is not null;
     }
 
@@ -55,8 +54,21 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
     /// <summary>Gets a task that completes when the application has its first data.</summary>
     public Task Loaded => _loaded.Task;
 
-    /// <summary>Gets the text for the health check. Empty if all is well.</summary>
-    public string Problem => _problem;
+    public override IEnumerable<FeatureProblem> Problems
+    {
+        get
+        {
+            if (!Loaded.IsCompleted)
+            {
+                yield return new FeatureProblem($"this host has not loaded {Subject} yet", IsFailure: true);
+            }
+
+            if (_problem is { Length: > 0 } problem)
+            {
+                yield return new FeatureProblem(problem);
+            }
+        }
+    }
 
     /// <summary>Gets whether a tool only inspects the application. No data ever arrive then.</summary>
     public bool IsInspected { get; }
@@ -67,16 +79,8 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
 
     protected TimeProvider Time => _mailbox.Time;
 
-    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public virtual Task StartAsync(CancellationToken cancellationToken)
+    public override Task StartAsync(CancellationToken cancellationToken)
     {
-        if (IsInspected)
-        {
-            _startWait = Task.CompletedTask;
-            return _startWait;
-        }
-
         _following = _mailbox.RunAsync(FollowAsync);
         _mailbox.Observe(_following);
 
@@ -84,17 +88,13 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
         return _node.Status.Phase == SwarmNodePhase.Running ? StartedAsync(cancellationToken) : Task.CompletedTask;
     }
 
-    public Task StartedAsync(CancellationToken cancellationToken) => _startWait ??= WaitForAsync(Loaded, cancellationToken);
+    public override Task StartedAsync(CancellationToken cancellationToken) => _startWait ??= WaitForAsync(Loaded, cancellationToken);
 
-    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StopAsync(CancellationToken cancellationToken)
+    public override Task StopAsync(CancellationToken cancellationToken)
     {
         _mailbox.Post(() => _stop.Cancel());
         return WaitForAsync(_following, cancellationToken);
     }
-
-    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>Waits until a condition is true, at most for <see cref="Patience"/>. Does not throw.</summary>
     /// <returns>The last value of the condition.</returns>
@@ -117,7 +117,7 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
         _mailbox.RunAsync(async () =>
         {
             var request = new AddSharedKeyRequest { Data = key, OnlyIfVersion = onlyIfVersion };
-            await _node.Router.CallAsync(
+            await _node.Life.Router.CallAsync(
                 (invoker, end) => new SharedKeys.SharedKeysClient(invoker).AddAsync(request, cancellationToken: end).ResponseAsync,
                 CallTimeout,
                 _stop.Token
@@ -193,7 +193,7 @@ internal abstract class SharedDataFollower : IHostedLifecycleService
         TimeSpan timeout = _copy is null ? CallTimeout : PollTimeout;
         try
         {
-            SharedDataCopy read = await _node.Router.CallAsync((invoker, end) => ReadAsync(invoker, known, end), timeout, _stop.Token);
+            SharedDataCopy read = await _node.Life.Router.CallAsync((invoker, end) => ReadAsync(invoker, known, end), timeout, _stop.Token);
             _isFailing = false;
             if (read.Version != known)
             {

@@ -28,15 +28,12 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
     // Is set during a build. It receives the key that Data Protection creates by itself.
     private readonly AsyncLocal<List<XElement>?> _created = new();
     private volatile IKeyRing? _current;
-    private volatile bool _isStarted;
     private XElement? _proposed;
     private long? _builtAt;
     private int _waiters;
 
     /// <summary>Gets the key ring. Null until it is loaded.</summary>
     public IKeyRing? Current => _current;
-
-    public bool IsStarted => _isStarted;
 
     /// <summary>Gets the state directory, if it is deleted with its container.</summary>
     public string? TemporaryDirectory { get; init; }
@@ -48,7 +45,6 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
             SharingLog.KeysCanBeLost(Logger, TemporaryDirectory);
         }
 
-        _isStarted = true;
         return base.StartAsync(cancellationToken);
     }
 

@@ -1,13 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.DataProtection.AuthenticatedEncryption;
 using Microsoft.AspNetCore.DataProtection.KeyManagement.Internal;
+using Microsoft.Extensions.Hosting;
 
 namespace Swarm.Hosting;
 
 /// <summary>Gives the key ring to Data Protection. Thread-safe.</summary>
-internal sealed class SharedKeyRingProvider(SharedKeyRing keys) : IKeyRingProvider
+internal sealed class SharedKeyRingProvider(SharedKeyRing keys) : IKeyRingProvider, IHostedService
 {
-    public IKeyRing GetCurrentKeyRing() => keys.IsStarted ? keys.GetCurrent() : new UnknownKeyRing();
+    private volatile bool _isStarted;
+
+    public IKeyRing GetCurrentKeyRing() => _isStarted || keys.Current is not null ? keys.GetCurrent() : new UnknownKeyRing();
+
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        _isStarted = true;
+        return Task.CompletedTask;
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     // The hosted service of Data Protection starts first, and reads the id of the default key. A wait would block the start of the node.
     private sealed class UnknownKeyRing : IKeyRing

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 
-namespace Swarm.Hosting;
+namespace Swarm.Hosting.Internal;
 
 /// <summary>
 /// Connects a node with other nodes, over TLS (<see cref="KestrelNodeTransport"/>) or in memory (<see cref="InMemoryNodeTransport"/>).
 /// Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeTransport : IRpcTransport
 {
     /// <summary>Starts a server.</summary>
@@ -26,7 +28,7 @@ public interface INodeTransport : IRpcTransport
     /// <returns>The connector.</returns>
     IRpcConnector CreateVitalConnector(RpcTrust trust, IMailboxFactory mailboxes) => CreateConnector(trust);
 
-    /// <summary>Selects a free port for a server. Called if <see cref="SwarmNodeOptions.Listen"/> has port 0.</summary>
+    /// <summary>Selects a free port for a server. Called if <see cref="NodeAddressOptions.Listen"/> has port 0.</summary>
     /// <param name="address">The address on which the server will listen.</param>
     /// <param name="preferred">The port to select if it is free. 0: any port.</param>
     /// <returns>The port. 0 if this transport cannot select a port. This is the default.</returns>

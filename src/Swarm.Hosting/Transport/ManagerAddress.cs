@@ -1,28 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Swarm.Rpc;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 
 /// <summary>
 /// The addresses of this node's own manager part. Used only in the node's mailbox, except <see cref="IsOwn"/> and <see cref="Local"/>.
 /// </summary>
-/// <param name="getOptions">Returns the options of the node in its current cluster.</param>
+/// <param name="getAddresses">Returns the addresses that the node uses.</param>
 /// <param name="transport">Selects a free port.</param>
 /// <param name="identity">Stores the selected port.</param>
-internal sealed class ManagerAddress(Func<SwarmNodeOptions> getOptions, INodeTransport transport, INodeIdentityStore identity)
+internal sealed class ManagerAddress(Func<UsedAddresses> getAddresses, INodeTransport transport, INodeIdentityStore identity)
 {
     private volatile string? _advertised;
     private volatile string? _selected;
 
     /// <summary>Gets the address that other nodes use.</summary>
-    public string Advertised => _advertised ??= NodeAddresses.GetAdvertisedAddress(getOptions().Advertise, Listen);
+    public string Advertised => _advertised ??= NodeAddresses.GetAdvertisedAddress(getAddresses().Advertise, Listen);
 
     /// <summary>Gets the address that other nodes use. Empty if the manager part does not run.</summary>
     public string Selected => _advertised ?? "";
 
     /// <summary>Gets the address on which the manager part listens.</summary>
-    public string Listen => _selected ?? getOptions().Listen;
+    public string Listen => _selected ?? getAddresses().Listen;
 
     /// <summary>
     /// Gets the address that this node itself uses. This machine may not be able to reach its own advertised address. Thread-safe.
@@ -36,7 +37,7 @@ internal sealed class ManagerAddress(Func<SwarmNodeOptions> getOptions, INodeTra
     /// <exception cref="Swarm.Core.SwarmException">There is no free port, or this machine does not have the address.</exception>
     public void Select()
     {
-        IPEndPoint listen = RpcAddress.ParseListen(getOptions().Listen);
+        IPEndPoint listen = RpcAddress.ParseListen(getAddresses().Listen);
         _selected =
             listen.Port == 0 ? new IPEndPoint(listen.Address, transport.SelectPort(listen.Address, identity.LoadPort())).ToString() : null;
         _advertised = null;

@@ -22,7 +22,7 @@ internal static class NodeAddresses
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 $"the transport of this manager needs a fixed port, but the address is {listen}. "
-                    + "Set a port in --listen-remote-api (in C#: SwarmNodeOptions.Listen)."
+                    + "Set a port in --listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen)."
             );
         }
 
@@ -117,7 +117,7 @@ internal static class NodeAddresses
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"cannot listen on {address}: {e.Message.TrimEnd('.')}. "
-                    + "Set --listen-remote-api (in C#: SwarmNodeOptions.Listen) to an address of this machine.",
+                    + "Set --listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen) to an address of this machine.",
                 e
             );
         }
@@ -129,7 +129,7 @@ internal static class NodeAddresses
     /// <exception cref="SwarmException">The text is neither of them, or the interface does not have exactly one address.</exception>
     public static string FindDataPathAddress(string text)
     {
-        const string Option = "--data-path-addr, in C#: SwarmNodeOptions.DataPathAddress";
+        const string Option = "--data-path-addr, in C#: SwarmNodeOptions.Addresses.DataPath";
         if (IPAddress.TryParse(text, out IPAddress? address))
         {
             return IsWildcard(address)

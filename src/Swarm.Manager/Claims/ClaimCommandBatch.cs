@@ -61,7 +61,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
     private static ClaimResult ToResult(SwarmException error) =>
         new() { Code = (int)RpcErrors.ToStatusCode(error.Code), Error = error.Message };
 
-    private static WorkKind Validate(ClaimCommand command)
+    private static ClaimRules Validate(ClaimCommand command)
     {
         Claim? sent = command.Claim;
         LabelValues.Require(sent is not null && ClaimIds.IsValidWork(sent.Work), "the name of the work is not valid");
@@ -70,7 +70,8 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         LabelValues.Require(IsValidDelay(sent.DelayMs) && IsValidDelay(sent.KeepMs), "a time is negative, or longer than a year");
         int maxBytes = command.Action == Action.Add ? ClaimLimits.MaxArgumentBytes : ClaimLimits.MaxResultBytes;
         LabelValues.Require(sent.Data.Length <= maxBytes && sent.Error.Length <= ClaimLimits.MaxErrorLength, "the data is too large");
-        return ClaimIds.GetKind(sent.Work).GetValueOrDefault();
+        LabelValues.Require(sent.ErrorType.Length <= ClaimLimits.MaxKeyLength, "the type of the error is too long");
+        return ClaimRules.Of(sent.Work);
     }
 
     private static bool IsValidDelay(long milliseconds) => milliseconds >= 0 && milliseconds <= ClaimLimits.MaxDelay.TotalMilliseconds;
@@ -83,12 +84,13 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
 
     private ClaimResult Execute(ClaimCommand command)
     {
-        WorkKind kind = Validate(command);
+        ClaimRules rules = Validate(command);
         Claim sent = command.Claim;
         Claim? stored = claims.Find(ClaimIds.Of(sent));
         switch (command.Action)
         {
             case Action.Get:
+            case Action.Watch when rules.Has(command.Action):
                 return new ClaimResult
                 {
                     Claim = stored is null
@@ -96,43 +98,43 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
                         : ClaimExplanation.AddTo(stored, FindWork(stored.Work), claims.Store.Now.ToDateTimeOffset()),
                 };
             case Action.Add:
-                return Add(command, stored, kind);
+                return Add(command, stored, rules);
             case Action.Cancel:
-                Cancel(sent, stored, kind);
+                Cancel(sent, stored, rules);
                 break;
-            case Action.Delete when kind == WorkKind.Job:
+            case Action.Delete when rules.Has(command.Action):
                 Delete(sent.State == State.Failed && stored?.State != State.Failed ? null : stored);
                 break;
-            case Action.Retry when kind != WorkKind.Lock:
+            case Action.Retry when rules.Has(command.Action):
                 Retry(Require(stored, sent));
                 break;
             case Action.Revoke:
-                Revoke(sent, Require(stored, sent), kind);
+                Revoke(sent, Require(stored, sent), rules);
                 break;
-            case Action.Pause or Action.Resume when kind == WorkKind.Job:
+            case Action.Pause or Action.Resume when rules.Has(command.Action):
                 GetWork(sent.Work).IsPaused = command.Action == Action.Pause;
                 break;
             case Action.RemoveWork:
                 RemoveWork(GetWork(sent.Work));
                 break;
-            case Action.Checkpoint when kind == WorkKind.Keyed:
+            case Action.Checkpoint when rules.Has(command.Action):
                 SaveCheckpoint(sent, stored);
                 break;
-            case Action.Extend when kind == WorkKind.Job:
+            case Action.Extend when rules.Has(command.Action):
                 Extend(sent, stored);
                 break;
             case Action.Returned or Action.Succeeded or Action.Failed or Action.Released or Action.Unreadable:
                 // A report can arrive twice, or after another host has got the claim.
                 if (IsLastHolder(stored, sent))
                 {
-                    Report(command, stored, kind);
+                    Report(command, stored, rules);
                 }
 
                 break;
             default:
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"{ClaimIds.Describe(sent.Work)} has no action {command.Action}. Select a job"
+                    $"{ClaimIds.Describe(sent.Work)} has no action {command.Action}. Select a queue"
                 );
         }
 
@@ -157,10 +159,10 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
             $"no host has {ClaimIds.Describe(id)}. Check its name, and start a host with its code"
         );
 
-    private WorkStatus GetWorkWithFreeKeys(string id, WorkKind kind)
+    private WorkStatus GetWorkWithFreeKeys(string id, ClaimRules rules)
     {
         WorkStatus work = GetWork(id);
-        if (work.Shards > 0 || kind == WorkKind.LeaderOnly)
+        if (work.Shards > 0 || rules.IsSingleton)
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
@@ -171,12 +173,12 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         return work;
     }
 
-    private ClaimResult Add(ClaimCommand command, Claim? stored, WorkKind kind)
+    private ClaimResult Add(ClaimCommand command, Claim? stored, ClaimRules rules)
     {
         Claim sent = command.Claim;
         LabelValues.Require(sent.Key.Length > 0, "the key is empty");
-        WorkStatus work = GetWorkWithFreeKeys(sent.Work, kind);
-        if (stored is { Stop: Stop.Cancel } && kind == WorkKind.Keyed)
+        WorkStatus work = GetWorkWithFreeKeys(sent.Work, rules);
+        if (stored is { Stop: Stop.Cancel } && rules.IsKeySet)
         {
             // The owner of the removed key is still stopping. The new key starts after that, without its checkpoints.
             stored.Stop = Stop.Move;
@@ -191,20 +193,20 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         }
 
         work.Limit = command.Limit > 0 ? command.Limit : work.Limit;
-        if (FindLimit(work, kind) is { } limit)
+        if (FindLimit(work, rules) is { } limit)
         {
             return ToResult(limit);
         }
 
-        AddBytes(work, claims.Enqueue(CreateClaim(sent, kind)));
+        AddBytes(work, claims.Enqueue(CreateClaim(sent, rules)));
         work.Waiting++;
         return Success;
     }
 
-    private Claim CreateClaim(Claim sent, WorkKind kind)
+    private Claim CreateClaim(Claim sent, ClaimRules rules)
     {
         var claim = new Claim { Work = sent.Work, Key = sent.Key };
-        if (kind == WorkKind.Job)
+        if (rules.IsJob)
         {
             claim.Group = sent.Group;
             claim.Data = sent.Data;
@@ -212,7 +214,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
             claim.KeepMs = sent.KeepMs;
             claim.TraceParent = sent.TraceParent.Length <= MaxTraceParentLength ? sent.TraceParent : "";
         }
-        else if (kind == WorkKind.Lock)
+        else if (rules.IsHeldByCaller)
         {
             LabelValues.Require(sent.Group.Length > 0, "the name of the lock is empty");
             LabelValues.Require(
@@ -233,16 +235,16 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         return claim;
     }
 
-    private SwarmException? FindLimit(WorkStatus work, WorkKind kind)
+    private SwarmException? FindLimit(WorkStatus work, ClaimRules rules)
     {
         long count = WorkProblems.CountOpen(work);
-        if (kind != WorkKind.Lock)
+        if (!rules.IsHeldByCaller)
         {
-            return count >= WorkProblems.GetMaxCount(work) ? GetFullError(work, isByCount: true) : FindByteLimit(work, kind);
+            return count >= WorkProblems.GetMaxCount(work) ? GetFullError(work, isByCount: true) : FindByteLimit(work, rules);
         }
 
         // Full queues and keys must not prevent locks.
-        long maxLocks = Math.Min(ClaimLimits.MaxLocks, Space.GetPool(kind) / 2 / LockBytes);
+        long maxLocks = Math.Min(ClaimLimits.MaxLocks, Space.GetPool(rules.Kind) / 2 / LockBytes);
         return count < maxLocks
             ? null
             : new SwarmException(
@@ -251,8 +253,8 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
             );
     }
 
-    private SwarmException? FindByteLimit(WorkStatus work, WorkKind kind) =>
-        work.Bytes < Space.GetLimit(kind, work.Bytes, ClaimRecords.GetUsed(claims.Counters, kind))
+    private SwarmException? FindByteLimit(WorkStatus work, ClaimRules rules) =>
+        work.Bytes < Space.GetLimit(rules.Kind, work.Bytes, ClaimRecords.GetUsed(claims.Counters, rules))
             ? null
             : GetFullError(work, isByCount: false);
 
@@ -272,7 +274,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
     private void AddBytes(WorkStatus work, int bytes)
     {
         work.Bytes += bytes;
-        if (ClaimIds.GetKind(work.Work) == WorkKind.Job)
+        if (ClaimRules.Of(work.Work).IsJob)
         {
             claims.Counters.JobBytes += bytes;
         }
@@ -282,10 +284,10 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         }
     }
 
-    private void Cancel(Claim sent, Claim? stored, WorkKind kind)
+    private void Cancel(Claim sent, Claim? stored, ClaimRules rules)
     {
-        GetWorkWithFreeKeys(sent.Work, kind);
-        if (stored is not null && kind == WorkKind.Lock && stored.NodeId != caller.NodeId)
+        GetWorkWithFreeKeys(sent.Work, rules);
+        if (stored is not null && rules.IsHeldByCaller && stored.NodeId != caller.NodeId)
         {
             // Its caller would not be notified, and would wait for ever.
             throw WrongState(stored, "belongs to another host. An operator can revoke a lock that is held");
@@ -332,7 +334,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         {
             if (stored.Deaths + stored.LostLeaseIds.Count >= ClaimLimits.MaxDeaths)
             {
-                // The hosts may never return. Without the oldest one, the request stays a suspect, and gets one further attempt.
+                // The hosts may never return. Without the oldest one, the job stays a suspect, and gets one further attempt.
                 stored.LostLeaseIds.RemoveAt(0);
             }
 
@@ -343,11 +345,12 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
             stored.Failures = 0;
             stored.Deaths = 0;
             stored.Error = "";
+            stored.ErrorType = "";
             claims.Enqueue(stored);
         }
     }
 
-    private void Revoke(Claim sent, Claim stored, WorkKind kind)
+    private void Revoke(Claim sent, Claim stored, ClaimRules rules)
     {
         RequireOperator();
         if (stored.State != State.Running)
@@ -362,10 +365,9 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
 
         stored.FailedNodeId = stored.NodeId;
         stored.NodeId = "";
-        if (kind == WorkKind.Job && stored.Stop != Stop.Cancel)
+        if (rules.IsJob && stored.Stop != Stop.Cancel)
         {
-            stored.Error = "an operator has taken the request from its host";
-            claims.Fail(stored);
+            claims.Fail(stored, "an operator has taken the job from its host");
         }
         else
         {
@@ -415,7 +417,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
             return;
         }
 
-        if (sent.Data.Length > stored.Data.Length && FindByteLimit(GetWork(sent.Work), WorkKind.Keyed) is { } limit)
+        if (sent.Data.Length > stored.Data.Length && FindByteLimit(GetWork(sent.Work), ClaimRules.Of(sent.Work)) is { } limit)
         {
             throw limit;
         }
@@ -435,7 +437,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         }
     }
 
-    // During a deployment, only the hosts with the new version can read a new request.
+    // During a deployment, only the hosts with the new version can read a new job.
     private bool TryPassOn(Claim stored)
     {
         if (stored.UnreadableBy.Count == MaxUnreadableBy || ClaimRecords.FindLease(claims.Store, stored.LeaseId) is not { } holder)
@@ -453,24 +455,27 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         return false;
     }
 
-    private void SetError(Claim stored, string error)
+    private void SetError(Claim stored, string error, string type)
     {
-        if (error.Length > stored.Error.Length && FindWork(stored.Work) is { } work)
+        int growth = error.Length + type.Length - stored.Error.Length - stored.ErrorType.Length;
+        if (growth > 0 && FindWork(stored.Work) is { } work)
         {
-            if (ClaimIds.GetKind(work.Work) == WorkKind.Job && Space.IsOverfull(work.Bytes, claims.Counters.JobBytes))
+            if (ClaimRules.Of(work.Work).IsJob && Space.IsOverfull(work.Bytes, claims.Counters.JobBytes))
             {
                 stored.Error = "";
+                stored.ErrorType = "";
                 stored.FailedNodeId = "";
                 return;
             }
 
-            AddBytes(work, error.Length - stored.Error.Length);
+            AddBytes(work, growth);
         }
 
         stored.Error = error;
+        stored.ErrorType = type;
     }
 
-    private void Report(ClaimCommand command, Claim stored, WorkKind kind)
+    private void Report(ClaimCommand command, Claim stored, ClaimRules rules)
     {
         if (command.Action == Action.Returned)
         {
@@ -490,13 +495,13 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         stored.FailedNodeId = command.Action is Action.Failed or Action.Unreadable ? stored.NodeId : "";
         stored.NodeId = "";
         stored.Failures = sent.Failures;
-        SetError(stored, ForeignText.Clean(sent.Error));
-        if (kind == WorkKind.Job && command.Action == Action.Succeeded)
+        SetError(stored, ForeignText.Clean(sent.Error), rules.IsJob ? ForeignText.Clean(sent.ErrorType) : "");
+        if (rules.IsJob && command.Action == Action.Succeeded)
         {
             stored.Data = sent.Data;
             claims.End(stored, State.Succeeded);
         }
-        else if (kind == WorkKind.Job && command.IsFinal && stored.Stop != Stop.Cancel)
+        else if (rules.IsJob && command.IsFinal && stored.Stop != Stop.Cancel)
         {
             stored.IsFailedByLeader = command.Action == Action.Unreadable;
             claims.End(stored, State.Failed);

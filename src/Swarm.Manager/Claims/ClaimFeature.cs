@@ -10,7 +10,7 @@ using Stop = Swarm.Api.Ext.Claim.Types.Stop;
 
 namespace Swarm.Manager;
 
-/// <summary>Exclusive work inside applications: keys, requests of jobs, leader-only work and locks.</summary>
+/// <summary>Exclusive work inside applications: keys, jobs, leader-only work and locks.</summary>
 internal sealed class ClaimFeature : ManagerFeature
 {
     public override IReadOnlyList<string> ResourceKinds =>
@@ -29,7 +29,7 @@ internal sealed class ClaimFeature : ManagerFeature
             return resource;
         }
 
-        if (ClaimIds.GetKind(claim.Work) is not (WorkKind.Job or WorkKind.Keyed) || claim.Stop == Stop.Cancel)
+        if (!ClaimRules.Of(claim.Work).IsInBackups || claim.Stop == Stop.Cancel)
         {
             return null;
         }

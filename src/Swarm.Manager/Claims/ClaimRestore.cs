@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// </summary>
 internal static class ClaimRestore
 {
-    /// <summary>The pause of a job must exist before its requests, and each request before the next one of its queue.</summary>
+    /// <summary>The pause of a queue must exist before its jobs, and each job before the next one of its queue.</summary>
     public static long GetOrder(Resource resource) => ClaimRecords.ReadClaim(resource)?.Position ?? 0;
 
     /// <inheritdoc cref="ManagerFeature.Merge"/>
@@ -70,7 +70,7 @@ internal static class ClaimRestore
             return default;
         }
 
-        if (ClaimIds.GetKind(stored.Work) != WorkKind.Keyed)
+        if (!ClaimRules.Of(stored.Work).IsKeySet)
         {
             return new RestoreMerge(Difference: $"{ClaimIds.Describe(stored)} has another argument, or a result");
         }

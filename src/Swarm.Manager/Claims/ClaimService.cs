@@ -42,7 +42,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         _managers = managers;
         _read = read;
         _runner = new LeaderMachineRunner(writer, mailbox, _streams, logger, output =>
-            LogFailure(logger, ((ClaimStreamsMachine.RequestFailed)output).Claim)
+            LogFailure(logger, ((ClaimStreamsMachine.JobFailed)output).Claim)
         );
     }
 
@@ -69,9 +69,18 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         await _runner.Mailbox.RunAsync(async () =>
         {
             await SubmitAsync(Execute, context.CancellationToken);
-            foreach (ClaimResult read in results.Results.Where(static result => result.Claim is not null))
+            foreach ((ClaimCommand command, ClaimResult result) in request.Commands.Zip(results.Results))
             {
-                _streams.ExplainGroup(read.Claim);
+                if (result.Claim is not { } read)
+                {
+                    continue;
+                }
+
+                _streams.ExplainGroup(read);
+                if (command.Action == ClaimCommand.Types.Action.Watch && read.State is Claim.Types.State.Waiting or Claim.Types.State.Running)
+                {
+                    _runner.Step(_ => _streams.Watch(caller.NodeId, ClaimIds.Of(read)));
+                }
             }
         });
         if (!hasWrites)
@@ -140,14 +149,14 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         return response;
     }
 
-    private static void LogFailure(ILogger logger, Claim claim) => RequestFailed(logger, ClaimIds.Describe(claim), claim.Error);
+    private static void LogFailure(ILogger logger, Claim claim) => JobFailed(logger, ClaimIds.Describe(claim), claim.Error);
 
     [LoggerMessage(
         EventId = 250,
         Level = LogLevel.Error,
-        Message = "{Request} has failed, and does not run again unless you retry it: {Reason}"
+        Message = "{Job} has failed, and does not run again unless you retry it: {Reason}"
     )]
-    private static partial void RequestFailed(ILogger logger, string request, string reason);
+    private static partial void JobFailed(ILogger logger, string job, string reason);
 
     private async Task SendListAsync(
         StoreView state,

@@ -100,6 +100,24 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         Send(stream);
     }
 
+    /// <summary>Lets the open streams of a node report the end of a claim, once. It may have ended since the caller has read it.</summary>
+    public void Watch(string nodeId, string claimId)
+    {
+        foreach (HostStream stream in _byLease.Values.Where(stream => stream.NodeId == nodeId))
+        {
+            if (IsOpen(ClaimRecords.FindClaim(_view!, claimId)))
+            {
+                stream.Watched.Add(claimId);
+            }
+            else
+            {
+                stream.Ended.Add(claimId);
+            }
+        }
+
+        SendAll();
+    }
+
     public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
     {
         if (_view is null)
@@ -114,9 +132,14 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
             {
                 Claim? claim = ClaimRecords.ReadClaim(change.New as Resource);
                 OnClaim(change.Subject.Id, claim);
+                if (!IsOpen(claim))
+                {
+                    OnEnded(change.Subject.Id);
+                }
+
                 if (claim is { IsFailedByLeader: true } && ClaimRecords.ReadClaim(change.Old as Resource) is { IsFailedByLeader: false })
                 {
-                    Outputs.Add(new RequestFailed(claim));
+                    Outputs.Add(new JobFailed(claim));
                 }
             }
             else if (ClaimRecords.ReadLease(change.Subject as Resource) is { } lease)
@@ -164,6 +187,19 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         if (_byNumber.Remove(stream, out HostStream? host))
         {
             _byLease.Remove(host.LeaseId);
+        }
+    }
+
+    private static bool IsOpen(Claim? claim) => claim is { State: State.Waiting or State.Running };
+
+    private void OnEnded(string claimId)
+    {
+        foreach (HostStream stream in _byLease.Values)
+        {
+            if (stream.Watched.Remove(claimId))
+            {
+                stream.Ended.Add(claimId);
+            }
         }
     }
 
@@ -238,7 +274,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         _byLease.GetValueOrDefault(before?.LeaseId ?? "")?.Claims.Add(id);
         _byLease.GetValueOrDefault(after?.LeaseId ?? "")?.Claims.Add(id);
         string work = (before ?? after)!.Work;
-        if (before?.NodeId == after?.NodeId || ClaimIds.GetKind(work) != WorkKind.Keyed)
+        if (before?.NodeId == after?.NodeId || !ClaimRules.Of(work).IsKeySet)
         {
             return;
         }
@@ -290,6 +326,11 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         var message = new ClaimChanges { Index = _view!.Index };
         AddClaims(stream, message);
         AddOwners(stream, message);
+        while (message.Ended.Count < ClaimLimits.MaxBatch && stream.Ended.TryTake(out string? id))
+        {
+            message.Ended.Add(id);
+        }
+
         message.IsComplete = !stream.IsComplete && stream.Changes == 0;
         stream.IsComplete |= message.IsComplete;
         stream.IsSending = true;
@@ -332,8 +373,8 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         }
     }
 
-    /// <summary>Log that the leader has let a request fail.</summary>
-    public sealed record RequestFailed(Claim Claim) : MachineOutput;
+    /// <summary>Log that the leader has let a job fail.</summary>
+    public sealed record JobFailed(Claim Claim) : MachineOutput;
 
     private sealed class HostStream(long number, HostLease lease)
     {
@@ -342,7 +383,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         public string LeaseId { get; } = lease.Id;
 
         public HashSet<string> KeyedWork { get; } =
-        [.. lease.Offers.Select(static o => o.Work).Where(static w => ClaimIds.GetKind(w) == WorkKind.Keyed)];
+        [.. lease.Offers.Select(static o => o.Work).Where(static w => ClaimRules.Of(w).IsKeySet)];
 
         public WorkQueue<string> Claims { get; } = new();
 
@@ -350,7 +391,14 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
 
         public WorkQueue<string> Nodes { get; } = new();
 
-        public int Changes => Claims.Count + Owners.Count + Nodes.Count;
+        public string NodeId { get; } = lease.NodeId;
+
+        /// <summary>Gets the claims whose end a caller of this host waits for. They all wait or run, which limits their number.</summary>
+        public HashSet<string> Watched { get; } = new(StringComparer.Ordinal);
+
+        public WorkQueue<string> Ended { get; } = new();
+
+        public int Changes => Claims.Count + Owners.Count + Nodes.Count + Ended.Count;
 
         public bool IsSending { get; set; }
 

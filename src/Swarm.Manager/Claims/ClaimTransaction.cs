@@ -95,7 +95,7 @@ internal sealed class ClaimTransaction
     /// <summary>Takes a claim from its holder. It keeps its place in the queue, unless it is a lock or was cancelled.</summary>
     public void Release(Claim claim, long delayMs = 0)
     {
-        if (claim.Stop == Stop.Cancel || claim.Work == ClaimIds.Locks)
+        if (claim.Stop == Stop.Cancel || ClaimRules.Of(claim.Work).IsHeldByCaller)
         {
             End(claim, State.Cancelled);
             return;
@@ -106,10 +106,10 @@ internal sealed class ClaimTransaction
         Write(claim);
     }
 
-    /// <summary>Takes a claim from a lease whose process may have died. A request becomes a suspect.</summary>
+    /// <summary>Takes a claim from a lease whose process may have died. A job becomes a suspect.</summary>
     public void ReleaseFromLostHost(Claim claim)
     {
-        if (ClaimIds.GetKind(claim.Work) == WorkKind.Job)
+        if (ClaimRules.Of(claim.Work).IsJob)
         {
             claim.LostLeaseIds.Add(claim.LeaseId);
         }
@@ -132,13 +132,11 @@ internal sealed class ClaimTransaction
             return;
         }
 
-        claim.Error =
-            $"{ClaimLimits.MaxDeaths} processes have died while they ran this request. Check whether its handler ends the process, "
-            + "or uses up its memory or its stack";
-        Fail(claim);
+        Fail(claim, $"{ClaimLimits.MaxDeaths} processes have died while they ran this job. Check whether its handler ends the process, "
+            + "or uses up its memory or its stack");
     }
 
-    /// <summary>Takes deaths from a suspect, because another request has caused them.</summary>
+    /// <summary>Takes deaths from a suspect, because another job has caused them.</summary>
     public void Acquit(Claim claim, IReadOnlySet<string> leaseIds)
     {
         foreach (string leaseId in claim.DeadLeaseIds.Where(leaseIds.Contains).ToList())
@@ -152,14 +150,16 @@ internal sealed class ClaimTransaction
         Write(claim);
     }
 
-    /// <summary>Lets a request fail, although no host has decided and logged this.</summary>
-    public void Fail(Claim claim)
+    /// <summary>Lets a job fail, although no host has decided and logged this.</summary>
+    public void Fail(Claim claim, string reason)
     {
+        claim.Error = reason;
+        claim.ErrorType = "";
         claim.IsFailedByLeader = true;
         End(claim, State.Failed);
     }
 
-    /// <summary>Ends a claim. A failed request stays. Other requests stay for the time that their caller has selected.</summary>
+    /// <summary>Ends a claim. A failed job stays. Other jobs stay for the time that their caller has selected.</summary>
     public void End(Claim claim, State state)
     {
         if (state != State.Failed && claim.KeepMs == 0)

@@ -21,11 +21,11 @@ public static class WorkProblems
         ClaimCounters counters = ClaimRecords.GetCounters(state);
         foreach (WorkStatus work in ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved))
         {
-            WorkKind kind = ClaimIds.GetKind(work.Work).GetValueOrDefault();
-            long maxBytes = space.GetLimit(kind, work.Bytes, ClaimRecords.GetUsed(counters, kind));
-            bool hasLimits = kind == WorkKind.Job || (kind == WorkKind.Keyed && work.Bytes > 0);
+            ClaimRules rules = ClaimRules.Of(work.Work);
+            long maxBytes = space.GetLimit(rules.Kind, work.Bytes, ClaimRecords.GetUsed(counters, rules));
+            bool hasLimits = rules.IsJob || (rules.IsKeySet && work.Bytes > 0);
 
-            // A limit of a few requests is meant to be reached by those that run.
+            // A limit of a few jobs is meant to be reached by those that run.
             bool isCrowded = work.Waiting + work.Failed > 0 && CountOpen(work) >= WarningShare * GetMaxCount(work);
             if (hasLimits && (isCrowded || work.Bytes >= WarningShare * maxBytes))
             {
@@ -37,7 +37,7 @@ public static class WorkProblems
             if (work.StuckReason != WaitReason.None)
             {
                 string message =
-                    $"cannot continue: a request has waited for minutes for {WaitReasons.Describe(work.StuckReason)}. "
+                    $"cannot continue: a job has waited for minutes for {WaitReasons.Describe(work.StuckReason)}. "
                     + $"See 'swarmctl work ps {work.Work}'";
                 yield return Create(work, WorkProblem.Types.Kind.Stuck, message);
             }
@@ -52,26 +52,26 @@ public static class WorkProblems
     /// <summary>Says what uses the space of a work, and what to do.</summary>
     internal static string DescribeUse(IStoreReader state, ClaimSpace space, WorkStatus work, ClaimCounters counters, bool isByCount)
     {
-        WorkKind kind = ClaimIds.GetKind(work.Work).GetValueOrDefault();
+        ClaimRules rules = ClaimRules.Of(work.Work);
         string counts = string.Create(
             CultureInfo.InvariantCulture,
             $"{work.Waiting} waiting, {work.Running} running and {work.Failed} failed"
         );
-        string advice = GetAdvice(work, kind, isByCount);
+        string advice = GetAdvice(work, rules, isByCount);
         if (isByCount)
         {
             return $"{counts}. The limit is {GetMaxCount(work)}. {advice}";
         }
 
-        long used = ClaimRecords.GetUsed(counters, kind);
+        long used = ClaimRecords.GetUsed(counters, rules);
         string text =
             $"{(work.Retained > 0 ? $"{work.Retained} retained, " : "")}{counts} use {ClaimSpace.Format(work.Bytes)} "
-            + $"of {ClaimSpace.Format(space.GetLimit(kind, work.Bytes, used))}";
+            + $"of {ClaimSpace.Format(space.GetLimit(rules.Kind, work.Bytes, used))}";
         WorkStatus? other = ClaimRecords
             .GetAllWork(state)
-            .Where(other => other.Work != work.Work && ClaimIds.GetKind(other.Work) == kind)
+            .Where(other => other.Work != work.Work && ClaimRules.Of(other.Work) == rules)
             .MaxBy(static other => other.Bytes);
-        if (other?.Bytes > space.GetPool(kind) / 10)
+        if (other?.Bytes > space.GetPool(rules.Kind) / 10)
         {
             text += $", and {ClaimIds.Describe(other.Work)} uses {ClaimSpace.Format(other.Bytes)}";
         }
@@ -81,21 +81,21 @@ public static class WorkProblems
             : $"{text}. {advice}";
     }
 
-    private static string GetAdvice(WorkStatus work, WorkKind kind, bool isByCount)
+    private static string GetAdvice(WorkStatus work, ClaimRules rules, bool isByCount)
     {
-        if (kind != WorkKind.Job)
+        if (!rules.IsJob)
         {
             return "Remove keys, or store less data";
         }
 
         if (!isByCount && work.Retained > CountOpen(work))
         {
-            return "Shorten JobOptions.Retention, or store smaller results";
+            return "Shorten JobQueueOptions.Retention, or store smaller results";
         }
 
         return work.Failed > work.Waiting
-            ? $"Retry the failed requests, or delete them with 'swarmctl work delete {work.Work} --failed'"
-            : "Enqueue more slowly, or run more requests at the same time";
+            ? $"Retry the failed jobs, or delete them with 'swarmctl work delete {work.Work} --failed'"
+            : "Enqueue more slowly, or run more jobs at the same time";
     }
 
     private static WorkProblem Create(WorkStatus work, WorkProblem.Types.Kind kind, string message) =>

@@ -67,7 +67,7 @@ internal sealed class TestClusterMailboxes(TimeProvider time) : IMailboxFactory
 
     private void OnUnhandled(MailboxExceptionEventArgs e) => Interlocked.CompareExchange(ref _failure, e, null);
 
-    private void AddWork(string mailbox)
+    private void AddReplicated(string mailbox)
     {
         lock (_lock)
         {
@@ -96,7 +96,7 @@ internal sealed class TestClusterMailboxes(TimeProvider time) : IMailboxFactory
     {
         public override void Post(SendOrPostCallback d, object? state)
         {
-            all.AddWork(Name);
+            all.AddReplicated(Name);
             base.Post(d, state);
         }
 

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Options;
 using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Runtime;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Testing;
 
@@ -49,10 +50,10 @@ internal sealed class TestNodeHost : IAsyncDisposable
             services.AddSwarmNode(node =>
             {
                 node.Hostname = options.Hostname;
-                node.Listen = options.Listen;
-                node.JoinAddress = options.JoinAddress;
-                node.JoinToken = options.JoinToken;
-                node.ForceNewCluster = options.ForceNewCluster;
+                node.Addresses.Listen = options.Addresses.Listen;
+                node.Cluster.JoinAddress = options.Cluster.JoinAddress;
+                node.Cluster.JoinToken = options.Cluster.JoinToken;
+                node.Recovery.ForceNewCluster = options.Recovery.ForceNewCluster;
             })
         );
         _services = services.BuildServiceProvider();

@@ -16,7 +16,7 @@ public sealed class GreeterTests
             {
                 Managers = 3,
                 Time = new FakeTimeProvider(),
-                ConfigureNode = node => node.AddWork<Greeter>("greeter", replicas: 3),
+                ConfigureNode = node => node.AddReplicated<Greeter>("greeter", replicas: 3),
             },
             cancellationToken
         );

@@ -15,7 +15,7 @@ public sealed class ReminderTests
 
         await new ReminderHandler().HandleAsync(new SendReminder(Order: 7), attempt, TestContext.Current.CancellationToken);
 
-        Assert.Equal("sent the reminder for order 7", attempt.Result);
+        Assert.Equal("sent the reminder for order 7", attempt.Result.Text);
     }
 
     [Fact]
@@ -26,14 +26,15 @@ public sealed class ReminderTests
         await using var factory = new WebApplicationFactory<Program>();
         var app = factory.WithWebHostBuilder(web => web.ConfigureTestServices(services => services.UseSwarmTestNode(clock)));
         using var http = app.CreateClient();
-        var jobs = app.Services.GetRequiredService<IJobQueue>();
+        var reminders = app.Services.GetRequiredService<JobQueues>().GetQueue<SendReminder>();
 
         using var response = await http.PostAsync("/orders/7", content: null, cancellationToken);
-        var waiting = await jobs.FindAsync<SendReminder>("reminder-7", cancellationToken);
-        Assert.Equal(JobRequestState.Waiting, waiting?.State);
+        var waiting = await reminders.FindAsync("reminder-7", cancellationToken);
+        Assert.Equal(JobState.Waiting, waiting?.State);
 
         clock.Advance(TimeSpan.FromDays(1));
 
-        Assert.Equal("sent the reminder for order 7", await jobs.WaitAsync<SendReminder>("reminder-7", cancellationToken));
+        var result = await reminders.WaitAsync("reminder-7", cancellationToken);
+        Assert.Equal("sent the reminder for order 7", result.Text);
     }
 }

@@ -6,9 +6,9 @@ public sealed record SendReminder(int Order);
 /// <summary>Runs each request at least once, on any host. Replace it by your own job.</summary>
 public sealed class ReminderHandler : IJobHandler<SendReminder>
 {
-    public Task HandleAsync(SendReminder request, JobAttempt attempt, CancellationToken cancellationToken)
+    public Task HandleAsync(SendReminder job, JobAttempt attempt, CancellationToken cancellationToken)
     {
-        attempt.Result = $"sent the reminder for order {request.Order}";
+        attempt.SetResult($"sent the reminder for order {job.Order}");
         return Task.CompletedTask;
     }
 }

@@ -9,6 +9,7 @@ using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Tests;
 

@@ -13,6 +13,7 @@ using Swarm.Rpc.Internal;
 using Swarm.Samples.Swarmctl;
 using Swarm.Store;
 using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Client.Tests.Connections;
 

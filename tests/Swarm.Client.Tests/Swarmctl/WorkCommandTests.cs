@@ -42,7 +42,7 @@ public sealed class WorkCommandTests
             (await manager.CtlAsync("work", "ls")).Succeeded().Output
         );
 
-        (await manager.CtlAsync("work", "resume", "job/mail")).Succeeded();
+        (await manager.CtlAsync("work", "resume", "queue/mail")).Succeeded();
         Assert.False((await manager.Client.Work.ResolveAsync("mail", TestContext.Current.CancellationToken)).IsPaused);
     }
 
@@ -62,15 +62,15 @@ public sealed class WorkCommandTests
     [Theory]
     [InlineData("100", 100)]
     [InlineData("0", 124)]
-    public async Task WorkPs_ManySucceededRequests_ShowsTheOthersFirst(string limit, int rows)
+    public async Task WorkPs_ManySucceededJobs_ShowsTheOthersFirst(string limit, int rows)
     {
         await using TestManager manager = await StartAsync();
         await manager.WriteAsync(static tx =>
         {
-            ClaimRecords.Write(tx, OfHost("job/mail", "d", State.Running));
+            ClaimRecords.Write(tx, OfHost("queue/mail", "d", State.Running));
             for (int i = 0; i < 120; i++)
             {
-                ClaimRecords.Write(tx, OfHost("job/mail", $"{i}", State.Succeeded));
+                ClaimRecords.Write(tx, OfHost("queue/mail", $"{i}", State.Succeeded));
             }
         });
 
@@ -81,7 +81,7 @@ public sealed class WorkCommandTests
     }
 
     [Fact]
-    public async Task WorkPs_DelayedRequest_ShowsItsTime()
+    public async Task WorkPs_DelayedJob_ShowsItsTime()
     {
         await using TestManager manager = await StartAsync();
         await manager.WriteAsync(static tx =>
@@ -89,7 +89,7 @@ public sealed class WorkCommandTests
                 tx,
                 new Claim
                 {
-                    Work = "job/mail",
+                    Work = "queue/mail",
                     Key = "d",
                     DelayMs = TimeSpan.MillisecondsPerDay,
                 }
@@ -112,7 +112,7 @@ public sealed class WorkCommandTests
     }
 
     [Fact]
-    public async Task WorkRun_Twice_AddsTwoRequestsToTheGroupOfTheSchedule()
+    public async Task WorkRun_Twice_AddsTwoJobsToTheGroupOfTheSchedule()
     {
         await using TestManager manager = await StartWithScheduleAsync();
 
@@ -127,12 +127,12 @@ public sealed class WorkCommandTests
     [Theory]
     [InlineData("work ps other", "the work 'other' does not exist")]
     [InlineData("work ps billing", "Use key/billing or leader/billing")]
-    [InlineData("work retry mail x", "has no request 'x'")]
+    [InlineData("work retry mail x", "has no job 'x'")]
     [InlineData("work retry mail b --failed", "not both")]
     [InlineData("work delete mail b --failed", "not both")]
     [InlineData("work cancel key/billing x", "has no key 'x'")]
     [InlineData("work cancel mail b", "has already ended")]
-    [InlineData("work delete mail x", "has no request 'x'")]
+    [InlineData("work delete mail x", "has no job 'x'")]
     [InlineData("work delete locks import", "You can revoke")]
     [InlineData("work revoke mail", "the key is missing")]
     [InlineData("work revoke mail a", "has no holder")]
@@ -166,7 +166,7 @@ public sealed class WorkCommandTests
     [Theory]
     [InlineData("retry", "Retried")]
     [InlineData("delete", "Deleted")]
-    public async Task WorkRetryAndDelete_MoreFailedRequestsThanOneTransaction_ChangeAll(string command, string done)
+    public async Task WorkRetryAndDelete_MoreFailedJobsThanOneTransaction_ChangeAll(string command, string done)
     {
         await using TestManager manager = await StartAsync();
         ByteString data = ByteString.CopyFrom(new byte[30_000]);
@@ -174,7 +174,7 @@ public sealed class WorkCommandTests
         {
             var claim = new Claim
             {
-                Work = "job/mail",
+                Work = "queue/mail",
                 Key = $"large-{i}",
                 State = State.Failed,
                 Data = data,
@@ -182,7 +182,7 @@ public sealed class WorkCommandTests
             await manager.WriteAsync(tx => ClaimRecords.Write(tx, claim));
         }
 
-        Assert.Equal($"{done} 22 requests.\n", (await manager.CtlAsync("work", command, "mail", "--failed")).Succeeded().Output);
+        Assert.Equal($"{done} 22 jobs.\n", (await manager.CtlAsync("work", command, "mail", "--failed")).Succeeded().Output);
         Assert.Equal("", (await manager.CtlAsync("work", "ps", "mail", "--state", "failed", "-q")).Succeeded().Output);
     }
 
@@ -216,7 +216,7 @@ public sealed class WorkCommandTests
                 tx,
                 new WorkStatus
                 {
-                    Work = "job/mail",
+                    Work = "queue/mail",
                     Waiting = 1,
                     Failed = 2,
                 }
@@ -232,7 +232,7 @@ public sealed class WorkCommandTests
                     Running = 1,
                 }
             );
-            ClaimRecords.Write(tx, new Claim { Work = "job/mail", Key = "a" });
+            ClaimRecords.Write(tx, new Claim { Work = "queue/mail", Key = "a" });
             ClaimRecords.Write(tx, Failed("b"));
             ClaimRecords.Write(tx, Failed("c"));
             ClaimRecords.Write(tx, OfHost("leader/billing", "0", State.Running));
@@ -257,14 +257,14 @@ public sealed class WorkCommandTests
             Problem = "unknown time zone",
             History = { missed },
         };
-        await manager.WriteAsync(tx => ClaimRecords.Write(tx, new WorkStatus { Work = "job/report", Schedule = schedule }));
+        await manager.WriteAsync(tx => ClaimRecords.Write(tx, new WorkStatus { Work = "queue/report", Schedule = schedule }));
         return manager;
     }
 
     private static Claim Failed(string id) =>
         new()
         {
-            Work = "job/mail",
+            Work = "queue/mail",
             Key = id,
             State = State.Failed,
             FailedNodeId = "n1",

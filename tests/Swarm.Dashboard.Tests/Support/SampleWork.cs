@@ -37,14 +37,14 @@ internal static class SampleWork
             NodeId = node,
             DurationMs = 3_600_000,
         };
-        foreach (string work in (string[])["job/mail", "key/tenant", "leader/billing", "lock/"])
+        foreach (string work in (string[])["queue/mail", "key/tenant", "leader/billing", "lock/"])
         {
             lease.Offers.Add(new WorkOffer { Work = work, Concurrency = 1 });
             ClaimRecords.Write(tx, new WorkStatus { Work = work });
         }
 
         ClaimRecords.Write(tx, lease);
-        ClaimRecords.Write(tx, new WorkStatus { Work = "job/report" });
+        ClaimRecords.Write(tx, new WorkStatus { Work = "queue/report" });
         long position = 0;
         Add("key/tenant", "acme.com/eu", new Claim());
         Add(
@@ -59,13 +59,13 @@ internal static class SampleWork
         );
         for (int i = 100; i < 220; i++)
         {
-            Add("job/mail", $"order-{i}", new Claim());
+            Add("queue/mail", $"order-{i}", new Claim());
         }
 
         foreach (string key in (string[])["refund-1", "refund-2"])
         {
             Add(
-                "job/mail",
+                "queue/mail",
                 key,
                 new Claim
                 {
@@ -107,7 +107,7 @@ internal static class SampleWork
             T response = await call;
             if (response is ListWorkResponse list)
             {
-                list.Work.Single(static w => w.Work == "job/report").Schedule = new ScheduleStatus
+                list.Work.Single(static w => w.Work == "queue/report").Schedule = new ScheduleStatus
                 {
                     Rule = "@daily",
                     Next = DateTimeOffset.UtcNow.AddHours(3).ToTimestamp(),

@@ -147,11 +147,7 @@ internal sealed class EngineCluster : IAsyncDisposable
         var mailboxes = new ThreadPoolMailboxFactory();
         _manager = new SwarmNode(
             new SwarmNodeOptions
-            {
-                Hostname = "manager",
-                Listen = $"{ManagerAddress}:4242",
-                StartTimeout = TestLimits.Hang,
-            },
+            { Hostname = "manager", Addresses = { Listen = $"{ManagerAddress}:4242" }, StartTimeout = TestLimits.Hang },
             new SwarmNodeDependencies
             {
                 Executors = [new InProcessExecutor(mailboxes)],

@@ -211,19 +211,19 @@ public sealed class NetworkedCluster : IAsyncLifetime
             {
                 o.Hostname = name;
                 o.StateDirectory = Path.Combine(_home, name);
-                o.Listen = _manager;
+                o.Addresses.Listen = _manager;
                 if (node > 0)
                 {
-                    o.JoinAddress = _manager;
-                    o.JoinToken = _hosts[0]!
+                    o.Cluster.JoinAddress = _manager;
+                    o.Cluster.JoinToken = _hosts[0]!
                         .Services.GetRequiredService<SwarmNode>()
                         .Manager!.Writer.Committed.All<Cluster>()
                         .Single()
                         .RootCa.JoinTokens.Worker;
                 }
 
-                o.StopTasksOnShutdown = false;
-                o.EngineLabels[DataPath.AddressLabel] = AddressOf(node);
+                o.Tasks.StopOnShutdown = false;
+                o.Placement.EngineLabels[DataPath.AddressLabel] = AddressOf(node);
             })
             .UseDockerExecutor(o =>
             {

@@ -118,10 +118,10 @@ public sealed class ReturningNode : IAsyncLifetime
             {
                 o.Hostname = Name;
                 o.StateDirectory = State;
-                o.JoinAddress = _cluster!.Address;
-                o.JoinToken = _cluster.WorkerToken;
-                o.StopTasksOnShutdown = false;
-                o.EngineLabels[DataPath.AddressLabel] = Address;
+                o.Cluster.JoinAddress = _cluster!.Address;
+                o.Cluster.JoinToken = _cluster.WorkerToken;
+                o.Tasks.StopOnShutdown = false;
+                o.Placement.EngineLabels[DataPath.AddressLabel] = Address;
             })
             .UseDockerExecutor(o =>
             {

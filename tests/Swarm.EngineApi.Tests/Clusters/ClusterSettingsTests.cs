@@ -18,6 +18,6 @@ public sealed class ClusterSettingsTests
         var joined = new SwarmNodeOptions();
         ClusterSettings.Read(new DockerJoinRequest { ListenAddr = sent }, own)(joined);
 
-        Assert.Equal((expected, expected), (created.Listen, joined.Listen));
+        Assert.Equal((expected, expected), (created.Addresses.Listen, joined.Addresses.Listen));
     }
 }

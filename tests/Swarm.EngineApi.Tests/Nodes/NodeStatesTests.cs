@@ -35,8 +35,9 @@ public sealed class NodeStatesTests
         );
 
     private static SwarmNodeStatus Status(SwarmNodeState state, bool hasManager) =>
-        new(SwarmNodePhase.Running, "n1", "c1", NodeRole.Manager, "", hasManager, hasManager, "")
+        new()
         {
+            Phase = SwarmNodePhase.Running, NodeId = "n1", ClusterId = "c1", Role = NodeRole.Manager, HasManager = hasManager, HasLeader = hasManager,
             State = state,
             StateReason = "the disk is full",
         };

@@ -62,7 +62,7 @@ public sealed class JoinFuzzTests
             var mailboxes = new ThreadPoolMailboxFactory();
             InMemoryHost host = new InMemoryNetwork().AddHost("manager", mailboxes.Create("network"));
             var manager = new SwarmNode(
-                new SwarmNodeOptions { Listen = Address, StartTimeout = TestLimits.Hang },
+                new SwarmNodeOptions { Addresses = { Listen = Address }, StartTimeout = TestLimits.Hang },
                 new SwarmNodeDependencies
                 {
                     Executors = [new InProcessExecutor(mailboxes)],

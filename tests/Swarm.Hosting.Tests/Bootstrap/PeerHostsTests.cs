@@ -180,9 +180,9 @@ public sealed class PeerHostsTests : IDisposable
             {
                 node.Peers = peers ?? _peers;
                 node.Secret = PeersTests.Secret;
-                node.Listen = _peers[peer];
+                node.Addresses.Listen = _peers[peer];
                 node.StateDirectory = _temporary.At(directory);
-                node.ForceNewCluster = forcesNewCluster;
+                node.Recovery.ForceNewCluster = forcesNewCluster;
             })
             .UseInProcessExecutor(static _ => { });
         return builder.Build();

@@ -2,12 +2,15 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests the options of peers, and how a node finds its own entry. No machine has an address of 192.0.2.0/24 (RFC 5737).</summary>
 public sealed class PeerListTests
 {
+    private static readonly UsedAddresses Defaults = UsedAddresses.Of(new SwarmNodeOptions());
+
     [Theory]
     [InlineData("10.0.0.1", PeersTests.Secret, "", "contains only 10.0.0.1:4242. List all machines")]
     [InlineData("a A:4242", PeersTests.Secret, "", "contains a:4242 twice")]
@@ -19,11 +22,7 @@ public sealed class PeerListTests
     public void Options_NotValid_SayWhatToDo(string peers, string? secret, string joinAddress, string words)
     {
         var options = new SwarmNodeOptions
-        {
-            Peers = peers.Split(' '),
-            Secret = secret,
-            JoinAddress = joinAddress,
-        };
+        { Peers = peers.Split(' '), Secret = secret, Cluster = { JoinAddress = joinAddress } };
 
         Assert.Contains(words, Assert.Throws<SwarmException>(options.Validate).Message, StringComparison.Ordinal);
     }
@@ -44,10 +43,9 @@ public sealed class PeerListTests
         string? expected
     )
     {
-        var options = new SwarmNodeOptions { Hostname = host, Advertise = advertise };
-        options.Listen = listen.Length > 0 ? listen : options.Listen;
+        UsedAddresses addresses = Defaults with { Advertise = advertise, Listen = listen.Length > 0 ? listen : Defaults.Listen };
 
-        OwnPeer? own = await Create(peers).FindOwnAsync(options, TestContext.Current.CancellationToken);
+        OwnPeer? own = await Create(peers).FindOwnAsync(addresses, host, TestContext.Current.CancellationToken);
 
         Assert.Equal(expected, own is null ? null : $"{own.Entry} {own.Listen} {own.Advertise}");
     }
@@ -56,14 +54,14 @@ public sealed class PeerListTests
     public async Task FindOwn_PeersHaveOnlyIPv6_ListensOnIPv6() =>
         Assert.Equal(
             "[::]:4242",
-            (await Create("self six").FindOwnAsync(new SwarmNodeOptions(), TestContext.Current.CancellationToken))?.Listen
+            (await Create("self six").FindOwnAsync(Defaults, "this-host", TestContext.Current.CancellationToken))?.Listen
         );
 
     [Fact]
     public async Task FindOwn_SeveralEntriesOfThisMachine_SaysHowToSelectOne()
     {
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
-            Create("127.0.0.1:5000 127.0.0.1:5001").FindOwnAsync(new SwarmNodeOptions(), TestContext.Current.CancellationToken)
+            Create("127.0.0.1:5000 127.0.0.1:5001").FindOwnAsync(Defaults, "this-host", TestContext.Current.CancellationToken)
         );
 
         Assert.Contains("set Listen to the IP address and the port of its entry", e.Message, StringComparison.Ordinal);

@@ -70,14 +70,14 @@ public sealed class PeersTests : IAsyncDisposable
     [InlineData("", true)]
     public async Task Peer_OfAClusterWithAnotherName_DoesNotJoin_ExceptWhileTheClusterGetsItsFirstName(string name, bool joins)
     {
-        SwarmNode first = Start(1, Peers(2), configure: options => options.ClusterName = name);
-        SwarmNode second = Start(2, Peers(2), configure: options => options.ClusterName = name);
+        SwarmNode first = Start(1, Peers(2), configure: options => options.Cluster.Name = name);
+        SwarmNode second = Start(2, Peers(2), configure: options => options.Cluster.Name = name);
         await OneClusterAsync(first, second);
 
-        SwarmNode other = Start(3, Peers(3), configure: static options => options.ClusterName = "staging");
+        SwarmNode other = Start(3, Peers(3), configure: static options => options.Cluster.Name = "staging");
         await WaitsAsync(other, "10.0.0.1:4242: it has another secret, or another cluster name");
         await other.StopAsync();
-        other = Start(3, Peers(3), configure: static options => (options.ClusterName, options.PreviousSecret) = ("staging", Secret));
+        other = Start(3, Peers(3), configure: static options => (options.Cluster.Name, options.Cluster.PreviousSecret) = ("staging", Secret));
 
         await (joins ? OneClusterAsync(first, other) : WaitsAsync(other, "another cluster name"));
     }
@@ -113,7 +113,7 @@ public sealed class PeersTests : IAsyncDisposable
     [Fact]
     public async Task Node_NotAmongItsPeers_FailsAfterItsTimeLimit()
     {
-        SwarmNode node = Start(3, Peers(2), configure: static o => o.ClusterTimeout = TimeSpan.FromSeconds(3));
+        SwarmNode node = Start(3, Peers(2), configure: static o => o.Cluster.Timeout = TimeSpan.FromSeconds(3));
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => _kit.AdvanceUntilAsync(StartOf(node)));
 
@@ -131,7 +131,7 @@ public sealed class PeersTests : IAsyncDisposable
         await OneClusterAsync(first, Start(2, Peers(2)));
         await first.StopAsync();
 
-        SwarmNode again = Start(1, Peers(2), configure: static o => o.ClusterTimeout = TimeSpan.FromSeconds(10));
+        SwarmNode again = Start(1, Peers(2), configure: static o => o.Cluster.Timeout = TimeSpan.FromSeconds(10));
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => _kit.AdvanceUntilAsync(StartOf(again)));
         Assert.Contains("missing peers: 10.0.0.2:4242.", e.Message, StringComparison.Ordinal);
@@ -144,7 +144,7 @@ public sealed class PeersTests : IAsyncDisposable
         SwarmNode first = Start(1, Peers(2)),
             worker = Start(2, Peers(2));
         await OneClusterAsync(first, worker);
-        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Status.IsReady, () => worker.Status.Problem, "the worker is ready"));
+        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Status.IsReady, () => worker.Status.SessionProblem, "the worker is ready"));
         await _kit.AdvanceUntilAsync(ReadAsync());
 
         await _kit.AdvanceUntilAsync(
@@ -165,11 +165,11 @@ public sealed class PeersTests : IAsyncDisposable
     public async Task Worker_LosesItsManager_DoesNotTakeOtherWorkersForManagers()
     {
         var identity = new InMemoryNodeIdentityStore();
-        static void OneManager(SwarmNodeOptions options) => options.Managers = 1;
+        static void OneManager(SwarmNodeOptions options) => options.Cluster.Managers = 1;
         SwarmNode first = Start(1, Peers(3), configure: OneManager);
         SwarmNode worker = Start(2, Peers(3), identity, configure: OneManager);
         await OneClusterAsync(first, worker, Start(3, Peers(3), configure: OneManager));
-        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Status.IsReady, () => worker.Status.Problem, "the worker is ready"));
+        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Status.IsReady, () => worker.Status.SessionProblem, "the worker is ready"));
         _calls.Clear();
 
         await first.StopAsync();
@@ -246,14 +246,7 @@ public sealed class PeersTests : IAsyncDisposable
     )
     {
         var options = new SwarmNodeOptions
-        {
-            Peers = peers,
-            Secret = peers.Length > 0 ? secret : null,
-            Listen = $"10.0.0.{number}:4242",
-
-            // So a manager keeps its vote when it stops. RolloutTests has the handovers.
-            StopTasksOnShutdown = false,
-        };
+        { Peers = peers, Secret = peers.Length > 0 ? secret : null, Addresses = { Listen = $"10.0.0.{number}:4242" }, Tasks = { StopOnShutdown = false } };
         configure?.Invoke(options);
         SwarmNode node = _kit.Node(
             $"node-{number}",
@@ -262,7 +255,7 @@ public sealed class PeersTests : IAsyncDisposable
             transport: inner => new DividedTransport(inner, address =>
             {
                 _calls.Enqueue((number, address));
-                return _isDivided && IsLow(address) != IsLow(options.Listen);
+                return _isDivided && IsLow(address) != IsLow(options.Addresses.Listen);
             }),
             resolve: (_, _) => Task.FromResult(_dns)
         );
@@ -290,7 +283,7 @@ public sealed class PeersTests : IAsyncDisposable
 
         // The leader can already have promoted further peers.
         Assert.Contains(nodes, static n => n.Role == NodeRole.Manager);
-        Assert.InRange(nodes.Count(static n => n.Founders > 0), 0, 1);
+        Assert.InRange(nodes.Count(static n => n.Context.Membership.Founders > 0), 0, 1);
     }
 
     private sealed class DividedTransport(INodeTransport inner, Func<string, bool> isCut) : INodeTransport

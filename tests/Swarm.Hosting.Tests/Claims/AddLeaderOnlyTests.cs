@@ -53,7 +53,7 @@ public sealed class AddLeaderOnlyTests : IDisposable
     }
 
     [Fact]
-    public void MoreNames_ThanOneRequestCanContain_AreRejected()
+    public void MoreNames_ThanOneJobCanContain_AreRejected()
     {
         ISwarmBuilder node = new ServiceCollection().AddSwarmNode(static _ => { });
         for (int i = 0; i < ClaimLimits.MaxOffers; i++)
@@ -69,7 +69,7 @@ public sealed class AddLeaderOnlyTests : IDisposable
     [InlineData(15.1)]
     public void LeaseDuration_OutOfRange_IsRejected(double seconds)
     {
-        var options = new SwarmNodeOptions { LeaseDuration = TimeSpan.FromSeconds(seconds) };
+        var options = new SwarmNodeOptions { Leases = { Duration = TimeSpan.FromSeconds(seconds) } };
 
         Assert.Contains("from 6 s to 15 s", Assert.Throws<SwarmException>(options.Validate).Message, StringComparison.Ordinal);
     }
@@ -81,7 +81,7 @@ public sealed class AddLeaderOnlyTests : IDisposable
         return long.Parse(term, System.Globalization.CultureInfo.InvariantCulture);
     }
 
-    private sealed class Invoices(LeaderTerm term, BlockingCollection<string> reports) : BackgroundService
+    private sealed class Invoices(LeaderContext term, BlockingCollection<string> reports) : BackgroundService
     {
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {

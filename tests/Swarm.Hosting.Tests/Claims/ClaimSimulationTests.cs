@@ -76,7 +76,7 @@ public sealed class ClaimSimulationTests
                     host.Host.ClockOffset = TimeSpan.FromSeconds(Math.Pow(seconds - 6, 3));
                     break;
                 case Fault.Election:
-                    world.Leader.Node.Consensus?.StepDown();
+                    world.Leader.Node.Life.Consensus?.StepDown();
                     break;
                 case Fault.Resets:
                     world.Network.Options.ResetProbability = 0.05;

@@ -49,7 +49,7 @@ internal sealed class ClaimWorld : IDisposable
 
     /// <summary>Gets or sets the work of the hosts that start from now on.</summary>
     public Action<ISwarmBuilder> Application { get; set; } =
-        static node => node.AddJob<Mail, MailHandler>().AddKeyedWork<Tenant>("tenant").AddLocks();
+        static node => node.AddJobQueue<Mail, MailHandler>().AddKeyedWork<Tenant>("tenant").AddLocks();
 
     /// <summary>Gets or sets the memory of the hosts that start from now on. Null: no limit.</summary>
     public long? MemoryLimit { get; set; }
@@ -120,13 +120,7 @@ internal sealed class ClaimWorld : IDisposable
             Loggers = new SimulatedLoggers(text => Log.Add($"{Loop.Now:HH:mm:ss.fff} {machine.Name}: {text}")),
         };
         var options = new SwarmNodeOptions
-        {
-            Hostname = machine.Name,
-            Listen = $"{machine.Address}:4242",
-            JoinAddress = joinAddress,
-            ForceNewCluster = forcesNewCluster,
-            JoinToken = joinAddress.Length > 0 ? _joinToken : "",
-        };
+        { Hostname = machine.Name, Addresses = { Listen = $"{machine.Address}:4242" }, Cluster = { JoinAddress = joinAddress, JoinToken = joinAddress.Length > 0 ? _joinToken : "" }, Recovery = { ForceNewCluster = forcesNewCluster } };
         machine.Program = new TestNodeHost(options, dependencies, node =>
         {
             node.Services.AddSingleton(this).AddSingleton(machine).AddSingleton<IMeterFactory>(machine.Meters);
@@ -167,7 +161,7 @@ internal sealed class ClaimWorld : IDisposable
     public void Call(int host, Func<Caller, Task> call) =>
         Await(Hosts[host].Host.Create("caller").RunAsync(() => call(new Caller(Hosts[host].Program.Services))));
 
-    public SwarmException Fails(int host, Func<Caller, Task> call) => Assert.Throws<SwarmException>(() => Call(host, call));
+    public SwarmException Fails(int host, Func<Caller, Task> call) => Assert.ThrowsAny<SwarmException>(() => Call(host, call));
 
     /// <summary>Sends any command with the identity of a host.</summary>
     public void Send(int host, ClaimAction action, Claim claim) =>
@@ -186,20 +180,20 @@ internal sealed class ClaimWorld : IDisposable
     }
 
     public string Enqueue(string id, string? group = null, int host = 0) =>
-        Call(host, c => c.Jobs.EnqueueAsync(new Mail(id), new() { Id = id, Group = group }));
+        Call(host, c => c.Jobs.EnqueueAsync(new Mail(id), new() { Id = id, Group = group })).Id;
 
-    public JobRequestStatus Find(string id) => Call(Hosts.IndexOf(Leader), c => c.Jobs.FindAsync<Mail>(id))!;
+    public JobInfo Find(string id) => Call(Hosts.IndexOf(Leader), c => c.Queues.GetQueue<Mail>().FindAsync(id))!;
 
     public int Starts(string id) => Mails.Count(run => run.To == id);
 
     public int Logged(string text) => Log.Count(line => line.Contains(text, StringComparison.Ordinal));
 
     /// <summary>Lets the next hosts run the job of mails with other options, and locks.</summary>
-    public ClaimWorld With(Action<JobOptions> job, Action<IServiceCollection>? services = null)
+    public ClaimWorld With(Action<JobQueueOptions> job, Action<IServiceCollection>? services = null)
     {
         Application = node =>
         {
-            node.AddJob<Mail, MailHandler>(job).AddKeyedWork<Tenant>("tenant").AddLocks();
+            node.AddJobQueue<Mail, MailHandler>(job).AddKeyedWork<Tenant>("tenant").AddLocks();
             services?.Invoke(node.Services);
         };
         return this;
@@ -246,7 +240,11 @@ internal sealed class ClaimWorld : IDisposable
 
 internal sealed record Caller(IServiceProvider Services)
 {
-    public IJobQueue Jobs => Services.GetRequiredService<IJobQueue>();
+    public IJobClient Jobs => Services.GetRequiredService<IJobClient>();
+
+    public JobQueues Queues => Services.GetRequiredService<JobQueues>();
+
+    public JobSchedules Schedules => Services.GetRequiredService<JobSchedules>();
 
     public IKeySet<Tenant> Keys => Services.GetRequiredService<IKeySet<Tenant>>();
 
@@ -262,6 +260,12 @@ internal sealed record Mail(string To);
 internal sealed record MailRun(string To, JobAttempt Attempt, SimulatedMachine Host, DateTimeOffset Started, CancellationToken Stop)
 {
     public Task WorkAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), Host.Host.Time, Stop);
+
+    public Task ReturnAsync(string result)
+    {
+        Attempt.SetResult(result);
+        return Task.CompletedTask;
+    }
 
     public Caller Caller { get; } = new(Host.Program.Services);
 
@@ -279,9 +283,9 @@ internal sealed record TenantRun(KeyContext Context, SimulatedMachine Host, Date
 
 internal sealed class MailHandler(ClaimWorld world, SimulatedMachine host) : IJobHandler<Mail>
 {
-    public Task HandleAsync(Mail request, JobAttempt attempt, CancellationToken cancellationToken)
+    public Task HandleAsync(Mail job, JobAttempt attempt, CancellationToken cancellationToken)
     {
-        world.Mails.Add(new MailRun(request.To, attempt, host, world.Loop.Now, cancellationToken));
+        world.Mails.Add(new MailRun(job.To, attempt, host, world.Loop.Now, cancellationToken));
         return world.OnMail(world.Mails[^1]);
     }
 }

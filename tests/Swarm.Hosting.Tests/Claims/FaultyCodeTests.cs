@@ -8,7 +8,7 @@ using Swarm.Hosting.Tests.Hosts;
 
 namespace Swarm.Hosting.Tests.Claims;
 
-/// <summary>Tests handlers, keys and requests with unusual mistakes.</summary>
+/// <summary>Tests handlers, keys and jobs with unusual mistakes.</summary>
 public sealed class FaultyCodeTests : IDisposable
 {
     private readonly ClaimWorld _world = new();
@@ -47,13 +47,13 @@ public sealed class FaultyCodeTests : IDisposable
         );
         _world.Call(0, _ => keys.RemoveAsync("hangs"));
         _world.RunFor(2);
-        Assert.Empty(_world.Leader.Node.Status.ClaimProblem);
+        Assert.Empty(_world.Leader.Node.Status.FeatureProblems);
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Exception_WhoseMessageThrows_FailsOnlyItsRequest(bool isTraced)
+    public void Exception_WhoseMessageThrows_FailsOnlyItsJob(bool isTraced)
     {
         using var listener = new ActivityListener
         {
@@ -63,30 +63,30 @@ public sealed class FaultyCodeTests : IDisposable
         ActivitySource.AddActivityListener(listener);
         _world.OnMail = static _ => throw new UnreadableException();
 
-        SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Jobs.RunAsync(new Mail("a")));
+        SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
 
         Assert.Contains("while its error was read or logged", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Retry_OfACancelledRequestThatStillRuns_IsRejected()
+    public void Retry_OfACancelledJobThatStillRuns_IsRejected()
     {
         _world.OnMail = static run => run.HangAsync(5);
-        string id = _world.Start(hosts: 1).Call(0, static c => c.Jobs.EnqueueAsync(new Mail("a")));
+        string id = _world.Start(hosts: 1).Call(0, static c => c.Jobs.EnqueueAsync(new Mail("a"))).Id;
         _world.RunFor(1);
-        _world.Call(0, c => c.Jobs.CancelAsync<Mail>(id));
+        _world.Call(0, c => c.Queues.GetQueue<Mail>().CancelAsync(id));
 
-        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, c => c.Jobs.RetryAsync<Mail>(id)).Code);
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, c => c.Queues.GetQueue<Mail>().RetryAsync(id)).Code);
     }
 
     [Fact]
-    public void Request_WithoutPublicSetters_KeepsItsValues_AndADerivedOneIsRejected()
+    public void Job_WithoutPublicSetters_KeepsItsValues_AndADerivedOneIsRejected()
     {
-        var job = new HandlerJob<Basket>("job/basket", new(), RequestJson.Create<Basket>(), null!);
+        var job = new TypedQueueWork<Basket>("queue/basket", new(), JobJson.Create<Basket>(), null!, null!, null);
         var sent = new Basket();
         sent.Add(7);
 
-        Basket received = JsonSerializer.Deserialize(job.Serialize(sent).Span, RequestJson.Create<Basket>())!;
+        Basket received = JsonSerializer.Deserialize(job.Serialize(sent).Span, JobJson.Create<Basket>())!;
 
         Assert.Equal((7, 7), (received.Sum, Assert.Single(received.Items)));
         Assert.Throws<ArgumentException>(() => job.Serialize(new GiftBasket()));
@@ -103,11 +103,11 @@ public sealed class FaultyCodeTests : IDisposable
         SwarmNode failing = host.Services.GetRequiredService<SwarmNode>();
         IClusterLock held = await host.Services.GetRequiredService<IClusterLocks>().AcquireAsync("import");
 
-        failing.Observe(Task.FromException(new InvalidOperationException("a bug")));
+        failing.Context.Mailbox.Observe(Task.FromException(new InvalidOperationException("a bug")));
 
         await Eventually.TrueAsync(() => held.Lost.IsCancellationRequested);
         await held.DisposeAsync();
-        await Eventually.TrueAsync(() => failing.Status.ClaimProblem.Contains("the node has failed", StringComparison.Ordinal));
+        await Eventually.TrueAsync(() => failing.Status.FeatureProblems.Any(static p => p.Text.Contains("the node has failed", StringComparison.Ordinal)));
         await host.StopAsync();
     }
 

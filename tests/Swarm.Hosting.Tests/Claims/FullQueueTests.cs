@@ -29,20 +29,20 @@ public sealed class FullQueueTests : IDisposable
         _world.MemoryLimit = null;
         Start(static _ => { }, hosts: 2);
         _world.MemoryLimit = Memory;
-        _world.Start().Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        _world.Start().Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         while (_world.Hosts[1].Health.Status == HealthStatus.Healthy)
         {
             Assert.Null(TryEnqueue(count: 1, bytes: 20_000));
             _world.RunFor(2);
         }
 
-        Assert.Contains("the job 'mail' is almost full", _world.Hosts[1].Health.Description, StringComparison.Ordinal);
+        Assert.Contains("the queue 'mail' is almost full", _world.Hosts[1].Health.Description, StringComparison.Ordinal);
         Assert.Contains(
             ClusterProblems.Find(_world.State, _world.Leader.Node.Manager!.ManagerStatuses.Members, _world.Loop.Now),
             static problem => problem.Key == new ClusterProblem("queue-full", "", "mail")
         );
         Assert.Equal(
-            "the job 'mail' is full: 33 waiting, 0 running and 0 failed use 0.6 MiB of 0.6 MiB. Enqueue more slowly, or run more requests "
+            "the queue 'mail' is full: 33 waiting, 0 running and 0 failed use 0.6 MiB of 0.6 MiB. Enqueue more slowly, or run more jobs "
                 + "at the same time. More memory raises the limit: the smallest manager can use 56 MiB",
             Fill(bytes: 20_000).Message
         );
@@ -52,14 +52,14 @@ public sealed class FullQueueTests : IDisposable
     [Fact]
     public void Results_CountForTheirQueue_WhichContinuesAfterTheirRetention()
     {
-        _world.OnMail = static run => Task.FromResult(run.Attempt.Result = new string('x', 4_000));
-        Start(static job => job.Retention = TimeSpan.FromMinutes(1)).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        _world.OnMail = static run => run.ReturnAsync(new string('x', 4_000));
+        Start(static queue => queue.Retention = TimeSpan.FromMinutes(1)).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         Assert.Null(TryEnqueue(count: 400, bytes: 1));
 
-        _world.Call(0, static c => c.Jobs.ResumeAsync<Mail>());
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
         _world.RunFor(30);
 
-        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Job) * 1.1);
+        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Queue) * 1.1);
         Assert.Equal(JobWaitReason.NoSpace, _world.Find("400").WaitReason);
         Assert.Contains("retained", Fill(bytes: 1).Message, StringComparison.Ordinal);
         RequireOtherWork();
@@ -69,14 +69,14 @@ public sealed class FullQueueTests : IDisposable
     [Fact]
     public void BesideAFullQueue_AJobWithoutResultsRunsAllThatItHasAccepted()
     {
-        Start(static _ => { }).Call(0, static c => c.Jobs.PauseAsync<Other>());
-        _world.Call(0, static c => c.Jobs.RunAsync(new Mail("retained")));
+        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Other>().PauseAsync());
+        _world.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("retained")));
         while (_world.Begin(0, static c => c.Jobs.EnqueueAsync(new Other(new string('x', 20_000)))) is var call && IsStored(call)) { }
 
-        _world.Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         Fill(bytes: 1);
-        int stored = _world.Claims("job/mail").Length;
-        _world.Call(0, static c => c.Jobs.ResumeAsync<Mail>());
+        int stored = _world.Claims("queue/mail").Length;
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
         _world.RunFor(20);
 
         Assert.Equal(stored, _world.Mails.Count);
@@ -89,60 +89,60 @@ public sealed class FullQueueTests : IDisposable
     }
 
     [Fact]
-    public void Errors_CountForTheirQueue_AndOneCallDeletesAllFailedRequests()
+    public void Errors_CountForTheirQueue_AndOneCallDeletesAllFailedJobs()
     {
         _world.OnMail = static _ => throw new IOException(new string('x', 1_000));
-        Start(static job => job.Retries = 0).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Start(static queue => queue.Retry.MaxRetries = 0).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         Fill(bytes: 1);
-        int stored = _world.Claims("job/mail").Length;
+        int stored = _world.Claims("queue/mail").Length;
 
-        _world.Call(0, static c => c.Jobs.ResumeAsync<Mail>());
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
         _world.Until(() => _world.Mails.Count == stored);
         _world.RunFor(3);
 
-        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Job) * 1.15);
-        Assert.StartsWith("the queue was full", _world.Find($"{stored}").Error, StringComparison.Ordinal);
-        Assert.Contains("swarmctl work delete job/mail --failed", _world.Hosts[0].Health.Description, StringComparison.Ordinal);
+        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Queue) * 1.15);
+        Assert.StartsWith("the queue was full", _world.Find(_world.Claims("queue/mail").MaxBy(static c => c.Position)!.Key).Error?.Message, StringComparison.Ordinal);
+        Assert.Contains("swarmctl work delete queue/mail --failed", _world.Hosts[0].Health.Description, StringComparison.Ordinal);
         RequireOtherWork();
-        Assert.Equal(stored, _world.Call(0, static c => c.Jobs.DeleteFailedAsync<Mail>()));
+        Assert.Equal(stored, _world.Call(0, static c => c.Queues.GetQueue<Mail>().DeleteFailedAsync()));
         _world.Until(() => _world.Hosts[0].Health.Status == HealthStatus.Healthy);
-        Assert.Empty(_world.Claims("job/mail"));
+        Assert.Empty(_world.Claims("queue/mail"));
     }
 
     [Theory]
     [InlineData(null, 1)]
     [InlineData(60, 0)]
-    public void FailedRequests_StayForTheirRetention_AndByDefaultForEver(int? seconds, int left)
+    public void FailedJobs_StayForTheirRetention_AndByDefaultForEver(int? seconds, int left)
     {
         _world.OnMail = static _ => throw new IOException();
-        Start(job => (job.Retries, job.FailedRetention) = (0, seconds is null ? null : TimeSpan.FromSeconds(seconds.Value))).Enqueue("a");
+        Start(queue => (queue.Retry.MaxRetries, queue.FailedRetention) = (0, seconds is null ? null : TimeSpan.FromSeconds(seconds.Value))).Enqueue("a");
         _world.RunFor(59);
-        Assert.Equal(JobRequestState.Failed, _world.Find("a").State);
+        Assert.Equal(JobState.Failed, _world.Find("a").State);
 
         _world.RunFor(seconds is null ? 7_200 : 4);
 
-        Assert.Equal(left, _world.Claims("job/mail").Length);
+        Assert.Equal(left, _world.Claims("queue/mail").Length);
     }
 
     [Fact]
-    public void DeletionOfFailedRequests_KeepsOneThatWasRetriedMeanwhile()
+    public void DeletionOfFailedJobs_KeepsOneThatWasRetriedMeanwhile()
     {
-        Start(static _ => { }).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         _world.Enqueue("a");
 
-        _world.Send(0, ClaimCommand.Types.Action.Delete, _world.Claims("job/mail")[0].WithState(Claim.Types.State.Failed));
+        _world.Send(0, ClaimCommand.Types.Action.Delete, _world.Claims("queue/mail")[0].WithState(Claim.Types.State.Failed));
 
-        Assert.Single(_world.Claims("job/mail"));
+        Assert.Single(_world.Claims("queue/mail"));
     }
 
     [Fact]
     public void CallerWithoutALimit_SuchAsSwarmctl_GetsTheLimitOfTheApplication()
     {
-        Start(static job => job.MaxRequests = 2).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Start(static queue => queue.MaxJobs = 2).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         Assert.Null(TryEnqueue(count: 2, bytes: 1));
 
         SwarmException error = Assert.Throws<SwarmException>(() =>
-            _world.Send(0, ClaimCommand.Types.Action.Add, new Claim { Work = "job/mail", Key = "manual" })
+            _world.Send(0, ClaimCommand.Types.Action.Add, new Claim { Work = "queue/mail", Key = "manual" })
         );
 
         Assert.Contains("The limit is 2.", error.Message, StringComparison.Ordinal);
@@ -169,7 +169,7 @@ public sealed class FullQueueTests : IDisposable
     public void BackupOfAFullQueue_FitsIntoAClusterWithTheSameMemory_AndASmallerOneSaysWhatToDo(int mebibytes, string? advice)
     {
         _world.MemoryLimit = mebibytes * 1024L * 1024;
-        Start(static _ => { }).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         while (TryEnqueue(count: 100, bytes: 20_000) is null) { }
 
         List<BackupPart> parts = _world.SaveBackup();
@@ -177,7 +177,7 @@ public sealed class FullQueueTests : IDisposable
 
         Exception? error = Record.Exception(() => other.Restore(parts));
 
-        Assert.Equal(advice is null ? _world.Claims("job/mail").Length : 0, other.Claims("job/mail").Length);
+        Assert.Equal(advice is null ? _world.Claims("queue/mail").Length : 0, other.Claims("queue/mail").Length);
         Assert.Contains(advice ?? "none", error?.Message ?? "none", StringComparison.Ordinal);
     }
 
@@ -185,7 +185,7 @@ public sealed class FullQueueTests : IDisposable
     public void NewManagerWithTooLittleMemory_SaysSo_AndDoesNotVote()
     {
         _world.MemoryLimit = 80L * 1024 * 1024;
-        Start(static _ => { }).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         Fill(bytes: 20_000);
         _world.MemoryLimit = Memory;
 
@@ -193,14 +193,14 @@ public sealed class FullQueueTests : IDisposable
 
         SwarmException error = Assert.Throws<SwarmException>(() => _world.Await(small.Started));
         Assert.Contains("this host has too little memory to become a manager", error.Message, StringComparison.Ordinal);
-        Assert.Single(_world.Hosts[0].Node.Consensus!.Members.All);
+        Assert.Single(_world.Hosts[0].Node.Life.Consensus!.Members.All);
     }
 
     [Fact]
     public void WorkerWithTooLittleMemoryIsPromoted_ItSaysSo_AndLowersNoLimit()
     {
         _world.MemoryLimit = 80L * 1024 * 1024;
-        Start(static _ => { }, hosts: 3).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Start(static _ => { }, hosts: 3).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         Fill(bytes: 20_000);
         _world.MemoryLimit = Memory;
         SimulatedMachine small = _world.AddHost();
@@ -210,14 +210,14 @@ public sealed class FullQueueTests : IDisposable
         _world.RunFor(20);
 
         Assert.Contains("too little memory to become a manager", small.Health.Description, StringComparison.Ordinal);
-        Assert.Equal(3, _world.Leader.Node.Consensus!.Members.All.Count);
+        Assert.Equal(3, _world.Leader.Node.Life.Consensus!.Members.All.Count);
         RequireOtherWork();
     }
 
-    private ClaimWorld Start(Action<JobOptions> configure, int hosts = 1)
+    private ClaimWorld Start(Action<JobQueueOptions> configure, int hosts = 1)
     {
         _world.Application = node =>
-            node.AddJob<Mail, MailHandler>(configure).AddJob<Other, OtherHandler>().AddKeyedWork<Tenant>("tenant").AddLocks();
+            node.AddJobQueue<Mail, MailHandler>(configure).AddJobQueue<Other, OtherHandler>().AddKeyedWork<Tenant>("tenant").AddLocks();
         return _world.Start(hosts);
     }
 
@@ -249,7 +249,7 @@ public sealed class FullQueueTests : IDisposable
 
     private void RequireOtherWork()
     {
-        _world.Call(0, static c => c.Jobs.RunAsync(new Other()));
+        _world.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Other()));
         _world.Call(0, static c => c.Keys.AddAsync("key"));
         _world.Until(() => _world.Tenants.Count == 1);
         _world.Call(0, _ => _world.Tenants[0].Context.SaveCheckpointAsync(new string('x', 4_000)));
@@ -260,6 +260,6 @@ public sealed class FullQueueTests : IDisposable
 
     private sealed class OtherHandler : IJobHandler<Other>
     {
-        public Task HandleAsync(Other request, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
+        public Task HandleAsync(Other job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }

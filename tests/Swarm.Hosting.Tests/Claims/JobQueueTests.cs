@@ -14,7 +14,7 @@ namespace Swarm.Hosting.Tests.Claims;
 /// <summary>Tests jobs on complete hosts. All times are simulated.</summary>
 public sealed class JobQueueTests : IDisposable
 {
-    private const string Job = "job/mail";
+    private const string Job = "queue/mail";
 
     private readonly ClaimWorld _world = new();
 
@@ -23,12 +23,12 @@ public sealed class JobQueueTests : IDisposable
     public void Dispose() => _world.Dispose();
 
     [Fact]
-    public void TwoThousandRequests_RunOnceOnAllHosts_AndShareLogEntries()
+    public void TwoThousandJobs_RunOnceOnAllHosts_AndShareLogEntries()
     {
         _world.Start();
         ulong before = _world.State.Index;
 
-        Task<string>[] calls = _world.Call(1, static c =>
+        Task<EnqueueResult>[] calls = _world.Call(1, static c =>
             Task.FromResult(Enumerable.Range(0, 2_000).Select(i => c.Jobs.EnqueueAsync(new Mail($"{i}"))).ToArray())
         );
         _world.RunFor(10);
@@ -44,9 +44,9 @@ public sealed class JobQueueTests : IDisposable
     [Fact]
     public void Result_TooLarge_FailsWithoutRepeatingTheWork()
     {
-        _world.OnMail = static run => Task.FromResult(run.Attempt.Result = new string('x', 5_000));
+        _world.OnMail = static run => run.ReturnAsync(new string('x', 5_000));
 
-        SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Jobs.RunAsync(new Mail("a")));
+        SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
 
         Assert.Contains("the limit is 4096", error.Message, StringComparison.Ordinal);
         Assert.Single(_world.Mails);
@@ -55,7 +55,7 @@ public sealed class JobQueueTests : IDisposable
     [Fact]
     public void NewLeader_ReadsALongQueueInSteps_AndNoKeyStops()
     {
-        _world.Start().Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        _world.Start().Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         _world.Call(0, static c => c.Keys.SetAsync(["a", "b", "c"]));
         _world.Call(0, static c => Enumerable.Range(0, 4_500).Select(i => c.Jobs.EnqueueAsync(new Mail($"{i}"))).ToArray()[^1]);
         var streams = new ClaimStreamsMachine();
@@ -68,19 +68,19 @@ public sealed class JobQueueTests : IDisposable
         streams.OnTimer(_world.Loop.Now);
         Assert.Single(streams.Outputs.Take());
 
-        _world.Leader.Node.Consensus!.StepDown();
+        _world.Leader.Node.Life.Consensus!.StepDown();
         _world.RunFor(10);
         _world.Call(0, static c => c.Keys.AddAsync("d"));
         _world.RunFor(1);
         Assert.Equal([true, true, true, true], _world.Tenants.Select(static run => run.IsRunning));
         Assert.Equal(["a", "b", "c", "d"], _world.Call(1, static c => c.Keys.ListAsync()));
-        Assert.Equal(1_234, _world.Call(1, static c => c.Jobs.ListAsync<Mail>(JobRequestState.Waiting, limit: 1_234)).Count);
+        Assert.Equal(1_234, _world.Call(1, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Waiting, Limit = 1_234 })).Count);
     }
 
     [Fact]
     public void Concurrency_LimitsEachHost()
     {
-        Start(static job => job.Concurrency = 2);
+        Start(static queue => queue.Concurrency = 2);
         _world.OnMail = static run => run.WorkAsync(60);
 
         Enumerable.Range(0, 10).ToList().ForEach(i => Enqueue($"{i}"));
@@ -92,7 +92,7 @@ public sealed class JobQueueTests : IDisposable
     [Fact]
     public void SameId_RunsOnce_UntilTheRetentionHasEnded()
     {
-        Start(static job => job.Retention = TimeSpan.FromSeconds(20), hosts: 1);
+        Start(static queue => queue.Retention = TimeSpan.FromSeconds(20), hosts: 1);
 
         Enqueue("a");
         Enqueue("A");
@@ -111,28 +111,28 @@ public sealed class JobQueueTests : IDisposable
         _world.Start(hosts: 4);
         _world.OnMail = static run =>
         {
-            run.Attempt.Result = $"sent to {run.To}";
+            run.Attempt.SetResult($"sent to {run.To}");
             return Task.CompletedTask;
         };
 
-        Assert.Equal("sent to ann", _world.Call(3, static c => c.Jobs.RunAsync(new Mail("ann"))));
+        Assert.Equal("sent to ann", _world.Call(3, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("ann"))).Text);
     }
 
     [Fact]
-    public void FailingRequest_BlocksNobody_BacksOff_AndStaysUntilItIsRetried()
+    public void FailingJob_BlocksNobody_BacksOff_AndStaysUntilItIsRetried()
     {
-        Start(static job => job.Concurrency = 1, hosts: 1);
+        Start(static queue => queue.Concurrency = 1, hosts: 1);
         _world.OnMail = static run => run.To == "bad" ? throw new IOException("no such mailbox") : Task.CompletedTask;
 
         Enqueue("bad");
         Enqueue("good");
-        SwarmException error = _world.Fails(0, static c => c.Jobs.WaitAsync<Mail>("bad"));
+        SwarmException error = _world.Fails(0, static c => c.Queues.GetQueue<Mail>().WaitAsync("bad"));
 
-        Assert.Equal("the request 'bad' of the job 'mail' has failed: IOException: no such mailbox", error.Message);
+        Assert.Equal("the job 'bad' of the queue 'mail' has failed: IOException: no such mailbox", error.Message);
         Assert.Equal([0, 0, 5, 15, 35], _world.Mails.Select(m => Math.Round((m.Started - _world.Mails[0].Started).TotalSeconds)));
-        Assert.Equal(4, Assert.Single(_world.Call(0, static c => c.Jobs.ListAsync<Mail>(JobRequestState.Failed))).Failures);
+        Assert.Equal(4, Assert.Single(_world.Call(0, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Failed }))).Failures);
         _world.OnMail = static _ => Task.CompletedTask;
-        _world.Call(0, static c => c.Jobs.RetryAsync<Mail>("bad"));
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().RetryAsync("bad"));
         Wait("bad");
     }
 
@@ -154,7 +154,7 @@ public sealed class JobQueueTests : IDisposable
 
     // Hangfire#90, Hangfire.PostgreSql#130: a long job ran again after the invisibility timeout of 30 minutes.
     [Fact]
-    public void LongRequest_IsNotStartedAgain()
+    public void LongJob_IsNotStartedAgain()
     {
         _world.Start(hosts: 1);
         _world.OnMail = static run => run.WorkAsync(1_900);
@@ -163,17 +163,17 @@ public sealed class JobQueueTests : IDisposable
         _world.RunFor(1_901);
 
         Assert.Single(_world.Mails);
-        Assert.Equal(JobRequestState.Succeeded, Find("long").State);
+        Assert.Equal(JobState.Succeeded, Find("long").State);
     }
 
     // Hangfire#859: it stayed in the state Processing. Hangfire#2380: with a manual retry, it ran twice at the same time.
     [Fact]
-    public void HostIsKilled_AndSomebodyRetries_TheRequestRunsOnceMore()
+    public void HostIsKilled_AndSomebodyRetries_TheJobRunsOnceMore()
     {
         MailRun first = StartOnWorker(static run => run.WorkAsync(20));
 
         _world.Kill(first.Host);
-        _world.Call(0, static c => c.Jobs.RetryAsync<Mail>("a"));
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().RetryAsync("a"));
 
         Assert.InRange(_world.Until(() => _world.Mails.Count == 2), 5, 7);
         Wait("a");
@@ -190,13 +190,13 @@ public sealed class JobQueueTests : IDisposable
         first.Host.Host.Pause(TimeSpan.FromSeconds(15));
         _world.RunFor(25);
 
-        Assert.Equal((2, JobRequestState.Running), (_world.Mails.Count, Find("a").State));
+        Assert.Equal((2, JobState.Running), (_world.Mails.Count, Find("a").State));
         Assert.False(_world.Mails[1].Stop.IsCancellationRequested);
     }
 
     // Hangfire.PostgreSql#352: it was not queued again after the stop of its worker.
     [Fact]
-    public void HostStops_TheRequestMovesAfterItsGrace_WithoutAFailure()
+    public void HostStops_TheJobMovesAfterItsGrace_WithoutAFailure()
     {
         MailRun first = StartOnWorker(static run => run.WorkAsync(60));
 
@@ -210,15 +210,17 @@ public sealed class JobQueueTests : IDisposable
     [Fact]
     public void Timeout_CancelsTheAttempt_AndCountsAsAFailure()
     {
-        Start(static job => job.Timeout = TimeSpan.FromSeconds(2), hosts: 1);
+        Start(static queue => queue.Timeout = TimeSpan.FromSeconds(2), hosts: 1);
         _world.OnMail = static run => run.WorkAsync(60);
 
         Enqueue("slow");
         _world.RunFor(3);
 
         Assert.Equal(
-            new("slow", JobRequestState.Waiting, 1, "TimeoutException: the attempt has exceeded its timeout of 2s")
+            new()
             {
+                Id = "slow", State = JobState.Waiting, Failures = 1,
+                Error = new() { ExceptionType = "System.TimeoutException", Message = "TimeoutException: the attempt has exceeded its timeout of 2s" },
                 WaitReason = JobWaitReason.RetryDelay,
             },
             Find("slow")
@@ -230,13 +232,13 @@ public sealed class JobQueueTests : IDisposable
     {
         MailRun run = StartOnWorker(static run => run.HangAsync(1_000));
 
-        _world.Call(0, static c => c.Jobs.CancelAsync<Mail>("a"));
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().CancelAsync("a"));
         _world.RunFor(20);
 
-        Assert.Equal(JobRequestState.Running, Find("a").State);
-        Assert.Equal("the request 'a' of the job 'mail' ignores its stop request", run.Host.Health.Description);
+        Assert.Equal(JobState.Running, Find("a").State);
+        Assert.Equal("the job 'a' of the queue 'mail' ignores its stop request", run.Host.Health.Description);
         _world.Send(0, ClaimAction.Revoke, _world.Claims(Job)[0]);
-        Assert.Equal(SwarmErrorCode.Aborted, _world.Fails(0, static c => c.Jobs.WaitAsync<Mail>("a")).Code);
+        Assert.Equal(SwarmErrorCode.Aborted, _world.Fails(0, static c => c.Queues.GetQueue<Mail>().WaitAsync("a")).Code);
     }
 
     [Fact]
@@ -259,17 +261,17 @@ public sealed class JobQueueTests : IDisposable
     public void PauseDelayAndCancellation_SurviveAPowerFailure()
     {
         _world.Start();
-        _world.Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail("later"), new() { Delay = TimeSpan.FromSeconds(60) }));
         Enqueue("now");
         Enqueue("never");
-        _world.Call(0, static c => c.Jobs.CancelAsync<Mail>("never"));
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().CancelAsync("never"));
 
         _world.Hosts.ForEach(host => _world.Kill(host));
         _world.Hosts.ForEach(host => _world.Start(host));
         _world.RunFor(30);
         Assert.Empty(_world.Mails);
-        _world.Call(0, static c => c.Jobs.ResumeAsync<Mail>());
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
 
         Assert.InRange(_world.Until(() => _world.Mails.Count == 2), 29, 31);
         Assert.Equal(["now", "later"], Started);
@@ -294,38 +296,38 @@ public sealed class JobQueueTests : IDisposable
     [Fact]
     public void BadCalls_GetClearErrors()
     {
-        Start(static job => job.MaxRequests = 1, hosts: 1);
+        Start(static queue => queue.MaxJobs = 1, hosts: 1);
         _world.OnMail = static run => run.WorkAsync(60);
         Enqueue("a");
 
         Assert.StartsWith(
-            "the job 'mail' is full: 0 waiting, 1 running",
+            "the queue 'mail' is full: 0 waiting, 1 running",
             Assert.Throws<SwarmException>(() => Enqueue("b")).Message,
             StringComparison.Ordinal
         );
         Assert.Throws<ArgumentException>(() => _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail(new string('x', 40_000)))));
         Assert.Throws<ArgumentException>(() => Enqueue(""));
         Assert.Throws<InvalidOperationException>(() => _world.Call(0, static c => c.Jobs.EnqueueAsync("no job")));
-        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Jobs.DeleteAsync<Mail>("a")).Code);
-        Assert.Equal(SwarmErrorCode.NotFound, _world.Fails(0, static c => c.Jobs.WaitAsync<Mail>("b")).Code);
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Queues.GetQueue<Mail>().DeleteAsync("a")).Code);
+        Assert.Equal(SwarmErrorCode.NotFound, _world.Fails(0, static c => c.Queues.GetQueue<Mail>().WaitAsync("b")).Code);
     }
 
     [Fact]
     public void JobThatNoHostRuns_IsRejected()
     {
-        Start(static job => job.Concurrency = 0, hosts: 1);
+        Start(static queue => queue.Concurrency = 0, hosts: 1);
 
         Assert.StartsWith(
-            "no host has the job 'mail'",
+            "no host has the queue 'mail'",
             Assert.Throws<SwarmException>(() => Enqueue("a")).Message,
             StringComparison.Ordinal
         );
     }
 
     [Fact]
-    public void RequestOfAnotherVersion_FailsWithTheReason()
+    public void JobOfAnotherVersion_FailsWithTheReason()
     {
-        Start(static job => job.Retries = 0, hosts: 1);
+        Start(static queue => queue.Retry.MaxRetries = 0, hosts: 1);
 
         _world.Send(
             0,
@@ -339,17 +341,17 @@ public sealed class JobQueueTests : IDisposable
         );
 
         Assert.Contains(
-            "cannot read the request as Mail",
-            Assert.Throws<SwarmException>(() => Wait("a")).Message,
+            "cannot read the job as Mail",
+            Assert.Throws<JobFailedException>(() => Wait("a")).Message,
             StringComparison.Ordinal
         );
         Assert.Empty(_world.Mails);
     }
 
     [Fact]
-    public void LargeRequests_AreSplitIntoLogEntries()
+    public void LargeJobs_AreSplitIntoLogEntries()
     {
-        Start(static job => job.Concurrency = 100, hosts: 1);
+        Start(static queue => queue.Concurrency = 100, hosts: 1);
         _world.OnMail = static run => run.Attempt.Number == 1 ? throw new IOException() : Task.CompletedTask;
 
         _world.Call(0, static c =>
@@ -389,21 +391,21 @@ public sealed class JobQueueTests : IDisposable
     [Fact]
     public void Options_OutOfRange_StopTheStart()
     {
-        var error = Assert.Throws<OptionsValidationException>(() => Start(static job => job.Concurrency = -1));
+        var error = Assert.Throws<OptionsValidationException>(() => Start(static queue => queue.Concurrency = -1));
 
-        Assert.Equal("JobOptions.Concurrency of 'Mail' is -1. Set a value from 0 to 10000.", error.Message);
+        Assert.Equal("JobQueueOptions.Concurrency of 'Mail' is -1. Set a value from 0 to 10000.", error.Message);
     }
 
-    private void Start(Action<JobOptions> configure, int hosts = 3)
+    private void Start(Action<JobQueueOptions> configure, int hosts = 3)
     {
-        _world.Application = node => node.AddJob<Mail, MailHandler>(configure);
+        _world.Application = node => node.AddJobQueue<Mail, MailHandler>(configure);
         _world.Start(hosts);
     }
 
-    // Only the two workers run requests, so their faults start no election.
+    // Only the two workers run jobs, so their faults start no election.
     private MailRun StartOnWorker(Func<MailRun, Task> handle)
     {
-        Start(static job => job.Concurrency = 0);
+        Start(static queue => queue.Concurrency = 0);
         Start(static _ => { }, hosts: 5);
         _world.OnMail = handle;
         Enqueue("a");
@@ -414,7 +416,7 @@ public sealed class JobQueueTests : IDisposable
     private void Enqueue(string id, string? group = null) =>
         _world.Call(0, c => c.Jobs.EnqueueAsync(new Mail(id), new() { Id = id, Group = group }));
 
-    private void Wait(string id) => _world.Call(0, c => c.Jobs.WaitAsync<Mail>(id));
+    private void Wait(string id) => _world.Call(0, c => c.Queues.GetQueue<Mail>().WaitAsync(id));
 
-    private JobRequestStatus Find(string id) => _world.Call(0, c => c.Jobs.FindAsync<Mail>(id))!;
+    private JobInfo Find(string id) => _world.Call(0, c => c.Queues.GetQueue<Mail>().FindAsync(id))!;
 }

@@ -21,7 +21,7 @@ public sealed class KeyOwnerHttpTests : IDisposable
     public void Dispose() => _temporary.Dispose();
 
     [Fact]
-    public async Task Requests_ReachTheOwner_AlsoWhileItsKeysMove()
+    public async Task Jobs_ReachTheOwner_AlsoWhileItsKeysMove()
     {
         await using WebApplication first = await StartAsync("first", join: null);
         await using WebApplication second = await StartAsync("second", first.Services.GetRequiredService<SwarmNode>());
@@ -93,7 +93,7 @@ public sealed class KeyOwnerHttpTests : IDisposable
     }
 
     [Fact]
-    public async Task OwnerRedirectsToAClosedPort_TheRequestIsNotRepeated()
+    public async Task OwnerRedirectsToAClosedPort_TheJobIsNotRepeated()
     {
         await using WebApplication app = await StartAsync("first", join: null);
         IKeySet<Idle> keys = app.Services.GetRequiredService<IKeySet<Idle>>();
@@ -160,9 +160,9 @@ public sealed class KeyOwnerHttpTests : IDisposable
             {
                 node.Hostname = name;
                 node.StateDirectory = _temporary.At(name);
-                node.LeaseDuration = ClaimLimits.MaxLeaseDuration;
-                node.JoinAddress = join?.Manager!.ManagerStatuses.Members[0].Addr ?? "";
-                node.JoinToken = join is null ? "" : NodeKit.WorkerToken(join);
+                node.Leases.Duration = ClaimLimits.MaxLeaseDuration;
+                node.Cluster.JoinAddress = join?.Manager!.ManagerStatuses.Members[0].Addr ?? "";
+                node.Cluster.JoinToken = join is null ? "" : NodeKit.WorkerToken(join);
             })
             .AddKeyedWork<Idle>("tenant");
         WebApplication app = builder.Build();
@@ -175,7 +175,7 @@ public sealed class KeyOwnerHttpTests : IDisposable
         app.Map("/redirects", () => Results.Redirect($"http://127.0.0.1:1/{Interlocked.Increment(ref _calls)}", preserveMethod: true));
         app.Map("/breaks", (HttpContext http) =>
         {
-            // HttpClient itself repeats some requests up to three times.
+            // HttpClient itself repeats some jobs up to three times.
             if (Interlocked.Increment(ref _calls) <= 6)
             {
                 http.Abort();

@@ -200,7 +200,7 @@ public sealed class KeyedWorkTests : IDisposable
     }
 
     [Fact]
-    public void Backup_IsRestoredIntoANewCluster_WithKeysCheckpointsAndRequests()
+    public void Backup_IsRestoredIntoANewCluster_WithKeysCheckpointsAndJobs()
     {
         _world.OnMail = static run => run.WorkAsync(60);
         Start(keys: 1, hosts: 1);
@@ -283,14 +283,14 @@ public sealed class KeyedWorkTests : IDisposable
                     },
                 },
             };
-            _world.Call(0, c => new ClaimRoute(c.Node.Router.Connect(0, isVital: false)).Client.WriteAsync(call).ResponseAsync);
+            _world.Call(0, c => new ClaimRoute(c.Node.Life.Router.Connect(0, isVital: false)).Client.WriteAsync(call).ResponseAsync);
         }
     }
 
     [Fact]
     public void MinFencingToken_RaisesAllTokens()
     {
-        _world.Application += static node => node.Services.Configure<SwarmNodeOptions>(static o => o.MinFencingToken = 1L << 61);
+        _world.Application += static node => node.Services.Configure<SwarmNodeOptions>(static o => o.Recovery.MinFencingToken = 1L << 61);
 
         Start(keys: 1, hosts: 1);
 
@@ -345,7 +345,7 @@ public sealed class KeyedWorkTests : IDisposable
         public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
-    private sealed class Billing(ClaimWorld world, SimulatedMachine host, LeaderTerm term) : SimulatedService
+    private sealed class Billing(ClaimWorld world, SimulatedMachine host, LeaderContext term) : SimulatedService
     {
         protected override Task ExecuteAsync(CancellationToken stoppingToken)
         {

@@ -12,7 +12,7 @@ internal static class LeaderOnlyRunner
     public static void Start(
         string[] names,
         Func<int, IRpcConnection> connect,
-        Func<LeaderTerm, CancellationToken, Task> run,
+        Func<LeaderContext, CancellationToken, Task> run,
         IMailboxFactory mailboxes,
         string hostId,
         ILogger logger,
@@ -21,7 +21,7 @@ internal static class LeaderOnlyRunner
     {
         ClaimWork Create(string name) =>
             new KeyedWork(ClaimIds.OfWork(WorkKind.LeaderOnly, name), new(), (held, _) =>
-                run(new LeaderTerm(name, held.Claim.FencingToken), held.Cancellation.Token)
+                run(new LeaderContext(name, held.Claim.FencingToken), held.Cancellation.Token)
             );
 
         string id = string.Concat(hostId.Where(char.IsAsciiLetterOrDigit));

@@ -123,7 +123,7 @@ internal sealed class LeaseWorld
         );
     }
 
-    private async Task RunAsync(SimulatedHost host, TimeProvider time, LeaderTerm term, CancellationToken stop)
+    private async Task RunAsync(SimulatedHost host, TimeProvider time, LeaderContext term, CancellationToken stop)
     {
         Starts++;
         if (IsRunning(term.Name))

@@ -8,23 +8,23 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Claims;
 
-/// <summary>Tests what the loss of a host means for its requests. All times are simulated.</summary>
+/// <summary>Tests what the loss of a host means for its jobs. All times are simulated.</summary>
 public sealed class LostHostTests : IDisposable
 {
     private readonly ClaimWorld _world = new() { OnMail = static run => run.WorkAsync(3_600) };
 
     private SimulatedMachine LastHost => _world.Mails[^1].Host;
 
-    private Claim Stored => _world.Claims("job/mail")[0];
+    private Claim Stored => _world.Claims("queue/mail")[0];
 
     public void Dispose() => _world.Dispose();
 
     [Fact]
     public void OnlyHost_StopsAtABreakpointForTenMinutes_NothingRestarts()
     {
-        _world.With(static job => job.Timeout = TimeSpan.FromMinutes(5));
+        _world.With(static queue => queue.Timeout = TimeSpan.FromMinutes(5));
         Action<ISwarmBuilder> jobs = _world.Application;
-        _world.Application = node => jobs(node.AddWork<Idle>("idle"));
+        _world.Application = node => jobs(node.AddReplicated<Idle>("idle"));
         _world.Start(hosts: 1).Enqueue("a");
         _world.Call(0, static c => c.Keys.AddAsync("key"));
         IClusterLock held = _world.Call(0, static c => c.Locks.AcquireAsync("lock"));
@@ -100,9 +100,9 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
-    public void ThreeHostsAreCutOff_TheRequestWaitsForTheirReturn_AndThenRuns()
+    public void ThreeHostsAreCutOff_TheJobWaitsForTheirReturn_AndThenRuns()
     {
-        _world.With(static job => job.Concurrency = 0).Start();
+        _world.With(static queue => queue.Concurrency = 0).Start();
         _world.With(static _ => { }).Start(hosts: 7).Enqueue("a");
         for (int round = 1; round <= 3; round++)
         {
@@ -119,9 +119,9 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
-    public void ThreeHostsAreCutOff_ARetryCountsNoDeath_SoTheFirstOneDoesNotFailTheRequest()
+    public void ThreeHostsAreCutOff_ARetryCountsNoDeath_SoTheFirstOneDoesNotFailTheJob()
     {
-        _world.With(static job => job.Concurrency = 0).Start();
+        _world.With(static queue => queue.Concurrency = 0).Start();
         _world.With(static _ => { }).Start(hosts: 7).Enqueue("a");
         for (int round = 1; round <= 3; round++)
         {
@@ -130,7 +130,7 @@ public sealed class LostHostTests : IDisposable
         }
 
         _world.RunFor(20);
-        _world.Call(0, static c => c.Jobs.RetryAsync<Mail>("a"));
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().RetryAsync("a"));
         _world.Until(() => _world.Mails.Count == 4);
         _world.Kill(LastHost);
         _world.Start(LastHost);
@@ -144,7 +144,7 @@ public sealed class LostHostTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void RequestThatEndsItsProcess_FailsAlone_AndIsInTheLog(int hosts)
+    public void JobThatEndsItsProcess_FailsAlone_AndIsInTheLog(int hosts)
     {
         _world.OnMail = static run => run.WorkAsync(8);
         _world.Start(hosts);
@@ -162,13 +162,13 @@ public sealed class LostHostTests : IDisposable
         }
 
         _world.RunFor(120);
-        Assert.StartsWith("3 processes have died", _world.Find("poison").Error, StringComparison.Ordinal);
-        Assert.Equal((3, 1), (_world.Starts("poison"), _world.Logged("the request 'poison' of the job 'mail' has failed")));
-        Assert.Equal(8, _world.Call(0, static c => c.Jobs.ListAsync<Mail>(JobRequestState.Succeeded)).Count);
+        Assert.StartsWith("3 processes have died", _world.Find("poison").Error?.Message, StringComparison.Ordinal);
+        Assert.Equal((3, 1), (_world.Starts("poison"), _world.Logged("the job 'poison' of the queue 'mail' has failed")));
+        Assert.Equal(8, _world.Call(0, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Succeeded })).Count);
     }
 
     [Fact]
-    public void AfterOneKill_AllRequestsRunInParallel_AndAfterTheSecondEachSaysWhyItWaits()
+    public void AfterOneKill_AllJobsRunInParallel_AndAfterTheSecondEachSaysWhyItWaits()
     {
         _world.Start(hosts: 1);
         Enumerable.Range(0, 10).ToList().ForEach(i => _world.Enqueue($"{i}"));
@@ -202,18 +202,18 @@ public sealed class LostHostTests : IDisposable
         }
 
         _world.RunFor(5);
-        Assert.Equal(JobRequestState.Failed, _world.Find("poison").State);
-        Assert.Equal(5, _world.Claims("job/mail").Count(static claim => claim is { State: Claim.Types.State.Running, Deaths: 0 }));
+        Assert.Equal(JobState.Failed, _world.Find("poison").State);
+        Assert.Equal(5, _world.Claims("queue/mail").Count(static claim => claim is { State: Claim.Types.State.Running, Deaths: 0 }));
     }
 
     [Fact]
-    public void ManyRequestsThatEndTheirProcess_CostAboutOneDeathEach()
+    public void ManyJobsThatEndTheirProcess_CostAboutOneDeathEach()
     {
         _world.Start(hosts: 1);
         Enumerable.Range(0, 10).ToList().ForEach(i => _world.Enqueue($"{i}"));
         int deaths = 0;
 
-        for (_world.RunFor(5); _world.Claims("job/mail").Any(static claim => claim.State != Claim.Types.State.Failed); _world.RunFor(5))
+        for (_world.RunFor(5); _world.Claims("queue/mail").Any(static claim => claim.State != Claim.Types.State.Failed); _world.RunFor(5))
         {
             Assert.InRange(++deaths, 1, 14);
             _world.Kill(_world.Hosts[0]);
@@ -222,7 +222,7 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
-    public void AfterTwoDeaths_ARequestWaitsUntilTheClusterCanLoseAManager()
+    public void AfterTwoDeaths_AJobWaitsUntilTheClusterCanLoseAManager()
     {
         _world.Start().Enqueue("a");
         _world.Until(() => _world.Mails.Count == 1);
@@ -243,11 +243,11 @@ public sealed class LostHostTests : IDisposable
     [InlineData("outage")]
     [InlineData("pause")]
     [InlineData("managers die")]
-    public void LongRequest_ContinuesThroughTwentySecondsWithoutALease_AndKeepsItsPlace(string kind)
+    public void LongJob_ContinuesThroughTwentySecondsWithoutALease_AndKeepsItsPlace(string kind)
     {
-        _world.With(static job => job.Concurrency = 0).Start();
-        _world.With(static job => job.Concurrency = 1).Start(hosts: 4).Enqueue("long");
-        _world.With(static job => job.Concurrency = 0).Enqueue("next");
+        _world.With(static queue => queue.Concurrency = 0).Start();
+        _world.With(static queue => queue.Concurrency = 1).Start(hosts: 4).Enqueue("long");
+        _world.With(static queue => queue.Concurrency = 0).Enqueue("next");
         _world.RunFor(12);
 
         for (int round = 0; round < 3; round++)
@@ -277,11 +277,11 @@ public sealed class LostHostTests : IDisposable
     [Theory]
     [InlineData(45)]
     [InlineData(15)]
-    public void LongRequest_HostIsCutOff_StopsAfterTwoThirdsOfItsTerm_AndMovesAfterAllOfIt(int term)
+    public void LongJob_HostIsCutOff_StopsAfterTwoThirdsOfItsTerm_AndMovesAfterAllOfIt(int term)
     {
         _world.With(
             static _ => { },
-            services => services.Configure<SwarmNodeOptions>(node => node.LongJobLeaseDuration = TimeSpan.FromSeconds(term))
+            services => services.Configure<SwarmNodeOptions>(node => node.Leases.LongJobDuration = TimeSpan.FromSeconds(term))
         );
         _world.Start().Enqueue("long");
         _world.RunFor(12);
@@ -295,7 +295,7 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
-    public void LongRequest_HostReturnsAfterItHasStoppedTheRequest_ItRunsAgainAtOnce_WithANewToken()
+    public void LongJob_HostReturnsAfterItHasStoppedTheJob_ItRunsAgainAtOnce_WithANewToken()
     {
         _world.Start().Enqueue("long");
         _world.RunFor(12);
@@ -311,15 +311,15 @@ public sealed class LostHostTests : IDisposable
     [Theory]
     [InlineData("lock")]
     [InlineData("enqueue")]
-    public void LongRequest_LosesItsLockOrItsCallInAnOutage_ThisIsNoFailure(string kind)
+    public void LongJob_LosesItsLockOrItsCallInAnOutage_ThisIsNoFailure(string kind)
     {
         _world.OnMail = async run =>
         {
             await using IClusterLock held = await run.Caller.Locks.AcquireAsync("import");
             await Task.Delay(TimeSpan.FromSeconds(kind == "lock" ? 3_600 : 14), run.Host.Host.Time, kind == "lock" ? held.Lost : default);
-            await run.Caller.Jobs.FindAsync<Mail>("long");
+            await run.Caller.Queues.GetQueue<Mail>().FindAsync("long");
         };
-        _world.With(static job => job.Retries = 0).Start().Enqueue("long");
+        _world.With(static queue => queue.Retry.MaxRetries = 0).Start().Enqueue("long");
         _world.RunFor(12);
 
         _world.Hosts.ForEach(host => _world.Network.Isolate(host.Name));
@@ -355,16 +355,16 @@ public sealed class LostHostTests : IDisposable
         }
 
         _world.RunFor(7);
-        Assert.Equal((JobRequestState.Waiting, failures), (_world.Find("a").State, _world.Find("a").Failures));
+        Assert.Equal((JobState.Waiting, failures), (_world.Find("a").State, _world.Find("a").Failures));
     }
 
     [Fact]
-    public void OldHostsCannotReadARequest_TheNewHostGetsIt_WithAllItsRetries()
+    public void OldHostsCannotReadAJob_TheNewHostGetsIt_WithAllItsRetries()
     {
         _world.OnMail = static run => run.WorkAsync(1);
-        _world.Application = static node => node.AddJob<OldMail, OldHandler>(static job => job.Retries = 0, name: "mail");
+        _world.Application = static node => node.AddJobQueue<OldMail, OldHandler>("mail", static queue => queue.Retry.MaxRetries = 0);
         _world.Start(hosts: 2);
-        _world.With(static job => job.Concurrency = 1).Start(hosts: 3);
+        _world.With(static queue => queue.Concurrency = 1).Start(hosts: 3);
 
         Enumerable.Range(0, 30).ToList().ForEach(i => _world.Enqueue($"{i}", host: 2));
 
@@ -373,11 +373,11 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
-    public void NoHostCanReadARequest_ItUsesItsRetries_AndIsInTheLog()
+    public void NoHostCanReadAJob_ItUsesItsRetries_AndIsInTheLog()
     {
-        _world.Application = static node => node.AddJob<OldMail, OldHandler>(name: "mail");
+        _world.Application = static node => node.AddJobQueue<OldMail, OldHandler>("mail");
         _world.Start(hosts: 2);
-        _world.With(static job => job.Concurrency = 0).Start(hosts: 3).Enqueue("new", host: 2);
+        _world.With(static queue => queue.Concurrency = 0).Start(hosts: 3).Enqueue("new", host: 2);
 
         _world.RunFor(60);
 
@@ -386,17 +386,17 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
-    public void ManyProcessesCouldNotReadARequest_TheListOfThemStopsGrowing_AndItUsesItsRetries()
+    public void ManyProcessesCouldNotReadAJob_TheListOfThemStopsGrowing_AndItUsesItsRetries()
     {
-        _world.Application = static node => node.AddJob<OldMail, OldHandler>(name: "mail");
+        _world.Application = static node => node.AddJobQueue<OldMail, OldHandler>("mail");
         _world.Start(hosts: 2);
-        _world.With(static job => job.Concurrency = 0).Start(hosts: 3).Call(2, static c => c.Jobs.PauseAsync<Mail>());
+        _world.With(static queue => queue.Concurrency = 0).Start(hosts: 3).Call(2, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         _world.Enqueue("new", host: 2);
         Claim claim = Stored;
         claim.UnreadableBy.AddRange(Enumerable.Range(0, 64).Select(static i => $"process-{i}"));
         _world.Await(_world.Leader.Node.Manager!.Writer.SubmitAsync("test", tx => Manager.ClaimRecords.Write(tx, claim)));
 
-        _world.Call(2, static c => c.Jobs.ResumeAsync<Mail>());
+        _world.Call(2, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
         _world.Until(() => Stored.Failures == 1);
 
         Assert.Equal(64, Stored.UnreadableBy.Count);
@@ -406,7 +406,7 @@ public sealed class LostHostTests : IDisposable
 
     private sealed class OldHandler : IJobHandler<OldMail>
     {
-        public Task HandleAsync(OldMail request, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
+        public Task HandleAsync(OldMail job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     private sealed class Idle : IHostedService

@@ -112,51 +112,51 @@ public sealed class RestoreTests : IDisposable
     [Fact]
     public void OtherNumberOfShards_NothingIsRestored()
     {
-        Start(_old).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Start(_old).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         _old.Enqueue("a");
 
         Exception? error = Record.Exception(() => Start(_new, shards: 2).Restore(_old.SaveBackup()));
 
         Assert.Contains("has 3 shards in the backup, but 2 in this cluster", error?.Message, StringComparison.Ordinal);
-        Assert.Empty(_new.Claims("job/mail"));
+        Assert.Empty(_new.Claims("queue/mail"));
     }
 
     [Fact]
     public void BackupOfTheSameCluster_DoesNotPauseAJobAgain_AndSaysSo()
     {
-        Start(_old).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Start(_old).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         List<BackupPart> backup = _old.SaveBackup();
-        _old.Call(0, static c => c.Jobs.ResumeAsync<Mail>());
+        _old.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
 
-        Assert.Equal(["work/job/mail has changed since the backup"], _old.Restore(backup).Differences);
+        Assert.Equal(["work/queue/mail has changed since the backup"], _old.Restore(backup).Differences);
 
-        _old.Call(0, static c => c.Jobs.RunAsync(new Mail("a")));
+        _old.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
     }
 
     [Fact]
     public void SecondRestore_DoesNotPauseAJobAgain_AndSaysSo()
     {
-        Start(_old).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Start(_old).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         List<BackupPart> backup = _old.SaveBackup();
         Start(_new).Restore(backup);
-        _new.Call(0, static c => c.Jobs.ResumeAsync<Mail>());
+        _new.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
 
-        Assert.Equal(["work/job/mail has changed since the backup"], _new.Restore(backup).Differences);
+        Assert.Equal(["work/queue/mail has changed since the backup"], _new.Restore(backup).Differences);
 
-        _new.Call(0, static c => c.Jobs.RunAsync(new Mail("a")));
+        _new.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
     }
 
     [Fact]
-    public void ClockOfTheNewClusterIsBehind_NewRequestsStillComeLast()
+    public void ClockOfTheNewClusterIsBehind_NewJobsStillComeLast()
     {
-        Start(_old).Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        Start(_old).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         _old.RunFor(120);
         Enqueue(_old, "old", bytes: 1, group: "one");
         Start(_new).Restore(_old.SaveBackup());
 
         Enqueue(_new, "new", bytes: 1, group: "one");
 
-        Assert.Equal(["old", "new"], _new.Claims("job/mail").OrderBy(static c => c.Position).Select(static c => c.Key));
+        Assert.Equal(["old", "new"], _new.Claims("queue/mail").OrderBy(static c => c.Position).Select(static c => c.Key));
     }
 
     [Fact]
@@ -186,13 +186,13 @@ public sealed class RestoreTests : IDisposable
     {
         world.Application = node =>
         {
-            node.Services.Configure<SwarmNodeOptions>(options => options.WaitsForRestore = waits);
-            node.AddJob<Mail, MailHandler>(static job => (job.Concurrency, job.Retries) = (1, 0))
+            node.Services.Configure<SwarmNodeOptions>(options => options.Recovery.WaitsForRestore = waits);
+            node.AddJobQueue<Mail, MailHandler>(static queue => (queue.Concurrency, queue.Retry.MaxRetries) = (1, 0))
                 .AddKeyedWork<Tenant>("tenant", work => work.Shards = shards)
-                .AddWork<Idle>("idle", replicas: 1)
+                .AddReplicated<Idle>("idle", replicas: 1)
                 .AddKeyedWork<Account>("account")
                 .AddLeaderOnly<Idle>("leader")
-                .AddJob<Nightly>("nightly", "0 3 * * *")
+                .AddSchedule<Nightly>("nightly", "0 3 * * *")
                 .AddLocks();
         };
         return world.Start(hosts);
@@ -208,7 +208,7 @@ public sealed class RestoreTests : IDisposable
         }
 
         world.RunFor(2);
-        world.Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        world.Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         for (int i = random.Next(150); i >= 0; i--)
         {
             int delay = random.Next(10) == 0 ? 600 + (100 * i) : 0;
@@ -289,20 +289,20 @@ public sealed class RestoreTests : IDisposable
     private static string[] Describe(ClaimWorld world) =>
         [
             .. world
-                .Claims("job/mail")
+                .Claims("queue/mail")
                 .Select(static c => $"{c.Key} {c.State} {c.Position} {c.Group} {c.DelayMs} {c.Failures} {c.Error} {c.Data.Length}"),
             .. Enumerable.Range(0, Shards).Select(shard => $"shard {shard}: {Owner(world, $"{shard}").Context.Checkpoint}"),
             $"{world.State.All<ClusterTask>().Count(static task => task is { DesiredState: Api.TaskState.Running, Status.State: Api.TaskState.Running })} replicas",
         ];
 
-    // Requests of different groups can overtake each other on several hosts.
+    // Jobs of different groups can overtake each other on several hosts.
     private static string[] RunAll(ClaimWorld world)
     {
         Dictionary<string, string> groups = world
-            .Claims("job/mail")
+            .Claims("queue/mail")
             .ToDictionary(static c => c.Key, static c => c.DelayMs > 0 ? "delayed" : c.Group);
         world.Mails.Clear();
-        world.Call(0, static c => c.Jobs.ResumeAsync<Mail>());
+        world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
         world.RunFor(60);
         return [.. world.Mails.Select(static run => run.Attempt.Id).OrderBy(id => groups[id], StringComparer.Ordinal)];
     }
@@ -323,9 +323,9 @@ public sealed class RestoreTests : IDisposable
     private static void Save(ClaimWorld world, string key, string checkpoint) =>
         world.Call(0, _ => Owner(world, key).Context.SaveCheckpointAsync(checkpoint));
 
-    private sealed class Nightly : BackgroundService
+    private sealed class Nightly : IJobHandler<EmptyJob>
     {
-        protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.CompletedTask;
+        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     private sealed class Account : Idle;

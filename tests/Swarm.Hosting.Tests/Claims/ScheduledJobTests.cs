@@ -12,7 +12,7 @@ namespace Swarm.Hosting.Tests.Claims;
 /// <summary>Tests jobs with planned times on complete hosts. The simulated time starts at midnight, UTC.</summary>
 public sealed class ScheduledJobTests : IDisposable
 {
-    private const string Job = "job/invoices";
+    private const string Job = "queue/invoices";
     private const string EachMinute = "* * * * *";
 
     private readonly ClaimWorld _world = new();
@@ -29,7 +29,7 @@ public sealed class ScheduledJobTests : IDisposable
     [Fact]
     public void ThreeHosts_RunATimeOnce_InItsTimeZone()
     {
-        _world.Application = static node => node.AddJob<Invoices>("invoices", "1 1 * * *", "Europe/Vienna");
+        _world.Application = static node => node.AddSchedule<Invoices>("invoices", "1 1 * * *", new() { TimeZone = "Europe/Vienna" });
         _world.Start().RunFor(70);
 
         Assert.Equal(["00:01"], Started);
@@ -69,7 +69,7 @@ public sealed class ScheduledJobTests : IDisposable
         _world.OnMail = static run => run.WorkAsync(run.To.Length > 0 ? 90 : 1);
         Start(EachMinute).RunFor(70);
 
-        _world.Call(0, static async c => await c.Jobs.WaitAsync<Invoices>(await c.Jobs.TriggerAsync<Invoices>()));
+        _world.Call(0, static async c => await c.Queues.GetQueue("invoices").WaitAsync((await c.Schedules.TriggerAsync("invoices")).Id));
 
         Assert.Equal(["00:01", ""], Started);
         Assert.True(_world.Mails[1].Started >= _world.Mails[0].Started.AddSeconds(90));
@@ -80,9 +80,7 @@ public sealed class ScheduledJobTests : IDisposable
     [Fact]
     public void Restarts_StartNoRun_AndAnInterruptedRunUsesNoRetry()
     {
-        _world.OnMail = static async run =>
-            await run.WorkAsync(60)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        _world.OnMail = static run => run.WorkAsync(60);
         Start("1 * * * *").RunFor(70);
 
         Restart();
@@ -96,7 +94,7 @@ public sealed class ScheduledJobTests : IDisposable
 
     // Hangfire#2155 and #2196
     [Fact]
-    public void RemovedFromTheCode_AddsNoRequests_AndSaysWhy()
+    public void RemovedFromTheCode_AddsNoJobs_AndSaysWhy()
     {
         Start(EachMinute);
         _world.Application = static node => node.AddLocks();
@@ -117,7 +115,7 @@ public sealed class ScheduledJobTests : IDisposable
         Assert.Equal("schedule", Assert.Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now)).Key.Kind);
 
         _world.OnMail = static _ => Task.CompletedTask;
-        _world.Call(0, static c => c.Jobs.RetryAsync<Invoices>("2026-01-01T00:01Z"));
+        _world.Call(0, static c => c.Queues.GetQueue("invoices").RetryAsync("2026-01-01T00:01Z"));
         _world.RunFor(1);
 
         Assert.Equal([Outcome.Ran], Outcomes);
@@ -125,7 +123,7 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     [Fact]
-    public void JobThatAlwaysFails_KeepsOnlyTheRequestsOfItsHistory()
+    public void JobThatAlwaysFails_KeepsOnlyTheJobsOfItsHistory()
     {
         _world.OnMail = static _ => throw new IOException("no paper");
 
@@ -137,11 +135,11 @@ public sealed class ScheduledJobTests : IDisposable
     [Fact]
     public void Pause_SurvivesARestart_AndItsTimesNeverRun()
     {
-        Start(EachMinute).Call(0, static c => c.Jobs.PauseAsync<Invoices>());
+        Start(EachMinute).Call(0, static c => c.Queues.GetQueue("invoices").PauseAsync());
         Restart();
         _world.RunFor(60);
 
-        _world.Call(0, static c => c.Jobs.ResumeAsync<Invoices>());
+        _world.Call(0, static c => c.Queues.GetQueue("invoices").ResumeAsync());
         _world.RunFor(60);
 
         Assert.Equal(["00:02"], Started);
@@ -157,13 +155,13 @@ public sealed class ScheduledJobTests : IDisposable
 
         Assert.Contains(
             expected,
-            Assert.Throws<ArgumentException>(() => node.AddJob<Invoices>(name, cron, zone)).Message,
+            Assert.Throws<ArgumentException>(() => node.AddSchedule<Invoices>(name, cron, new() { TimeZone = zone })).Message,
             StringComparison.Ordinal
         );
     }
 
     private void Declare(string cron) =>
-        _world.Application = node => node.AddJob<Invoices>("invoices", cron, configure: static job => job.Retries = 0);
+        _world.Application = node => node.AddSchedule<Invoices>("invoices", cron, configureQueue: static queue => queue.Retry.MaxRetries = 0);
 
     private ClaimWorld Start(string cron)
     {
@@ -179,9 +177,9 @@ public sealed class ScheduledJobTests : IDisposable
         _world.RunFor(10);
     }
 
-    private sealed class Invoices(ClaimWorld world, SimulatedMachine host, JobAttempt attempt) : SimulatedService
+    private sealed class Invoices(ClaimWorld world, SimulatedMachine host) : IJobHandler<EmptyJob>
     {
-        protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-            new MailHandler(world, host).HandleAsync(new Mail($"{attempt.PlannedTime:HH:mm}"), attempt, stoppingToken);
+        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
+            new MailHandler(world, host).HandleAsync(new Mail($"{attempt.PlannedTime:HH:mm}"), attempt, cancellationToken);
     }
 }

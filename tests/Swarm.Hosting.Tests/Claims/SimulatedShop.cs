@@ -34,9 +34,11 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     private readonly HashSet<string> _completed = [];
     private readonly List<(SimulatedHost Host, ClaimRunner Runner)> _runners = [];
     private readonly Dictionary<SimulatedHost, CancellationToken> _stops = [];
-    private readonly Dictionary<string, HashSet<SimulatedHost>> _hostsOfRequest = [];
+    private readonly Dictionary<string, HashSet<SimulatedHost>> _hostsOfJob = [];
     private readonly List<(SimulatedHost Host, ClaimRun Run)> _suspects = [];
     private readonly HashSet<string> _explainedDeaths = [];
+    private readonly Dictionary<string, SimulatedHost> _processes = [];
+    private StoreView? _noted;
     private DateTimeOffset _openUntil;
     private int _lastNumber;
 
@@ -55,13 +57,13 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     /// <summary>Gets the number of calls that have failed on hosts that are in service.</summary>
     public int FailedCalls { get; private set; }
 
-    /// <summary>Gets or sets the function that checks whether the platform sends requests to a host.</summary>
+    /// <summary>Gets or sets the function that checks whether the platform sends jobs to a host.</summary>
     public Func<SimulatedHost, bool> IsInService { get; set; } = static _ => true;
 
     /// <summary>Gets or sets whether no node is removed while its process lives. A removal counts as a death.</summary>
     public bool NodesStay { get; set; }
 
-    /// <summary>Gets or sets the action that ends the process of a host, for a request that does this.</summary>
+    /// <summary>Gets or sets the action that ends the process of a host, for a job that does this.</summary>
     public Action<SimulatedHost> Crash { get; set; } = static _ => { };
 
     /// <summary>Gets the number of starts of reports.</summary>
@@ -77,8 +79,8 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     public void AddTo(ISwarmBuilder node)
     {
         node.Services.AddSingleton(services => new Branch(this, (SimulatedHost)services.GetRequiredService<IMailboxFactory>()));
-        node.AddJob<Order, OrderHandler>(static job => job.RetryDelay = TimeSpan.FromSeconds(1))
-            .AddJob<Report, ReportHandler>(static job => job.Retention = TimeSpan.FromSeconds(1))
+        node.AddJobQueue<Order, OrderHandler>(static queue => queue.Retry.Delay = TimeSpan.FromSeconds(1))
+            .AddJobQueue<Report, ReportHandler>(static queue => queue.Retention = TimeSpan.FromSeconds(1))
             .AddKeyedWork<Shard>("shard", static work => work.Shards = Shards)
             .AddKeyedWork<Tenant>("tenant")
             .AddKeyedWork<Device>("device")
@@ -90,8 +92,8 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     public static Task SetDevicesAsync(IServiceProvider host, int count) =>
         host.GetRequiredService<IKeySet<Device>>().SetAsync(Enumerable.Range(0, count).Select(static number => $"{number}"));
 
-    /// <summary>Enqueues a request that works for some time, and then perhaps ends its process.</summary>
-    public static Task<string> EnqueueReportAsync(
+    /// <summary>Enqueues a job that works for some time, and then perhaps ends its process.</summary>
+    public static Task<EnqueueResult> EnqueueReportAsync(
         IServiceProvider host,
         string id,
         TimeSpan time,
@@ -99,30 +101,49 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         TimeSpan delay = default,
         int bytes = 0
     ) =>
-        host.GetRequiredService<IJobQueue>()
+        host.GetRequiredService<IJobClient>()
             .EnqueueAsync(new Report(time, crashes, new string('x', bytes)), new() { Id = id, Delay = delay });
 
-    public static Task DeleteReportAsync(IServiceProvider host, string id) => host.GetRequiredService<IJobQueue>().DeleteAsync<Report>(id);
+    public static Task DeleteReportAsync(IServiceProvider host, string id) => host.GetRequiredService<JobQueues>().GetQueue<Report>().DeleteAsync(id);
+
+    /// <summary>Notes which processes have orders. The leader can give one to a process that has just died, and cannot know that it never ran.</summary>
+    public void NoteHolders(StoreView state)
+    {
+        if (state == _noted)
+        {
+            return;
+        }
+
+        _noted = state;
+        foreach (Claim order in state.ResourcesByKind(ClaimRecords.ClaimKind, "queue/order/").Select(ClaimRecords.ReadClaim).OfType<Claim>())
+        {
+            if (ClaimRecords.FindLease(state, order.LeaseId) is { } lease && _processes.TryGetValue(lease.ProcessId, out SimulatedHost? host))
+            {
+                _hostsOfJob.TryAdd(order.Key, []);
+                _hostsOfJob[order.Key].Add(host);
+            }
+        }
+    }
 
     /// <summary>Finds a rule that does not hold yet, although the faults have ended.</summary>
     public string? FindProblem(StoreView state)
     {
         Claim[] claims = [.. state.ResourcesByKind(ClaimRecords.ClaimKind).Select(ClaimRecords.ReadClaim).OfType<Claim>()];
-        Claim[] failed = Array.FindAll(claims, static c => c is { Work: "job/order", State: Claim.Types.State.Failed });
-        if (Array.Find(failed, c => _hostsOfRequest.GetValueOrDefault(c.Key, []).Count(HasDied) < ClaimLimits.MaxDeaths) is { } innocent)
+        Claim[] failed = Array.FindAll(claims, static c => c is { Work: "queue/order", State: Claim.Types.State.Failed });
+        if (Array.Find(failed, c => _hostsOfJob.GetValueOrDefault(c.Key, []).Count(HasDied) < ClaimLimits.MaxDeaths) is { } innocent)
         {
-            return $"this healthy request has failed, although fewer than three processes died while it ran: {innocent}";
+            return $"this healthy job has failed, although fewer than three processes died while they had it: {innocent}";
         }
 
         IEnumerable<string> givenUp = failed.Select(static c => c.Key);
         if (_accepted.Except(_completed).Except(givenUp).FirstOrDefault() is { } lost)
         {
-            return $"the accepted request {lost} has not run: {Array.Find(claims, c => c.Key == lost)}";
+            return $"the accepted job {lost} has not run: {Array.Find(claims, c => c.Key == lost)}";
         }
 
         if (
             Array.Find(claims, static c =>
-                c is { Work: ClaimIds.Locks } or { Work: "job/order" or "job/report", State: <= Claim.Types.State.Running }
+                c is { Work: ClaimIds.Locks } or { Work: "queue/order" or "queue/report", State: <= Claim.Types.State.Running }
             ) is
             { } open
         )
@@ -159,8 +180,8 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     private void OnAttempt(SimulatedHost host, JobAttempt attempt)
     {
         ClaimRun run = attempt.Run!;
-        _hostsOfRequest.TryAdd(attempt.Id, []);
-        _hostsOfRequest[attempt.Id].Add(host);
+        _hostsOfJob.TryAdd(attempt.Id, []);
+        _hostsOfJob[attempt.Id].Add(host);
         Require(!NodesStay || run.Claim.Deaths <= _stops.Keys.Count(HasDied), $"{run.Id} is blamed for more deaths than there were");
         if (run.Claim.Deaths > 0)
         {
@@ -263,15 +284,15 @@ internal sealed class SimulatedShop(SimulationLoop loop)
 
     private sealed class OrderHandler(Branch branch) : IJobHandler<Order>
     {
-        public async Task HandleAsync(Order request, JobAttempt attempt, CancellationToken cancellationToken)
+        public async Task HandleAsync(Order job, JobAttempt attempt, CancellationToken cancellationToken)
         {
             SimulatedShop shop = branch.Shop;
-            using Holder holder = branch.Enter(request.Group, attempt.FencingToken, () => attempt.IsHeld, cancellationToken);
+            using Holder holder = branch.Enter(job.Group, attempt.FencingToken, () => attempt.IsHeld, cancellationToken);
             shop.OnAttempt(branch.Host, attempt);
             if (holder.IsNewest)
             {
-                shop.Require(request.Number >= shop._lastOfGroup.GetValueOrDefault(request.Group), $"{request} runs after a later request");
-                shop._lastOfGroup[request.Group] = request.Number;
+                shop.Require(job.Number >= shop._lastOfGroup.GetValueOrDefault(job.Group), $"{job} runs after a later job");
+                shop._lastOfGroup[job.Group] = job.Number;
             }
 
             await branch.WorkAsync(branch.OneIn(10) ? 30 : 2, cancellationToken);
@@ -286,13 +307,13 @@ internal sealed class SimulatedShop(SimulationLoop loop)
 
     private sealed class ReportHandler(Branch branch) : IJobHandler<Report>
     {
-        public async Task HandleAsync(Report request, JobAttempt attempt, CancellationToken cancellationToken)
+        public async Task HandleAsync(Report job, JobAttempt attempt, CancellationToken cancellationToken)
         {
             using Holder holder = branch.Enter(attempt.Id, attempt.FencingToken, () => attempt.IsHeld, cancellationToken);
             branch.Shop.OnAttempt(branch.Host, attempt);
             branch.Shop.Reports++;
-            await Task.Delay(request.Time, branch.Host.Time, cancellationToken);
-            if (request.Crashes)
+            await Task.Delay(job.Time, branch.Host.Time, cancellationToken);
+            if (job.Crashes)
             {
                 Claim claim = attempt.Run!.Claim;
                 string[] lost = [.. claim.DeadLeaseIds, .. claim.LostLeaseIds];
@@ -353,7 +374,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
 
     private sealed class Customers(
         Branch branch,
-        IJobQueue jobs,
+        IJobClient jobs,
         IKeySet<Tenant> tenants,
         IClusterLocks locks,
         ClaimRunner runner,
@@ -367,6 +388,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
             _shop._runners.Add((branch.Host, runner));
+            _shop._processes[runner.ProcessId] = branch.Host;
             _shop._stops.Add(branch.Host, lifetime.ApplicationStopping);
             Func<Task>[] actions = [OrderAsync, OrderAsync, ChangeTenantAsync, ImportAsync];
             while (true)
@@ -384,7 +406,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
                         $"a customer got {e}"
                     );
 
-                    // The outcome is unknown. So a later request of the group would have no defined order.
+                    // The outcome is unknown. So a later job of the group would have no defined order.
                     _failures++;
                     _shop.FailedCalls += isInService && _shop.IsInService(branch.Host) ? 1 : 0;
                 }
@@ -401,7 +423,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
                 Group = group,
                 Delay = branch.UpTo(branch.OneIn(4) ? 10 : 0),
             };
-            _shop._accepted.Add(await jobs.EnqueueAsync(new Order(group ?? $"order-{number}", number), options));
+            _shop._accepted.Add((await jobs.EnqueueAsync(new Order(group ?? $"order-{number}", number), options)).Id);
         }
 
         private async Task ChangeTenantAsync()

@@ -23,7 +23,7 @@ public sealed class StartAndStopTests : IDisposable
     [InlineData(false)]
     public void Migration_GetsALockAndEnqueues_AndAllWorkStartsAfterIt(bool isFirst)
     {
-        _world.OnMail = _ => NoteAsync("request");
+        _world.OnMail = _ => NoteAsync("job");
         _world.OnTenant = _ => NoteAsync("key");
         Use(isFirst, start: async (caller, time, stop) =>
         {
@@ -43,7 +43,7 @@ public sealed class StartAndStopTests : IDisposable
         _world.Start(hosts: 1);
 
         Assert.Equal("migrated", _events[0]);
-        Assert.Equal(["key", "migrated", "request", "task"], _events.Distinct().Order(StringComparer.Ordinal));
+        Assert.Equal(["job", "key", "migrated", "task"], _events.Distinct().Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -64,11 +64,11 @@ public sealed class StartAndStopTests : IDisposable
     // Hangfire#2497: no job ran, because another service never left StartAsync.
     [Theory]
     [InlineData(false, 65, "the application has not started after a minute")]
-    [InlineData(true, 15, "before it has started, but requests run only after the start")]
+    [InlineData(true, 15, "before it has started, but jobs run only after the start")]
     public void StartThatNeverEnds_IsReported(bool waitsForARequest, int seconds, string problem)
     {
         Use(isFirst: false, start: (caller, time, stop) =>
-            waitsForARequest ? caller.Jobs.RunAsync(new Mail("seed"), null, stop) : Task.Delay(Timeout.InfiniteTimeSpan, time, stop)
+            waitsForARequest ? caller.Jobs.EnqueueAndWaitAsync(new Mail("seed"), null, stop) : Task.Delay(Timeout.InfiniteTimeSpan, time, stop)
         );
 
         SimulatedMachine host = _world.AddHost(waits: false);
@@ -82,16 +82,16 @@ public sealed class StartAndStopTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Stop_ARequestKeepsItsLeaseItsLockAndAllServices_AndTheyCanStillEnqueue(bool isFirst)
+    public void Stop_AJobKeepsItsLeaseItsLockAndAllServices_AndTheyCanStillEnqueue(bool isFirst)
     {
         _world.OnMail = async run =>
         {
             await using IClusterLock held = await run.Caller.Locks.AcquireAsync(run.To, run.Stop);
             await Task.Delay(TimeSpan.FromSeconds(40), run.Host.Host.Time, held.Lost);
             await run.Caller.Jobs.EnqueueAsync(new Mail("from the handler"), null, run.Stop);
-            _events.Add("request ended");
+            _events.Add("job ended");
         };
-        _world.With(static job => job.Concurrency = 0).Start();
+        _world.With(static queue => queue.Concurrency = 0).Start();
         Use(isFirst, grace: 60, timeout: 90, stop: async (caller, _, stop) =>
         {
             await using IClusterLock held = await caller.Locks.AcquireAsync("last", stop);
@@ -104,8 +104,8 @@ public sealed class StartAndStopTests : IDisposable
         _world.Stop(_world.Hosts[3]);
 
         // Hangfire#2070: a worker took new jobs after SIGTERM.
-        Assert.Equal(["request ended", "service stopped"], _events);
-        Assert.Equal((1, 3), (_world.Mails.Count, _world.Claims("job/mail").Length));
+        Assert.Equal(["job ended", "service stopped"], _events);
+        Assert.Equal((1, 3), (_world.Mails.Count, _world.Claims("queue/mail").Length));
     }
 
     [Theory]
@@ -123,13 +123,13 @@ public sealed class StartAndStopTests : IDisposable
         double cancelledAt
     )
     {
-        _world.With(static job => job.Concurrency = 0).Start();
+        _world.With(static queue => queue.Concurrency = 0).Start();
         Use(isFirst: false, grace: grace, timeout: timeout, stop: async (_, time, stop) =>
             await Task.Delay(TimeSpan.FromSeconds(serviceSeconds), time, stop)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext)
         );
         _world.Start(hosts: 4).Enqueue("a");
-        IClusterLock held = _world.Call(3, static c => c.Locks.AcquireAsync("web request"));
+        IClusterLock held = _world.Call(3, static c => c.Locks.AcquireAsync("web job"));
         held.Lost.Register(() => _ = held.DisposeAsync().AsTask());
         _world.RunFor(12);
         SimulatedMachine host = _world.Hosts[3];
@@ -143,7 +143,7 @@ public sealed class StartAndStopTests : IDisposable
         _world.Await(stopped);
         _world.RunFor(0.1);
         Assert.DoesNotContain(ClaimRecords.GetAllLeases(_world.State), lease => lease.NodeId == host.Node.NodeId);
-        Assert.True(_world.Claims("job/mail") is [{ State: Claim.Types.State.Waiting, Failures: 0, Deaths: 0, LostLeaseIds: [] }]);
+        Assert.True(_world.Claims("queue/mail") is [{ State: Claim.Types.State.Waiting, Failures: 0, Deaths: 0, LostLeaseIds: [] }]);
     }
 
     [Fact]
@@ -157,7 +157,7 @@ public sealed class StartAndStopTests : IDisposable
         Task stopped = host.Host.Create("stop").RunAsync(host.Program.StopAsync);
 
         Assert.InRange(_world.Until(() => stopped.IsCompleted), 25, 29);
-        Assert.Equal(1, _world.Logged("the requests of the job 'mail' get only 20s"));
+        Assert.Equal(1, _world.Logged("the jobs of the queue 'mail' get only 20s"));
     }
 
     [Fact]
@@ -178,7 +178,7 @@ public sealed class StartAndStopTests : IDisposable
     [Fact]
     public void QuorumIsLostDuringTheStop_TheHostEndsInTime()
     {
-        _world.With(static job => job.ShutdownGrace = TimeSpan.FromMinutes(5)).Start().Enqueue("a");
+        _world.With(static queue => queue.ShutdownGrace = TimeSpan.FromMinutes(5)).Start().Enqueue("a");
         _world.RunFor(12);
         SimulatedMachine host = _world.Mails[0].Host;
         Task stopped = host.Host.Create("stop").RunAsync(host.Program.StopAsync);
@@ -194,7 +194,7 @@ public sealed class StartAndStopTests : IDisposable
     {
         _world.OnMail = static run =>
             (run with { Stop = run.Caller.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping }).WorkAsync(3_600);
-        _world.With(static job => job.Retries = 0).Start().Enqueue("a");
+        _world.With(static queue => queue.Retry.MaxRetries = 0).Start().Enqueue("a");
         _world.RunFor(1);
 
         _world.Stop(_world.Mails[0].Host);
@@ -211,7 +211,7 @@ public sealed class StartAndStopTests : IDisposable
 
     private void Use(bool isFirst, Step? start = null, Step? stop = null, int grace = 5, int timeout = 30) =>
         _world.With(
-            job => job.ShutdownGrace = TimeSpan.FromSeconds(grace),
+            queue => queue.ShutdownGrace = TimeSpan.FromSeconds(grace),
             services =>
             {
                 services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromSeconds(timeout));

@@ -32,7 +32,7 @@ public sealed class KnownManagersTests
         );
         var managers = new KnownManagers(
             context,
-            new ManagerAddress(() => context.Options, context.Dependencies.Transport, context.Dependencies.Identity)
+            new ManagerAddress(() => context.Addresses, context.Dependencies.Transport, context.Dependencies.Identity)
         );
 
         foreach (string? problem in new[] { "timeout", "timeout", "closed", null, "closed" })

@@ -17,7 +17,7 @@ public sealed class RediscoveryTests
         var discovery = new ChangingDiscovery(OldAddress);
         await using SwarmNode worker = kit.Node("b", identity, new SwarmNodeOptions(), discovery: discovery, host: "b2");
         await worker.StartAsync(TestContext.Current.CancellationToken);
-        await Eventually.TrueAsync(() => worker.Status.Problem.Length > 0);
+        await Eventually.TrueAsync(() => worker.Status.SessionProblem.Length > 0);
         Assert.DoesNotContain(NodeKit.ManagerAddress, identity.LoadManagers());
 
         discovery.Address = NodeKit.ManagerAddress;

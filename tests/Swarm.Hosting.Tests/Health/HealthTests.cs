@@ -18,8 +18,9 @@ namespace Swarm.Hosting.Tests;
 /// <summary>Tests the health check, the metrics and the activities of a node.</summary>
 public sealed class HealthTests : IDisposable
 {
-    private static readonly SwarmNodeStatus Well = new(SwarmNodePhase.Running, "n", "c", NodeRole.Manager, "m:1", true, true, "")
+    private static readonly SwarmNodeStatus Well = new()
     {
+        Phase = SwarmNodePhase.Running, NodeId = "n", ClusterId = "c", Role = NodeRole.Manager, SessionManager = "m:1", HasManager = true, HasLeader = true,
         CertificateRemaining = TimeSpan.FromDays(60),
         CertificateLifetime = TimeSpan.FromDays(90),
         Executors = new SortedDictionary<string, string>(StringComparer.Ordinal) { ["docker"] = "", ["inproc"] = "" },
@@ -68,7 +69,7 @@ public sealed class HealthTests : IDisposable
         SwarmNodeStatus status = what switch
         {
             "stopped" => Well with { Phase = SwarmNodePhase.Stopped },
-            "no session" => Well with { SessionManager = "", Problem = "refused" },
+            "no session" => Well with { SessionManager = "", SessionProblem = "refused" },
             "no leader" => Well with { HasLeader = false },
             "expired" => Well with { CertificateRemaining = TimeSpan.FromMinutes(-1), CertificateProblem = "nobody answers" },
             "a quarter left, renewals fail" => Well with
@@ -98,7 +99,7 @@ public sealed class HealthTests : IDisposable
                     ["c"] = "m:3",
                 },
             },
-            "not declared" => Well with { DeclarationProblem = "the port is taken" },
+            "not declared" => Well with { FeatureProblems = [new("the port is taken")] },
             "disk full" => Well with { AgentProblem = "the disk is full" },
             "executor unable" => Well with { Executors = unable },
             "executor unable and no leader" => Well with { Executors = unable, HasLeader = false },
@@ -187,7 +188,7 @@ public sealed class HealthTests : IDisposable
             .AddSwarmNode(o =>
             {
                 o.StateDirectory = _temporary.At("state");
-                o.Listen = AddSwarmNodeTests.FreeAddress();
+                o.Addresses.Listen = AddSwarmNodeTests.FreeAddress();
             })
             .UseInProcessExecutor(work =>
                 work.Register("work", static (context, stop) => Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop))

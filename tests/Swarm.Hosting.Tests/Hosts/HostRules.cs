@@ -40,7 +40,8 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         if (hosts.Leader is { } leader && leader.Node.Manager!.Writer.LeadingTerm >= _term)
         {
             _term = leader.Node.Manager.Writer.LeadingTerm;
-            _voters = leader.Node.Consensus!.Node.Members.Voters;
+            _voters = leader.Node.Life.Consensus!.Node.Members.Voters;
+            hosts.Shop.NoteHolders(leader.Node.Manager.Writer.Committed);
         }
 
         string? problem = FindFailedStart()
@@ -116,7 +117,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     {
         foreach (SimulatedMachine machine in hosts.Machines)
         {
-            if (machine.Responds && !machine.IsIsolated && machine.Node.Consensus is { } member)
+            if (machine.Responds && !machine.IsIsolated && machine.Node.Life.Consensus is { } member)
             {
                 _lastWorked[member.RaftId] = Now;
             }
@@ -147,7 +148,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         _observed = state;
         string serviceId = state.GetByName<Service>(SimulatedApplication.Job)?.Id ?? "";
         return _service.Observe(ScheduleRecords.Read(state.GetByName<Resource>(ScheduleRecords.GetName(serviceId))))
-            ?? _queue.Observe(ClaimRecords.FindWork(state, "job/invoices")?.Schedule ?? new ScheduleStatus());
+            ?? _queue.Observe(ClaimRecords.FindWork(state, "queue/invoices")?.Schedule ?? new ScheduleStatus());
     }
 
     private string? FindWrongNodes(SwarmManager leader)
@@ -181,7 +182,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             return $"{disguised.Name} has no lease with the identity of its node";
         }
 
-        int running = hosts.Machines.Count(m => m.Node.Manager is not null && _voters.Contains(m.Node.Consensus!.RaftId));
+        int running = hosts.Machines.Count(m => m.Node.Manager is not null && _voters.Contains(m.Node.Life.Consensus!.RaftId));
         return running == managers && leader.ManagerStatuses.Members.Count == managers
             ? null
             : $"{running} of {managers} managers run: {string.Join(", ", leader.ManagerStatuses.Members)}";

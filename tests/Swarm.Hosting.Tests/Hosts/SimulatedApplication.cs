@@ -42,12 +42,12 @@ internal sealed class SimulatedApplication
         node.Services.AddSingleton(new Place(this, machine));
         node.Services.AddHostedService<Gateway>();
         node.AddLeaderOnly<Leader>("leader")
-            .AddJob<Invoices>("invoices", "* * * * *")
+            .AddSchedule<Invoices>("invoices", "* * * * *")
             .UseInProcessExecutor(executor => executor.Register(Job, ReportAsync))
             .DeclareService(ServiceBuilder.ReplicatedJob(Job).Work(Job).RestartOnFailure(maxAttempts: 3).Schedule("* * * * *"))
-            .AddWork<Worker>("web", replicas: 4, configure: static s => s.Network(Network).Label(GatewayLabels.Host, HostName))
-            .AddWork<Worker>("database", configure: static s => s.Work(static w => w.Name("database").ClusterVolume(Volume)))
-            .AddWork<Worker>(Scaled)
+            .AddReplicated<Worker>("web", replicas: 4, configure: static s => s.Network(Network).Label(GatewayLabels.Host, HostName))
+            .AddReplicated<Worker>("database", configure: static s => s.Work(static w => w.Name("database").ClusterVolume(Volume)))
+            .AddReplicated<Worker>(Scaled)
             .ScaleOn(Scaled, () => Load, LoadPerReplica);
     }
 
@@ -80,7 +80,7 @@ internal sealed class SimulatedApplication
         }
     }
 
-    private sealed class Leader(Place place, LeaderTerm term) : IHostedService
+    private sealed class Leader(Place place, LeaderContext term) : IHostedService
     {
         public Task StartAsync(CancellationToken cancellationToken)
         {
@@ -96,11 +96,11 @@ internal sealed class SimulatedApplication
         }
     }
 
-    private sealed class Invoices(Place place, JobAttempt attempt, TimeProvider time) : SimulatedService
+    private sealed class Invoices(Place place, TimeProvider time) : IJobHandler<EmptyJob>
     {
-        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        public async Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken)
         {
-            await Task.Delay(TimeSpan.FromSeconds(3), time, stoppingToken);
+            await Task.Delay(TimeSpan.FromSeconds(3), time, cancellationToken);
             place.Application.CompletedTimes.Add(attempt.PlannedTime);
         }
     }
@@ -126,7 +126,7 @@ internal sealed class SimulatedApplication
 
         private async Task FollowAsync(int attempt, CancellationToken stoppingToken)
         {
-            await using IRpcConnection connection = node.Router.Connect(attempt, isVital: false);
+            await using IRpcConnection connection = node.Life.Router.Connect(attempt, isVital: false);
             using AsyncServerStreamingCall<HostChanges> call = new Gateways.GatewaysClient(connection.Invoker).Follow(
                 new FollowHostsRequest(),
                 cancellationToken: stoppingToken

@@ -9,7 +9,7 @@ using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Hosts;
 
-// Requests that end their process, run for a long time or fill the memory, and hosts without volumes.
+// Jobs that end their process, run for a long time or fill the memory, and hosts without volumes.
 internal sealed partial class SimulatedHosts
 {
     // This leaves about 1 MiB for claims.
@@ -18,10 +18,10 @@ internal sealed partial class SimulatedHosts
 
     private readonly SimulatedHost _supervisor;
     private readonly TimeSpan _longLease;
-    private int _requests;
+    private int _jobs;
     private int _crashes;
 
-    /// <summary>Gets or sets whether a host that a request has ended always returns late, and without its directory.</summary>
+    /// <summary>Gets or sets whether a host that a job has ended always returns late, and without its directory.</summary>
     public bool AreRestartsHard { get; set; }
 
     private void BurdenWithJobs(SimulatedMachine machine, HostFault fault)
@@ -44,7 +44,7 @@ internal sealed partial class SimulatedHosts
 
     private void PoisonJob(SimulatedMachine machine, TimeSpan workTime)
     {
-        string id = $"poison-{++_requests}";
+        string id = $"poison-{++_jobs}";
         string cluster = machine.Node.ClusterId;
         _crashes = 0;
         Call(machine, services => SimulatedShop.EnqueueReportAsync(services, id, workTime, crashes: true));
@@ -57,22 +57,22 @@ internal sealed partial class SimulatedHosts
         {
             Require(
                 Loop.Now - start < Limit,
-                $"the request does not fail after {_crashes} crashes: {(object?)Find() ?? "there is no leader"}"
+                $"the job does not fail after {_crashes} crashes: {(object?)Find() ?? "there is no leader"}"
             );
             Shop.Open();
         }
 
         Settle(withSchedule: false);
-        Require(_crashes == ClaimLimits.MaxDeaths, $"the request has ended {_crashes} processes");
-        Require(Machines.All(m => m.Node.ClusterId == cluster), "one request has cost the state of the cluster");
+        Require(_crashes == ClaimLimits.MaxDeaths, $"the job has ended {_crashes} processes");
+        Require(Machines.All(m => m.Node.ClusterId == cluster), "one job has cost the state of the cluster");
 
-        Claim? Find() => Leader is { } leader ? ClaimRecords.FindClaim(leader.Node.Manager!.Writer.Committed, $"job/report/{id}") : null;
+        Claim? Find() => Leader is { } leader ? ClaimRecords.FindClaim(leader.Node.Manager!.Writer.Committed, $"queue/report/{id}") : null;
     }
 
     private void OutageBesideLongJob(SimulatedMachine machine)
     {
         int starts = Shop.Reports;
-        Call(machine, services => SimulatedShop.EnqueueReportAsync(services, $"long-{++_requests}", Minute, crashes: false));
+        Call(machine, services => SimulatedShop.EnqueueReportAsync(services, $"long-{++_jobs}", Minute, crashes: false));
         RunFor(LeaseTimes.LongRunTime * 1.5);
         // In the model of the network, a connection that has lost a packet is silent for 20 s more. And a slow election needs 10 s.
         bool isPartition = _longLease > Minute;
@@ -92,20 +92,20 @@ internal sealed partial class SimulatedHosts
 
         RunFor(length);
         Settle(withSchedule: false);
-        Require(Shop.Reports == starts + 1 || _longLease < Outage, $"the long request has started {Shop.Reports - starts} times");
+        Require(Shop.Reports == starts + 1 || _longLease < Outage, $"the long job has started {Shop.Reports - starts} times");
     }
 
     private void FillQueue(SimulatedMachine machine)
     {
         var stored = new List<string>();
-        while (TryEnqueue($"ballast-{++_requests}"))
+        while (TryEnqueue($"ballast-{++_jobs}"))
         {
             Require(stored.Count * BallastBytes < new ClaimSpace(Machines.Max(static m => m.MemoryLimit)).Bytes, "the queue is never full");
         }
 
         int completed = Shop.Completed;
         RunFor(Minute / 2);
-        Require(Shop.Completed > completed, "no request of another job has completed beside the full queue");
+        Require(Shop.Completed > completed, "no job of another job has completed beside the full queue");
         Require(
             Machines.All(static m =>
                 m.Health is { Status: HealthStatus.Degraded } health && health.Description!.Contains("is full", StringComparison.Ordinal)
@@ -138,7 +138,7 @@ internal sealed partial class SimulatedHosts
         {
             if (Machines.FirstOrDefault(m => m.Host == process && !m.IsOff) is { } machine)
             {
-                Note($"a request ends the process of {machine.Name}");
+                Note($"a job ends the process of {machine.Name}");
                 _crashes++;
                 _rules.ObserveManagers();
                 TurnOff(machine, silently: false);

@@ -63,7 +63,7 @@ internal sealed partial class SimulatedHosts
         Machines.ToList().ForEach(overload);
         RunFor(Minute / 2);
         Require(
-            problem is null || Machines.All(static m => m.Node.Load.Current.Cause == LoadCause.ThreadPool),
+            problem is null || Machines.All(static m => m.Node.Life.Load.Current.Cause == LoadCause.ThreadPool),
             $"a host does not notice that {problem}"
         );
         RunFor(Minute / 2);
@@ -79,13 +79,13 @@ internal sealed partial class SimulatedHosts
         int[] lost = CountLostLeases();
         Machines.ToList().ForEach(static m => m.Host.Load.BlockPool(Minute));
         RunFor(Minute / 4);
-        ulong term = leader.Node.Consensus!.Node.Term;
+        ulong term = leader.Node.Life.Consensus!.Node.Term;
         TurnOff(leader, silently: false);
         RunFor(Minute / 2);
         Require(Leader is not null, "no leader was elected while the pools were blocked");
 
         // Each split vote costs up to 2 s. The page of guarantees names this limit.
-        ulong splitVotes = Leader!.Node.Consensus!.Node.Term - term - 1;
+        ulong splitVotes = Leader!.Node.Life.Consensus!.Node.Term - term - 1;
         if (CanElectWithinALease && splitVotes < 2)
         {
             RequireLeases(lost, Machines.Where(m => m != leader), permitted: 0);

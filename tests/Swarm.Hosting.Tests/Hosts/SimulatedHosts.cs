@@ -417,10 +417,10 @@ internal sealed partial class SimulatedHosts : IDisposable
         {
             options.Peers = [.. Machines.Select(static m => m.Name)];
             options.Secret = "0123456789abcdef0123456789abcdef";
-            options.Managers = _managers;
-            options.LeaseDuration = lease;
-            options.LongJobLeaseDuration = _longLease;
-            options.IsEphemeral = !HasVolumes;
+            options.Cluster.Managers = _managers;
+            options.Leases.Duration = lease;
+            options.Leases.LongJobDuration = _longLease;
+            options.Storage.IsEphemeral = !HasVolumes;
         });
         node.Services.AddSingleton(
             new MachineNetwork

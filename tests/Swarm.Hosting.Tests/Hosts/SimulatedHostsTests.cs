@@ -116,7 +116,7 @@ public sealed class SimulatedHostsTests
         Run(ThreeHosts, cause, new HostFault(Enum.Parse<HostFaultKind>(kind), 0));
 
     [Theory]
-    [InlineData(nameof(HostFaultKind.OutageBesideLongJob), "long requests continue")]
+    [InlineData(nameof(HostFaultKind.OutageBesideLongJob), "long jobs continue")]
     [InlineData(nameof(HostFaultKind.FillQueue), "More memory raises the limit")]
     public void Jobs_KeepTheirRules_AndTheLogSaysWhatHappens(string kind, string line) =>
         Run(ThreeHosts, line, new HostFault(Enum.Parse<HostFaultKind>(kind), 0));
@@ -137,7 +137,7 @@ public sealed class SimulatedHostsTests
             .RunAsync(() => Claims.SimulatedShop.EnqueueReportAsync(first.Program.Services, "seed", default, crashes: false));
 
         Assert.True(hosts.Loop.RunUntil(() => hosts.Shop.Reports > 0, TimeSpan.FromSeconds(15)));
-        Assert.Equal(3, first.Node.Consensus!.Node.Members.Voters.Count);
+        Assert.Equal(3, first.Node.Life.Consensus!.Node.Members.Voters.Count);
     }
 
     [Fact]

@@ -32,7 +32,7 @@ internal sealed class SimulatedSharing(SimulatedHosts hosts)
         node.AddSharedConfig(Name, configuration);
         node.Services.AddSingleton(configuration);
         node.Services.AddSingleton(services => new Keys(services, this));
-        node.Services.AddHostedService(static services => services.GetRequiredService<Keys>());
+        node.AddFeature(static services => services.GetRequiredService<Keys>());
         bool hasLoaded = false;
         ChangeToken.OnChange(((IConfiguration)configuration).GetReloadToken, () =>
         {

@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests;
 
@@ -154,7 +155,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
         state.Save(credentials);
         state.SaveManagers([$"{version}"]);
         state.SavePort(version);
-        state.SaveAddresses(new NodeAddressOptions($"{version}", "", ""));
+        state.SaveAddresses(new UsedAddresses($"{version}", "", ""));
         state.SaveStoppedProcesses([$"{version}"]);
         return credentials;
     }

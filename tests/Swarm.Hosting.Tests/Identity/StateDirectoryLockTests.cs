@@ -2,6 +2,7 @@
 using Swarm.Core;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests;
 

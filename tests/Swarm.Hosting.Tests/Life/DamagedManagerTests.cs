@@ -43,7 +43,7 @@ public sealed class DamagedManagerTests : IDisposable
         UntilHealthy();
         _world.Kill(intact);
         _world.RunFor(10);
-        Assert.Equal(20, _world.Call(1, static c => c.Jobs.ListAsync<Mail>(JobRequestState.Waiting)).Count);
+        Assert.Equal(20, _world.Call(1, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Waiting })).Count);
         Assert.Equal((1, 1), (_world.Logged("The old files are in"), _world.Logged("has received the log again, and can vote")));
     }
 
@@ -75,7 +75,7 @@ public sealed class DamagedManagerTests : IDisposable
         _world.Start(damaged);
         UntilHealthy();
 
-        Assert.Equal(_world.Leader.Node.Consensus!.Members.All, damaged.Node.Consensus!.Members.All);
+        Assert.Equal(_world.Leader.Node.Life.Consensus!.Members.All, damaged.Node.Life.Consensus!.Members.All);
         Assert.Equal(0, _world.Logged("The old files are in"));
     }
 
@@ -103,8 +103,8 @@ public sealed class DamagedManagerTests : IDisposable
     public void SnapshotOfTheLeader_IsDamaged_TheLeaderWritesItAgainForAManagerThatNeedsIt(FileDamage damage)
     {
         (SimulatedMachine leader, _, SimulatedMachine behind) = StoreOnTwo(out _);
-        leader.Node.Consensus!.Node.SetSnapshots(entries: 10_000, keepEntries: 0);
-        leader.Node.Consensus.Node.TakeSnapshot();
+        leader.Node.Life.Consensus!.Node.SetSnapshots(entries: 10_000, keepEntries: 0);
+        leader.Node.Life.Consensus.Node.TakeSnapshot();
         _world.RunFor(1);
         SimulatedDisk disk = leader.Directory.Disk;
         disk.Damage($"{Log}/{disk.List(Log).Single(static name => name.EndsWith(".snap", StringComparison.Ordinal))}", damage, disk);
@@ -220,7 +220,7 @@ public sealed class DamagedManagerTests : IDisposable
     // Stores 20 requests while the third manager is off.
     private (SimulatedMachine, SimulatedMachine, SimulatedMachine) StoreOnTwo(out SimulatedDisk earlierOfSecond)
     {
-        _world.Start().Call(0, static c => c.Jobs.PauseAsync<Mail>());
+        _world.Start().Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         _world.RunFor(1);
         _world.Kill(_world.Hosts[2]);
         earlierOfSecond = _world.Hosts[1].Directory.Disk.Copy(seed: 1);

@@ -101,7 +101,7 @@ public sealed class FailoverTests
         var world = new FailoverWorld(seed, workers: 1);
         world.StartLeaderOnlyWork(world.Nodes[(int)seed]);
 
-        world.Nodes[0].Node.Consensus!.Node.TransferLeadership(world.Nodes[1].Node.Consensus!.RaftId);
+        world.Nodes[0].Node.Life.Consensus!.Node.TransferLeadership(world.Nodes[1].Node.Life.Consensus!.RaftId);
         world.Loop.RunFor(Later);
 
         Assert.Equal(world.Nodes[1], world.Leader);

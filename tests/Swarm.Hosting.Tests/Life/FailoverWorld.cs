@@ -100,7 +100,7 @@ internal sealed class FailoverWorld
         {
             Claims.LeaderOnlyRunner.Start(
                 ["work"],
-                failures => node.Node.Router.Connect(failures, isVital: true),
+                failures => node.Node.Life.Router.Connect(failures, isVital: true),
                 WorkAsync,
                 _mailboxes[node],
                 node.Name,
@@ -155,7 +155,7 @@ internal sealed class FailoverWorld
         await Task.Delay(Timeout.InfiniteTimeSpan, task.Time, stop);
     }
 
-    private Task WorkAsync(LeaderTerm term, CancellationToken stop)
+    private Task WorkAsync(LeaderContext term, CancellationToken stop)
     {
         Terms++;
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -173,12 +173,7 @@ internal sealed class FailoverWorld
         string join = token.Length > 0 ? Nodes[0].Place.Address : "";
         node.Node = new SwarmNode(
             new SwarmNodeOptions
-            {
-                Hostname = node.Name,
-                Listen = node.Place.Address,
-                JoinAddress = join,
-                JoinToken = token,
-            },
+            { Hostname = node.Name, Addresses = { Listen = node.Place.Address }, Cluster = { JoinAddress = join, JoinToken = token } },
             new SwarmNodeDependencies
             {
                 Executors = [executor],

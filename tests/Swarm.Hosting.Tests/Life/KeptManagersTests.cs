@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Hosting.Tests.Life;
 
-/// <summary>Runs complete nodes with the option <see cref="SwarmNodeOptions.Managers"/> in simulated time. No operator changes a role.</summary>
+/// <summary>Runs complete nodes with the option <see cref="NodeClusterOptions.Managers"/> in simulated time. No operator changes a role.</summary>
 public sealed class KeptManagersTests
 {
     [Fact]

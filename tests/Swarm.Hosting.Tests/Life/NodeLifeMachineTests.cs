@@ -396,7 +396,7 @@ public sealed class NodeLifeMachineTests
 
     private void EnterAsManager(bool hasPeers = false)
     {
-        _machine.Step(new NodeLifeInput.Enter(EntryKind.None) { HasPeers = hasPeers, LeaderSelectsManagers = hasPeers }, _now);
+        _machine.Step(new NodeLifeInput.Enter(EntryKind.None) { JoinsAgain = hasPeers, LeaderSelectsManagers = hasPeers }, _now);
         _machine.Step(new NodeLifeInput.Entered(IdentityOrigin.LoadedAsMember, NodeRole.Manager, HasManagerData: true), _now);
     }
 

@@ -51,7 +51,7 @@ internal sealed partial class NodeLifeWorld(ulong seed)
                 Give(
                     new NodeLifeInput.Enter((EntryKind)_random.Next(3))
                     {
-                        HasPeers = _random.Next(2) == 0,
+                        JoinsAgain = _random.Next(2) == 0,
                         WaitsForCluster = _random.Next(2) == 0,
                     }
                 );

@@ -43,7 +43,7 @@ public sealed class SeveralClustersTests : IAsyncDisposable
         _kit.RunAsync(async () =>
         {
             ManagerPlace place = _kit.Place("a");
-            SwarmNode node = await _kit.StartAsync(place, o => o.IsClusterOptional = true);
+            SwarmNode node = await _kit.StartAsync(place, o => o.Cluster.IsOptional = true);
             Assert.Equal((SwarmNodeState.NoCluster, ""), (node.Status.State, node.ClusterId));
 
             var clusters = new HashSet<string>();
@@ -66,7 +66,7 @@ public sealed class SeveralClustersTests : IAsyncDisposable
         {
             var executors = new WorkRemover[] { new("first"), new("second") };
             _kit.MoreExecutors.AddRange(executors);
-            SwarmNode node = await _kit.StartAsync(_kit.Place("a"), o => o.IsClusterOptional = true);
+            SwarmNode node = await _kit.StartAsync(_kit.Place("a"), o => o.Cluster.IsOptional = true);
             await node.CreateClusterAsync(Cancellation);
             await _kit.WaitUntilAsync("the first assignments", () => executors.All(static e => e.Removals == 1));
             executors[0].Error = new SwarmException(SwarmErrorCode.Internal, "broken");
@@ -84,7 +84,7 @@ public sealed class SeveralClustersTests : IAsyncDisposable
             ManagerPlace placeA = _kit.Place("a");
             ManagerPlace placeB = _kit.Place("b");
             SwarmNode a = await _kit.StartAsync(placeA);
-            SwarmNode b = await _kit.StartAsync(placeB, o => o.IsClusterOptional = true);
+            SwarmNode b = await _kit.StartAsync(placeB, o => o.Cluster.IsOptional = true);
             JoinToken other = ClusterCa.Create(TestIssuer.Instance, _kit.Time.GetUtcNow()).CreateToken();
 
             await Assert.ThrowsAsync<SwarmException>(() => b.JoinAsync(placeA.Address, other.Text, Cancellation));
@@ -99,12 +99,12 @@ public sealed class SeveralClustersTests : IAsyncDisposable
         _kit.RunAsync(async () =>
         {
             ManagerPlace place = _kit.Place("a");
-            SwarmNode node = await _kit.StartAsync(place, o => o.AutoLock = true);
+            SwarmNode node = await _kit.StartAsync(place, o => o.NewCluster.AutoLock = true);
             string key = ClusterKeys.Find(node.Manager!.Writer.Committed.All<Cluster>().Single())!.Text;
             await _kit.WaitUntilAsync("the keys are encrypted", () => IsLocked(place));
             await node.DisposeAsync();
 
-            node = await _kit.StartAsync(place, o => o.IsClusterOptional = true);
+            node = await _kit.StartAsync(place, o => o.Cluster.IsOptional = true);
             Assert.Equal(SwarmNodeState.Locked, node.Status.State);
             Assert.Contains("locked", node.Status.StateReason, StringComparison.Ordinal);
             string wrong = UnlockKey.Create(TestIssuer.Instance).Text;

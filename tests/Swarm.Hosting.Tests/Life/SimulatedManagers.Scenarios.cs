@@ -37,7 +37,7 @@ internal sealed partial class SimulatedManagers
                 {
                     (RaftMemberStatus.Types.Reachability, bool IsVoter) now = (
                         member.Reachability,
-                        Leader.Node.Consensus!.Node.Members.Voters.Contains(member.RaftId)
+                        Leader.Node.Life.Consensus!.Node.Members.Voters.Contains(member.RaftId)
                     );
                     if (seen.Count == 0 || seen[^1] != now)
                     {

@@ -218,7 +218,7 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
             return false;
         }
 
-        if (node.Node.Consensus is { } member)
+        if (node.Node.Life.Consensus is { } member)
         {
             _lost.Add(member.RaftId);
         }
@@ -270,19 +270,19 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
     private bool CanLoseDirectory(SimulatedNode node)
     {
         int managers = Nodes.Count(static n => n.Role == NodeRole.Manager && !n.IsRemoved);
-        ulong own = node.Node.Consensus?.RaftId ?? 0;
+        ulong own = node.Node.Life.Consensus?.RaftId ?? 0;
         return node.Id.Length > 0
             && !node.IsRemoved
             && Leader is not null
-            && Nodes.All(static n => n.Command.IsCompleted && n.Place.State.HasState == n.Node.Consensus is not null)
+            && Nodes.All(static n => n.Command.IsCompleted && n.Place.State.HasState == n.Node.Life.Consensus is not null)
             && Nodes
-                .Select(static n => n.Node.Consensus?.Node.Members)
+                .Select(static n => n.Node.Life.Consensus?.Node.Members)
                 .OfType<ConfState>()
                 .All(group =>
                     group.Learners.Count == 0
                     && group.Voters.Count == managers
                     && !Nodes.Any(n =>
-                        n.Role != NodeRole.Manager && n.Node.Consensus is { } demoted && group.Voters.Contains(demoted.RaftId)
+                        n.Role != NodeRole.Manager && n.Node.Life.Consensus is { } demoted && group.Voters.Contains(demoted.RaftId)
                     )
                     && group.Voters.Count(id => id != own && !_lost.Contains(id)) > managers / 2
                 );
@@ -331,15 +331,10 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
         var executor = new InProcessExecutor(host);
         Workload?.RegisterOn(executor, node.Name);
         var options = new SwarmNodeOptions
-        {
-            Hostname = node.Name,
-            Listen = node.Place.Address,
-            IsClusterOptional = true,
-            Managers = node.Managers,
-        };
+        { Hostname = node.Name, Addresses = { Listen = node.Place.Address }, Cluster = { IsOptional = true, Managers = node.Managers } };
         foreach ((string name, string value) in node.Labels)
         {
-            options.EngineLabels[name] = value;
+            options.Placement.EngineLabels[name] = value;
         }
 
         node.Node = new SwarmNode(

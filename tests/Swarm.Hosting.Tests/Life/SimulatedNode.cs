@@ -23,7 +23,7 @@ internal sealed class SimulatedNode(int number)
 
     public string Name => Place.Name;
 
-    /// <summary>Gets or sets <see cref="SwarmNodeOptions.Managers"/> for the next start.</summary>
+    /// <summary>Gets or sets <see cref="NodeClusterOptions.Managers"/> for the next start.</summary>
     public int? Managers { get; set; }
 
     /// <summary>Gets or sets the machine since the last start.</summary>

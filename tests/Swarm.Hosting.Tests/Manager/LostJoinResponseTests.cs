@@ -3,6 +3,7 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Rpc;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests;
 
@@ -24,8 +25,8 @@ public sealed class LostJoinResponseTests : IAsyncDisposable
             string token = a.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
             SwarmNode first = _kit.Node(placeB, o =>
             {
-                o.JoinAddress = placeA.Address;
-                o.JoinToken = token;
+                o.Cluster.JoinAddress = placeA.Address;
+                o.Cluster.JoinToken = token;
                 o.StartTimeout = TimeSpan.FromSeconds(30);
             });
             Task start = first.StartAsync(TestContext.Current.CancellationToken);

@@ -7,6 +7,7 @@ using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests;
 
@@ -53,8 +54,8 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             string token = a.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
             SwarmNode cut = _kit.Node(placeB, o =>
             {
-                o.JoinAddress = placeA.Address;
-                o.JoinToken = token;
+                o.Cluster.JoinAddress = placeA.Address;
+                o.Cluster.JoinToken = token;
             });
             await Assert.ThrowsAsync<SwarmException>(() => cut.StartAsync(TestContext.Current.CancellationToken));
             await cut.DisposeAsync();
@@ -97,9 +98,9 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             // Machines behind NAT often have the same address. Here, C uses the address of B.
             SwarmNode c = _kit.Node(placeC, o =>
             {
-                o.JoinAddress = placeA.Address;
-                o.JoinToken = token;
-                o.Advertise = placeB.Address;
+                o.Cluster.JoinAddress = placeA.Address;
+                o.Cluster.JoinToken = token;
+                o.Addresses.Advertise = placeB.Address;
             });
             SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => c.StartAsync(TestContext.Current.CancellationToken));
 
@@ -114,9 +115,9 @@ public sealed class ManagerLifeTests : IAsyncDisposable
 
             SwarmNode d = _kit.Node(_kit.Place("d"), o =>
             {
-                o.JoinAddress = placeA.Address;
-                o.JoinToken = token;
-                o.Advertise = placeA.Address;
+                o.Cluster.JoinAddress = placeA.Address;
+                o.Cluster.JoinToken = token;
+                o.Addresses.Advertise = placeA.Address;
             });
             e = await Assert.ThrowsAsync<SwarmException>(() => d.StartAsync(TestContext.Current.CancellationToken));
             Assert.Contains("--advertise-remote-api", e.Message, StringComparison.Ordinal);
@@ -136,12 +137,7 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             ManagerPlace placeA = _kit.Place("a");
             ManagerPlace placeB = _kit.Place("b");
             ManagerPlace placeC = _kit.Place("c");
-            SwarmNodeOptions? options = null;
-            SwarmNode a = await _kit.StartAsync(placeA, o =>
-            {
-                options = o;
-                o.IsClusterOptional = true;
-            });
+            SwarmNode a = await _kit.StartAsync(placeA, static o => o.Cluster.IsOptional = true);
             await a.CreateClusterAsync(static _ => { }, TestContext.Current.CancellationToken);
             SwarmNode[] others =
             [
@@ -152,7 +148,7 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             string id = a.NodeId;
 
             // The application can decide this when it stops.
-            options!.StopTasksOnShutdown = false;
+            a.StopsTasksOnShutdown = false;
             await a.StopAsync();
 
             await _kit.WaitUntilAsync("another manager leads", () => others.Any(n => n.Manager!.Writer.IsLeading), others);
@@ -175,7 +171,7 @@ public sealed class ManagerLifeTests : IAsyncDisposable
                 );
 
             // The operator assumed that the other managers were lost.
-            SwarmNode alone = await _kit.StartAsync(places[0], o => o.ForceNewCluster = true);
+            SwarmNode alone = await _kit.StartAsync(places[0], o => o.Recovery.ForceNewCluster = true);
             await _kit.WaitUntilAsync("it leads alone", () =>
                 alone.Manager!.Writer.IsLeading && alone.Manager.ManagerStatuses.Members.Count == 1
             );
@@ -228,7 +224,7 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             await b.DisposeAsync();
 
             // Other nodes cannot reach this address.
-            static void Unreachable(SwarmNodeOptions options) => options.Advertise = "10.0.0.99:4242";
+            static void Unreachable(SwarmNodeOptions options) => options.Addresses.Advertise = "10.0.0.99:4242";
             b = await _kit.StartAsync(placeB, Unreachable);
             await ManagerKit.SetRoleAsync(a, b, NodeRole.Manager);
             await _kit.WaitUntilAsync("b is refused", () =>
@@ -414,7 +410,7 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             }
 
             // This manager did not create the cluster, so it has the root key only in its log.
-            SwarmNode alone = await _kit.StartAsync(places[1], o => o.ForceNewCluster = true);
+            SwarmNode alone = await _kit.StartAsync(places[1], o => o.Recovery.ForceNewCluster = true);
 
             await _kit.WaitUntilAsync("it leads alone", () =>
                 alone.Manager!.Writer.IsLeading && alone.Manager.ManagerStatuses.Members.Count == 1
@@ -456,7 +452,7 @@ public sealed class ManagerLifeTests : IAsyncDisposable
 
             await _kit.WaitUntilAsync("it keeps nothing of a manager", () => back.Manager is null && places[1].Left.Count == 0);
             await _kit.WaitUntilAsync("its agent was refused, too", () =>
-                back.Status.Problem.Contains("was removed", StringComparison.Ordinal)
+                back.Status.SessionProblem.Contains("was removed", StringComparison.Ordinal)
             );
             string said = Assert.Single(_kit.Lines, l => l.Contains($"node {gone} was removed from cluster", StringComparison.Ordinal));
             Assert.Contains("swarmd leave", said, StringComparison.Ordinal);
@@ -525,8 +521,8 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             await manager.StopAsync();
             SwarmNode worker = _kit.Node(_kit.Place("b"), options =>
             {
-                options.JoinAddress = first.Address;
-                options.JoinToken = token;
+                options.Cluster.JoinAddress = first.Address;
+                options.Cluster.JoinToken = token;
             });
 
             Task started = worker.StartAsync(TestContext.Current.CancellationToken);

@@ -201,7 +201,7 @@ public sealed class RolloutTests : IDisposable
         Settle();
 
         Assert.True(_world.WasRecovered);
-        Assert.Equal(3, Platform.History.Split("its keys and waiting requests are lost: add them again").Length);
+        Assert.Equal(3, Platform.History.Split("its keys and waiting jobs are lost: add them again").Length);
     }
 
     [Fact]
@@ -384,12 +384,7 @@ public sealed class RolloutTests : IDisposable
     public void Options_ThatCannotWork_SayWhatToDo(int minPeers, string peers, string expected)
     {
         var options = new SwarmNodeOptions
-        {
-            MinPeers = minPeers,
-            IsEphemeral = true,
-            Peers = peers.Split(',', StringSplitOptions.RemoveEmptyEntries),
-            Secret = peers.Length > 0 ? PeersTests.Secret : null,
-        };
+        { Cluster = { MinPeers = minPeers }, Storage = { IsEphemeral = true }, Peers = peers.Split(',', StringSplitOptions.RemoveEmptyEntries), Secret = peers.Length > 0 ? PeersTests.Secret : null };
 
         Assert.Contains(expected, Assert.Throws<Core.SwarmException>(options.Validate).Message, StringComparison.Ordinal);
     }
@@ -398,11 +393,7 @@ public sealed class RolloutTests : IDisposable
     public void PreviousSecret_IsTooShort_IsRejected()
     {
         var options = new SwarmNodeOptions
-        {
-            Peers = ["shop"],
-            Secret = PeersTests.Secret,
-            PreviousSecret = "short",
-        };
+        { Peers = ["shop"], Secret = PeersTests.Secret, Cluster = { PreviousSecret = "short" } };
 
         Assert.Contains("PreviousSecret has fewer", Assert.Throws<Core.SwarmException>(options.Validate).Message, StringComparison.Ordinal);
     }

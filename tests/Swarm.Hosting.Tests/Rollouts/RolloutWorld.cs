@@ -70,7 +70,7 @@ internal sealed class RolloutWorld
             .MaxBy(static pod => pod.Node.Manager!.Writer.LeadingTerm);
 
     /// <summary>Gets the pods that can vote, as the last leader knew them.</summary>
-    public SimulatedPod[] Voters => [.. Platform.Pods.Where(pod => pod.Runs && _voters.Contains(pod.Node.Consensus?.RaftId ?? 0))];
+    public SimulatedPod[] Voters => [.. Platform.Pods.Where(pod => pod.Runs && _voters.Contains(pod.Node.Life.Consensus?.RaftId ?? 0))];
 
     public StoreView State => Leader!.Node.Manager!.Writer.Committed;
 
@@ -148,7 +148,7 @@ internal sealed class RolloutWorld
     private void AddApplication(ISwarmBuilder node, SimulatedPod pod)
     {
         node.Services.AddSingleton(new Place(this, pod.Host!, pod.Template.Version));
-        node.AddLeaderOnly<LeaderWork>("leader").AddWork<Worker>("web", Replicas, version: $"{pod.Template.Version}.0.0");
+        node.AddLeaderOnly<LeaderWork>("leader").AddReplicated<Worker>("web", Replicas, version: $"{pod.Template.Version}.0.0");
         Shop.AddTo(node);
     }
 
@@ -158,7 +158,7 @@ internal sealed class RolloutWorld
         if (Leader is { } leader && leader.Node.Manager!.Writer.LeadingTerm >= _term)
         {
             _term = leader.Node.Manager.Writer.LeadingTerm;
-            _voters = leader.Node.Consensus!.Node.Members.Voters;
+            _voters = leader.Node.Life.Consensus!.Node.Members.Voters;
         }
 
         foreach (SimulatedPod pod in Platform.Pods.Where(static pod => pod.Runs))
@@ -234,7 +234,7 @@ internal sealed class RolloutWorld
         {
             string advice = pod.Health.Description ?? "";
             bool explains =
-                advice.Contains(PeerFormation.IfAllManagersAreLost, StringComparison.Ordinal)
+                advice.Contains(PeerMembership.IfAllManagersAreLost, StringComparison.Ordinal)
                 || advice.Contains("a new cluster needs", StringComparison.Ordinal);
             Require(pod.Health.Status == HealthStatus.Unhealthy && explains, $"all managers are lost, but {pod.Name} says: {advice}");
         }
@@ -328,7 +328,7 @@ internal sealed class RolloutWorld
         }
     }
 
-    private sealed class LeaderWork(Place place, LeaderTerm term) : IHostedService
+    private sealed class LeaderWork(Place place, LeaderContext term) : IHostedService
     {
         public Task StartAsync(CancellationToken cancellationToken)
         {

@@ -81,7 +81,7 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
     /// <summary>Gets or sets the number of additional pods during the rollout of a Deployment, as a share of the replicas.</summary>
     public double MaxSurge { get; set; } = 0.25;
 
-    public int MinPeers { get; set; } = SwarmNodeOptions.DefaultMinPeers;
+    public int MinPeers { get; set; } = NodeClusterOptions.DefaultMinPeers;
 
     public TimeSpan DnsCacheTime { get; set; }
 
@@ -364,10 +364,10 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
         {
             options.Peers = ["shop"];
             options.Secret = pod.Template.Secret;
-            options.PreviousSecret = pod.Template.PreviousSecret;
-            options.MinPeers = MinPeers;
-            options.FoundingHosts = FoundingHosts;
-            options.IsEphemeral = !HasVolumes;
+            options.Cluster.PreviousSecret = pod.Template.PreviousSecret;
+            options.Cluster.MinPeers = MinPeers;
+            options.Cluster.FoundingHosts = FoundingHosts;
+            options.Storage.IsEphemeral = !HasVolumes;
         });
         node.Services.Configure<HostOptions>(host => host.ShutdownTimeout = ShutdownTimeout);
         node.Services.AddSingleton(

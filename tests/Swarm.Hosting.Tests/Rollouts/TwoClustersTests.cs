@@ -158,7 +158,7 @@ public sealed class TwoClustersTests
 
     private sealed class NoteHandler : IJobHandler<Note>
     {
-        public Task HandleAsync(Note request, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
+        public Task HandleAsync(Note job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     private sealed record Place(World World, SimulatedPod Pod, SimulatedHost Host);
@@ -192,7 +192,7 @@ public sealed class TwoClustersTests
                 Application = (node, pod) =>
                 {
                     node.Services.AddSingleton(new Place(this, pod, pod.Host!));
-                    node.AddLeaderOnly<Leader>("leader").AddWork<Replica>("web", 2).AddJob<Note, NoteHandler>();
+                    node.AddLeaderOnly<Leader>("leader").AddReplicated<Replica>("web", 2).AddJobQueue<Note, NoteHandler>();
                 },
             };
 
@@ -267,7 +267,7 @@ public sealed class TwoClustersTests
             SimulatedPod pod = PodsOf(numbers).First();
             Call(pod, () =>
                 pod
-                    .Program.Services.GetRequiredService<IJobQueue>()
+                    .Program.Services.GetRequiredService<IJobClient>()
                     .EnqueueAsync(new Note(), new() { Id = id, Delay = TimeSpan.FromDays(1) })
             );
         }
@@ -286,7 +286,7 @@ public sealed class TwoClustersTests
                 Assert.NotNull(
                     Manager.ClaimRecords.FindClaim(
                         FindLeader(numbers)!.Node.Manager!.Writer.Committed,
-                        Core.Internal.ClaimIds.Of("job/note", "kept")
+                        Core.Internal.ClaimIds.Of("queue/note", "kept")
                     )
                 )
             );

@@ -82,10 +82,10 @@ public sealed class SharedLoginTests : IDisposable
             {
                 node.Hostname = $"host-{number}";
                 node.StateDirectory = _temporary.At($"state-{number}");
-                node.Listen = _peers[number];
+                node.Addresses.Listen = _peers[number];
                 node.Peers = _peers;
                 node.Secret = PeersTests.Secret;
-                node.Managers = 1;
+                node.Cluster.Managers = 1;
             })
             .AddSharedDataProtection();
         WebApplication app = builder.Build();

@@ -89,7 +89,7 @@ public sealed class ClusterMetricsTests : IDisposable
     public async Task Job_WithoutAHost_ReportsItsRequestsByState()
     {
         const string Metric = "swarm.cluster.work.claims";
-        const string Job = "job/mail";
+        const string Job = "queue/mail";
         await using SwarmNode node = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
         await node.StartAsync(TestContext.Current.CancellationToken);
         await node.Manager!.Writer.SubmitAsync(

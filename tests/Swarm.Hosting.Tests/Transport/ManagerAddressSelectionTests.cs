@@ -46,7 +46,7 @@ public sealed class ManagerAddressSelectionTests
     [Fact]
     public void FixedPort_IsUsed_AndNotSaved()
     {
-        ManagerAddress address = Select(new SwarmNodeOptions { Listen = "127.0.0.1:4242" }, new Ports(5000));
+        ManagerAddress address = Select(new SwarmNodeOptions { Addresses = { Listen = "127.0.0.1:4242" } }, new Ports(5000));
         address.SavePort();
 
         Assert.Equal(("127.0.0.1:4242", 0), (address.Advertised, _identity.LoadPort()));
@@ -81,12 +81,12 @@ public sealed class ManagerAddressSelectionTests
         SwarmException e = Assert.Throws<SwarmException>(() => NodeAddresses.SelectPort(IPAddress.Parse("192.0.2.1"), 0));
 
         Assert.StartsWith("cannot listen on 192.0.2.1: ", e.Message, StringComparison.Ordinal);
-        Assert.Contains("SwarmNodeOptions.Listen", e.Message, StringComparison.Ordinal);
+        Assert.Contains("SwarmNodeOptions.Addresses.Listen", e.Message, StringComparison.Ordinal);
     }
 
     private ManagerAddress Select(SwarmNodeOptions options, Ports transport)
     {
-        var address = new ManagerAddress(() => options, transport, _identity);
+        var address = new ManagerAddress(() => UsedAddresses.Of(options), transport, _identity);
         address.Select();
         return address;
     }

@@ -25,7 +25,7 @@ public sealed class AddWorkTests : IDisposable
     [Fact]
     public void ScaleOn_ChangesOnlyTheNamedService()
     {
-        ISwarmBuilder node = new ServiceCollection().AddSwarmNode().AddWork<IHostedService>("first").AddWork<IHostedService>("last");
+        ISwarmBuilder node = new ServiceCollection().AddSwarmNode().AddReplicated<IHostedService>("first").AddReplicated<IHostedService>("last");
 
         node.ScaleOn("first", static () => 1, perReplica: 1);
 
@@ -39,7 +39,7 @@ public sealed class AddWorkTests : IDisposable
     {
         string[] started = [];
         await _host.RunAsync(
-            node => node.AddWork<Greeter>("greeter", replicas: 2),
+            node => node.AddReplicated<Greeter>("greeter", replicas: 2),
             async _ => started = [await _host.NextReportAsync(), await _host.NextReportAsync()]
         );
 
@@ -52,7 +52,7 @@ public sealed class AddWorkTests : IDisposable
         await _host.RunAsync(
             node =>
                 node.UseInProcessExecutor(work => work.Register("other", (_, _) => Task.CompletedTask))
-                    .AddWork<Greeter>("greeter")
+                    .AddReplicated<Greeter>("greeter")
                     .UseInProcessExecutor(work =>
                         Assert.Throws<ArgumentException>(() => work.Register("greeter", (_, _) => Task.CompletedTask))
                     ),
@@ -62,7 +62,7 @@ public sealed class AddWorkTests : IDisposable
     [Fact]
     public async Task AddWork_ServiceThatFails_GivesItsReason() =>
         await _host.RunAsync(
-            node => node.AddWork<Broken>("broken", configure: static service => service.NeverRestart()),
+            node => node.AddReplicated<Broken>("broken", configure: static service => service.NeverRestart()),
             async client =>
             {
                 // The work runs for a moment before it fails.
@@ -81,8 +81,8 @@ public sealed class AddWorkTests : IDisposable
     public async Task AddWork_ItsSecretIsCreatedLater_DelaysOnlyThisService() =>
         await _host.RunAsync(
             static node =>
-                node.AddWork<Greeter>("mailer", configure: static service => service.Work(static work => work.Secret("smtp")))
-                    .AddWork<Greeter>("greeter"),
+                node.AddReplicated<Greeter>("mailer", configure: static service => service.Work(static work => work.Secret("smtp")))
+                    .AddReplicated<Greeter>("greeter"),
             async client =>
             {
                 Assert.Equal("greeter 1 starts", await _host.NextReportAsync());
@@ -140,11 +140,11 @@ public sealed class AddWorkTests : IDisposable
                 await other.RunAsync(
                     node =>
                     {
-                        node.AddWork<Greeter>("greeter");
+                        node.AddReplicated<Greeter>("greeter");
                         node.Services.Configure<SwarmNodeOptions>(o =>
                         {
-                            o.JoinAddress = _host.Address;
-                            o.JoinToken = cluster.RootCa.JoinTokens.Worker;
+                            o.Cluster.JoinAddress = _host.Address;
+                            o.Cluster.JoinToken = cluster.RootCa.JoinTokens.Worker;
                         });
                     },
                     async _ =>
@@ -172,8 +172,8 @@ public sealed class AddWorkTests : IDisposable
         await _host.RunAsync(
             static node =>
             {
-                node.AddWork<Greeter>("greeter");
-                node.Services.Configure<SwarmNodeOptions>(static o => o.IsClusterOptional = true);
+                node.AddReplicated<Greeter>("greeter");
+                node.Services.Configure<SwarmNodeOptions>(static o => o.Cluster.IsOptional = true);
             },
             async _ =>
             {
@@ -188,7 +188,7 @@ public sealed class AddWorkTests : IDisposable
     {
         ISwarmBuilder node = new ServiceCollection().AddSwarmNode(static _ => { });
 
-        ArgumentException e = Assert.Throws<ArgumentException>(() => node.AddWork<Greeter>("greeter", version: "next"));
+        ArgumentException e = Assert.Throws<ArgumentException>(() => node.AddReplicated<Greeter>("greeter", version: "next"));
 
         Assert.Contains("'next' is not a version", e.Message, StringComparison.Ordinal);
     }
@@ -198,14 +198,14 @@ public sealed class AddWorkTests : IDisposable
     {
         ISwarmBuilder node = new ServiceCollection().AddSwarmNode();
 
-        SwarmException name = Assert.Throws<SwarmException>(() => node.AddWork<Greeter>("my greeter"));
+        SwarmException name = Assert.Throws<SwarmException>(() => node.AddReplicated<Greeter>("my greeter"));
         SwarmException constraint = Assert.Throws<SwarmException>(() =>
-            node.AddWork<Greeter>("greeter", configure: static service => service.Constraint("node.role"))
+            node.AddReplicated<Greeter>("greeter", configure: static service => service.Constraint("node.role"))
         );
 
         Assert.Equal((SwarmErrorCode.InvalidArgument, Swarm.Core.SpecRules.NameForm.Id), (name.Code, name.Reason));
-        Assert.StartsWith("the service 'my greeter' of AddWork is not valid: ", name.Message, StringComparison.Ordinal);
-        Assert.StartsWith("the service 'greeter' of AddWork is not valid: ", constraint.Message, StringComparison.Ordinal);
+        Assert.StartsWith("the service 'my greeter' of AddReplicated is not valid: ", name.Message, StringComparison.Ordinal);
+        Assert.StartsWith("the service 'greeter' of AddReplicated is not valid: ", constraint.Message, StringComparison.Ordinal);
     }
 
     private static async Task<ulong> ReplicasAsync(SwarmClient client) =>
@@ -225,7 +225,7 @@ public sealed class AddWorkTests : IDisposable
         );
 
     private Task RunVersionAsync(string version, int replicas, Func<SwarmClient, Task> check) =>
-        _host.RunAsync(node => node.AddWork<Greeter>("greeter", replicas, version), check);
+        _host.RunAsync(node => node.AddReplicated<Greeter>("greeter", replicas, version), check);
 
     private sealed class Greeter(InProcessTaskContext task, ILogger<Greeter> logger, BlockingCollection<string> reports) : BackgroundService
     {

@@ -22,7 +22,7 @@ public sealed class AllowExecTests : IDisposable
         await host.RunAsync(
             node =>
             {
-                node.Services.Configure<SwarmNodeOptions>(options => options.AllowExec = isAllowed);
+                node.Services.Configure<SwarmNodeOptions>(options => options.Tasks.AllowExec = isAllowed);
                 node.UseInProcessExecutor(work =>
                     work.Register("idle", static (_, stop) => new TaskCompletionSource().Task.WaitAsync(stop))
                 );

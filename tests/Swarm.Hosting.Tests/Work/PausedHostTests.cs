@@ -46,13 +46,14 @@ public sealed class PausedHostTests : IDisposable
             Path.Combine(home, "join"),
             [first.Manager!.ManagerStatuses.Members[0].Addr, NodeKit.WorkerToken(first)]
         );
-        IJobQueue jobs = manager.Services.GetRequiredService<IJobQueue>();
+        JobQueue queue = manager.Services.GetRequiredService<JobQueues>().GetQueue(Job);
 
         using Process old = StartOldHost(home);
         try
         {
             await PrintsAsync("has a lease");
-            Task run = jobs.WaitAsync<Invoices>(await jobs.TriggerAsync<Invoices>());
+            EnqueueResult added = await manager.Services.GetRequiredService<JobSchedules>().TriggerAsync(Job);
+            Task run = queue.WaitAsync(added.Id);
             await PrintsAsync("old: accepted");
             await SignalAsync(old, "STOP");
 
@@ -132,7 +133,7 @@ public sealed class PausedHostTests : IDisposable
             Console.WriteLine(Write(home, job, "late"));
         });
         await host.StartAsync();
-        await host.Services.GetRequiredService<IJobQueue>().ResumeAsync<Invoices>();
+        await host.Services.GetRequiredService<JobQueues>().GetQueue(Job).ResumeAsync();
         Console.WriteLine("has a lease");
         await resumed;
         await Task.Run(Console.ReadLine);
@@ -175,16 +176,16 @@ public sealed class PausedHostTests : IDisposable
                 if (name != "manager")
                 {
                     string[] join = File.ReadAllLines(Path.Combine(home, "join"));
-                    node.JoinAddress = join[0];
-                    node.JoinToken = join[1];
+                    node.Cluster.JoinAddress = join[0];
+                    node.Cluster.JoinToken = join[1];
                 }
             })
-            .AddJob<Invoices>(Job, "0 0 29 2 *", configure: job => job.Concurrency = name == "manager" ? 0 : 1);
+            .AddSchedule<Invoices>(Job, "0 0 29 2 *", configureQueue: queue => queue.Concurrency = name == "manager" ? 0 : 1);
         return builder.Build();
     }
 
-    private sealed class Invoices(JobAttempt job, Func<JobAttempt, Task> work) : BackgroundService
+    private sealed class Invoices(Func<JobAttempt, Task> work) : IJobHandler<EmptyJob>
     {
-        protected override Task ExecuteAsync(CancellationToken stoppingToken) => work(job);
+        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) => work(attempt);
     }
 }

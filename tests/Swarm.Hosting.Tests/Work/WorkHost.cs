@@ -44,10 +44,10 @@ internal sealed class WorkHost : ILoggerProvider, ILogger
                 .AddSwarmNode(o =>
                 {
                     o.StateDirectory = _directory;
-                    o.Listen = Address;
+                    o.Addresses.Listen = Address;
 
                     // A busy machine must not stop leader-only work.
-                    o.LeaseDuration = TimeSpan.FromSeconds(15);
+                    o.Leases.Duration = TimeSpan.FromSeconds(15);
                 })
         );
         using IHost host = builder.Build();

@@ -32,7 +32,7 @@ public sealed partial class InspectionToolTests(PackedPackages packages)
     private const string Services = """
         var builder = WebApplication.CreateBuilder(args);
         builder.Services.AddOpenApi().AddDbContext<ShopDb>(db => db.UseSqlite("Data Source=" + builder.Configuration["Database"]));
-        builder.Services.AddSwarmNode().AddJob<Order, OrderHandler>().AddSharedDataProtection();
+        builder.Services.AddSwarmNode().AddJobQueue<Order, OrderHandler>().AddSharedDataProtection();
 
         """;
 
@@ -43,12 +43,12 @@ public sealed partial class InspectionToolTests(PackedPackages packages)
 
         public class OrderHandler : IJobHandler<Order>
         {
-            public Task HandleAsync(Order request, JobAttempt attempt, CancellationToken stop) => Task.CompletedTask;
+            public Task HandleAsync(Order job, JobAttempt attempt, CancellationToken stop) => Task.CompletedTask;
         }
 
-        public class ShopDb(DbContextOptions<ShopDb> options, IJobQueue jobs) : DbContext(options)
+        public class ShopDb(DbContextOptions<ShopDb> options, IJobClient jobs) : DbContext(options)
         {
-            public IJobQueue Jobs => jobs;
+            public IJobClient Jobs => jobs;
             public DbSet<Order> Orders => Set<Order>();
         }
         """;

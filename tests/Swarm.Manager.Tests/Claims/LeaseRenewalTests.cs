@@ -73,7 +73,7 @@ public sealed class LeaseRenewalTests
         string rejection = "";
         for (int lease = 0; lease < 3; lease++)
         {
-            string[] work = [.. Enumerable.Range(0, ClaimLimits.MaxOffers).Select(i => $"job/a{lease}-{i}")];
+            string[] work = [.. Enumerable.Range(0, ClaimLimits.MaxOffers).Select(i => $"queue/a{lease}-{i}")];
             rejection = Send(Leader, Create($"x{lease}", work)).Rejection;
         }
 
@@ -83,7 +83,7 @@ public sealed class LeaseRenewalTests
     }
 
     [Theory]
-    [InlineData("", "job/a", "the id of a lease")]
+    [InlineData("", "queue/a", "the id of a lease")]
     [InlineData("x", "a", "the name of the work")]
     public void InvalidRequest_SaysWhatIsWrong(string id, string work, string words)
     {

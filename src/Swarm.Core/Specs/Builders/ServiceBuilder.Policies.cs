@@ -178,7 +178,7 @@ public sealed partial class ServiceBuilder
     public ServiceBuilder FollowConfig(string name, bool follow = true) => Follow(ResourceType.Config, name, follow);
 
     /// <summary>
-    /// Sets whether running tasks may move to another node when an operator requests equal nodes. The work of <c>AddWork</c> also moves
+    /// Sets whether running tasks may move to another node when an operator requests equal nodes. The work of <c>AddReplicated</c> also moves
     /// without a request. A move starts the new task before the old task stops.
     /// </summary>
     /// <param name="allowed">

@@ -11,16 +11,16 @@ internal sealed record LeaseTimes(TimeSpan Duration)
     /// <summary>The shortest times with which the work continues during an election.</summary>
     public static readonly LeaseTimes Default = new(TimeSpan.FromSeconds(6));
 
-    /// <summary>The time after which a request asks for the long lease.</summary>
+    /// <summary>The time after which a job asks for the long lease.</summary>
     public static readonly TimeSpan LongRunTime = TimeSpan.FromSeconds(10);
 
     /// <summary>The maximum time from a failed request to the next one. The first delays are shorter.</summary>
     public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>Gets the duration of the lease for long requests.</summary>
+    /// <summary>Gets the duration of the lease for long jobs.</summary>
     public TimeSpan LongDuration { get; init; } = Duration;
 
-    /// <summary>Gets the times for long requests.</summary>
+    /// <summary>Gets the times for long jobs.</summary>
     public LeaseTimes Long => new(LongDuration);
 
     /// <summary>

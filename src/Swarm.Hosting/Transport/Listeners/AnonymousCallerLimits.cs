@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Hosting;
+using System.ComponentModel;
+
+namespace Swarm.Hosting.Internal;
 
 /// <summary>
 /// Limits for callers without a certificate of the cluster. Such a caller can only join the cluster, which needs few resources. These
 /// limits are separate from the limits for nodes, so such callers cannot use up the connections of the nodes. Do not change them after the
 /// server is created.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AnonymousCallerLimits
 {
     /// <summary>

@@ -10,6 +10,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 

@@ -6,6 +6,7 @@ using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 

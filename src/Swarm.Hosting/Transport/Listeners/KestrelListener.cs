@@ -13,6 +13,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -27,7 +28,7 @@ using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
-namespace Swarm.Hosting;
+namespace Swarm.Hosting.Internal;
 
 /// <summary>
 /// The gRPC server of a manager. It serves the remote API over mutual TLS, and a control socket. On the remote API, a caller without a
@@ -38,6 +39,7 @@ namespace Swarm.Hosting;
 /// New connections use the newest certificate and the newest root of the credentials. Before the
 /// certificate of a client expires, the server closes the connection gracefully: open calls continue. Thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RpcServer : IAsyncDisposable
 {
     private readonly RpcServerOptions _options;

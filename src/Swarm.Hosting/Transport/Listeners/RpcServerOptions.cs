@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using Grpc.Core;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
-namespace Swarm.Hosting;
+namespace Swarm.Hosting.Internal;
 
 /// <summary>Options for an <see cref="RpcServer"/>. Do not change them after the server is created.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RpcServerOptions : CallerRules
 {
     /// <summary>Gets or sets the address of the remote API, IP:PORT. Port 0 selects any free port. Null: no remote API.</summary>

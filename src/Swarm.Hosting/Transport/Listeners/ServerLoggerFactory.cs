@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 

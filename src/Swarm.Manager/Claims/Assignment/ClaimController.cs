@@ -19,7 +19,7 @@ internal sealed class ClaimController : IController
     // A deployment or an outage must not remove work. Work that was removed from the code must not stay for ever.
     private static readonly TimeSpan UnusedWorkTime = TimeSpan.FromDays(1);
 
-    // So many ended requests are deleted in one log entry.
+    // So many ended jobs are deleted in one log entry.
     private static readonly TimeSpan DeletionDelay = TimeSpan.FromSeconds(1);
 
     // The status of the managers and the space of other work are no inputs of a work.
@@ -30,7 +30,7 @@ internal sealed class ClaimController : IController
 
     private readonly KeySpreading _spreading = new();
 
-    // The leases whose deaths a failed request has caused. If a new leader loses them, the other suspects only stay isolated.
+    // The leases whose deaths a failed job has caused. If a new leader loses them, the other suspects only stay isolated.
     private readonly HashSet<string> _explainedDeaths = new(StringComparer.Ordinal);
     private readonly ClaimIndex _index;
     private readonly ManagerStatusList _managers;
@@ -102,7 +102,7 @@ internal sealed class ClaimController : IController
 
     private static bool TryCreateFixedKeys(IControllerContext context, WorkIndex work, WorkStatus status)
     {
-        int wanted = work.Kind == WorkKind.LeaderOnly ? 1 : (int)status.Shards;
+        int wanted = work.Rules.IsSingleton ? 1 : (int)status.Shards;
         while (work.Total < wanted)
         {
             if (!TryUpdate(context, CreateSome))
@@ -226,7 +226,7 @@ internal sealed class ClaimController : IController
         return true;
     }
 
-    // The process has returned. It still runs these requests, or reports their end.
+    // The process has returned. It still runs these jobs, or reports their end.
     private bool TryMoveLongClaims(IControllerContext context, HostIndex host)
     {
         HostLease lost = host.Lease;
@@ -247,7 +247,7 @@ internal sealed class ClaimController : IController
         if (!host.IsEndKnown && !host.Lease.IsReleased && host.Lost.Count == 0 && !(host.Lease.IsStopping && host.Claims.Count == 0))
         {
             string node = ForeignText.Clean(context.Head.Get<Node>(host.Lease.NodeId)?.Description?.Hostname ?? host.Lease.NodeId);
-            context.Log($"a lease of the host {node} has expired. Its keys, requests and locks get new holders");
+            context.Log($"a lease of the host {node} has expired. Its keys, jobs and locks get new holders");
         }
 
         host.IsEndKnown = true;
@@ -302,9 +302,9 @@ internal sealed class ClaimController : IController
         bool hasHost = _index.Hosts.Values.Any(host => host.Offers(work));
         work.UnusedSince = hasHost ? null : work.UnusedSince ?? context.Now;
 
-        // The schedule must see the end of its run before the request is deleted.
+        // The schedule must see the end of its run before the job is deleted.
         DateTimeOffset? planned = null;
-        if (work.Kind == WorkKind.Job && !ScheduledQueue.TryAdvance(context, work, _index.Hosts.Values, out planned))
+        if (work.Rules.IsJob && !ScheduledQueue.TryAdvance(context, work, _index.Hosts.Values, out planned))
         {
             return false;
         }
@@ -315,7 +315,7 @@ internal sealed class ClaimController : IController
             return false;
         }
 
-        bool hasNoData = work.Total == 0 || work.Kind == WorkKind.LeaderOnly;
+        bool hasNoData = work.Total == 0 || work.Rules.IsSingleton;
         if (status.IsRemoved || (hasNoData && work.UnusedSince + UnusedWorkTime <= context.Now))
         {
             return TryRemove(context, work);
@@ -351,7 +351,7 @@ internal sealed class ClaimController : IController
         return newest?.GetOffer(work).KeepFailedMs is > 0 and var keep ? TimeSpan.FromMilliseconds(keep) : null;
     }
 
-    // Only results make a job grow as it runs, and their retention ends.
+    // Only results make a queue grow as it runs, and their retention ends.
     private bool LacksSpace(IControllerContext context, WorkIndex work) =>
         work.ResultBytes > work.Bytes / 10
         && ClaimRecords.GetSpace(context.Head, _managers.Members).IsOverfull(work.Bytes, _index.JobBytes);
@@ -364,7 +364,7 @@ internal sealed class ClaimController : IController
         status.WaitReason = Explain(work.Ready.Min);
         status.SuspectWaitReason = Explain(work.Suspects.Min);
         WaitReason[] reasons = [status.WaitReason, status.SuspectWaitReason, work.Undecided.Count > 0 ? WaitReason.LostHosts : default];
-        WaitReason lasting = work.Kind == WorkKind.Job ? Array.Find(reasons, MayNeverEnd) : WaitReason.None;
+        WaitReason lasting = work.Rules.IsJob ? Array.Find(reasons, MayNeverEnd) : WaitReason.None;
         work.BlockedSince = lasting == WaitReason.None ? null : work.BlockedSince ?? context.Now;
         bool isStuck = status.StuckReason != WaitReason.None || work.BlockedSince + StuckTime <= context.Now;
         status.StuckReason = isStuck ? lasting : WaitReason.None;
@@ -396,7 +396,7 @@ internal sealed class ClaimController : IController
 
     private bool TryGrant(IControllerContext context, WorkIndex work)
     {
-        if (work.Kind == WorkKind.Lock)
+        if (work.Rules.IsHeldByCaller)
         {
             return TryChangeAll(context, work.Ready, (claims, claim) => claims.Grant(claim, _index.Hosts[claim.LeaseId].Lease))
                 && TryChangeAll(context, work.OnlyIfFree, static (claims, claim) => claims.Write(claim.WithState(State.Failed)));

@@ -41,12 +41,12 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public string FailedNodeId { get; } = claim.FailedNodeId;
 
-    /// <summary>Gets the number of processes that have died with this request, or may have.</summary>
+    /// <summary>Gets the number of processes that have died with this job, or may have.</summary>
     public int Suspicions { get; } = (int)claim.Deaths + claim.LostLeaseIds.Count;
 
     public string[] LostLeaseIds { get; } = claim.LostLeaseIds.Count == 0 ? [] : [.. claim.LostLeaseIds];
 
-    /// <summary>Gets the deaths of which another request can still acquit this one.</summary>
+    /// <summary>Gets the deaths of which another job can still acquit this one.</summary>
     public string[] DeadLeaseIds { get; } = claim.DeadLeaseIds.Count == 0 || claim.WasAcquitted ? [] : [.. claim.DeadLeaseIds];
 
     public int ResultBytes { get; } = claim.State == State.Succeeded ? claim.Data.Length : 0;
@@ -55,7 +55,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public bool IsLong { get; } = claim.IsLong;
 
-    /// <summary>Gets whether the request runs as the only suspect of its host. So a further death shows that it is the cause.</summary>
+    /// <summary>Gets whether the job runs as the only suspect of its host. So a further death shows that it is the cause.</summary>
     public bool NeedsIsolation => Suspicions >= ClaimLimits.MaxDeaths - 1;
 
     public bool IsStopping { get; } = claim.Stop != Claim.Types.Stop.None;
@@ -64,7 +64,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public bool OnlyIfFree { get; } = claim.OnlyIfFree;
 
-    /// <summary>Gets the end of the delay of a waiting claim, the time at which an ended request is deleted, or the time of its failure.</summary>
+    /// <summary>Gets the end of the delay of a waiting claim, the time at which an ended job is deleted, or the time of its failure.</summary>
     public DateTimeOffset? Due { get; } =
         claim.State switch
         {

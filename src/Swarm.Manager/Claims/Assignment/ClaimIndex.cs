@@ -28,7 +28,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
     /// <summary>Gets the leases that their hosts no longer use, and that the controller must check.</summary>
     public WorkQueue<string> GivenUpLeases { get; } = new();
 
-    /// <summary>Gets the requests that have seen a process die.</summary>
+    /// <summary>Gets the jobs that have seen a process die.</summary>
     public SortedSet<ClaimEntry> WithDeaths { get; } = new(ClaimEntry.InQueueOrder);
 
     public long JobBytes { get; private set; }
@@ -165,7 +165,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
             AddBytes(entry, 1);
         }
 
-        if (old?.Work.Kind is WorkKind.Keyed or WorkKind.LeaderOnly)
+        if (old is { Work.Rules.Spreads: true })
         {
             spreading.OnKeyChanged(id, entry);
         }
@@ -173,7 +173,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
     private void AddBytes(ClaimEntry entry, int sign)
     {
-        if (entry.Work.Kind == WorkKind.Job)
+        if (entry.Work.Rules.IsJob)
         {
             JobBytes += sign * entry.Bytes;
         }
@@ -241,7 +241,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         Check(host);
         foreach (WorkOffer offer in host.Lease.Offers)
         {
-            if (GetChangedWork(offer.Work).Kind is WorkKind.Keyed or WorkKind.LeaderOnly)
+            if (GetChangedWork(offer.Work).Rules.Spreads)
             {
                 spreading.OnHostsChanged();
             }

@@ -16,7 +16,7 @@ internal static class ClaimPlacement
     {
         List<HostIndex> offering = [.. hosts.Where(host => host.IsAccepting && host.Offers(work))];
         List<HostIndex> active = offering.FindAll(static host => host.Node.IsActive);
-        if (active.Count == 0 && work.Kind == WorkKind.LeaderOnly)
+        if (active.Count == 0 && work.Rules.IsSingleton)
         {
             return offering;
         }
@@ -50,7 +50,7 @@ internal static class ClaimPlacement
             queue = work.Suspects.Take(ClaimLimits.MaxBatch).Concat(queue);
         }
 
-        // Otherwise the first host would run all requests of a quiet job.
+        // Otherwise the first host would run all jobs of a quiet queue.
         int first = candidates.Count == 0 ? 0 : random.Next(candidates.Count);
         var plan = new List<(ClaimEntry, HostIndex)>();
         foreach (ClaimEntry claim in queue.TakeWhile(_ => plan.Count < Math.Min(free, ClaimLimits.MaxBatch)))
@@ -70,7 +70,7 @@ internal static class ClaimPlacement
 
         int? FindHost(ClaimEntry claim)
         {
-            // If no host can read the request, it uses up its retries.
+            // If no host can read the job, it uses up its retries.
             bool needsReader =
                 claim.UnreadableBy.Length > 0 && hosts.Any(host => host.Offers(work) && host.Node.IsActive && CanRead(host, claim));
             int? best = null;

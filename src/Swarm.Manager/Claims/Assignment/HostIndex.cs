@@ -21,7 +21,7 @@ internal sealed class HostIndex(HostLease lease)
 
     public SortedSet<ClaimEntry> Claims { get; } = new(ClaimEntry.InQueueOrder);
 
-    /// <summary>Gets the requests that this lease has lost, until its fate is known.</summary>
+    /// <summary>Gets the jobs that this lease has lost, until its fate is known.</summary>
     public SortedSet<ClaimEntry> Lost { get; } = new(ClaimEntry.InQueueOrder);
 
     public int RunningSuspects { get; private set; }
@@ -54,7 +54,7 @@ internal sealed class HostIndex(HostLease lease)
 
     public int GetLoad(string pool) => _loads.GetValueOrDefault(pool);
 
-    public int GetCapacity(WorkIndex work) => work.Kind == WorkKind.Job ? (int)_offers[work.Id].Concurrency : int.MaxValue;
+    public int GetCapacity(WorkIndex work) => work.Rules.IsJob ? (int)_offers[work.Id].Concurrency : int.MaxValue;
 
     public void Add(ClaimEntry entry)
     {
@@ -68,12 +68,12 @@ internal sealed class HostIndex(HostLease lease)
         AddLoad(entry, -1);
     }
 
-    // A cancelled request keeps its place until its handler has ended. A key that stops already counts as gone.
+    // A cancelled job keeps its place until its handler has ended. A key that stops already counts as gone.
     private void AddLoad(ClaimEntry entry, int sign)
     {
         RunningSuspects += entry.Suspicions > 0 ? sign : 0;
         IsolatedSuspects += entry.NeedsIsolation ? sign : 0;
-        if (!entry.IsStopping || entry.Work.Kind == WorkKind.Job)
+        if (!entry.IsStopping || entry.Work.Rules.IsJob)
         {
             _loads[entry.Work.Pool] = GetLoad(entry.Work.Pool) + sign;
         }

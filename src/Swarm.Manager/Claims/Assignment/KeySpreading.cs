@@ -103,7 +103,7 @@ internal sealed class KeySpreading
             .SelectMany(static host => host.Claims)
             .Where(static claim => !claim.IsStopping && !claim.HasReturned)
             .ToLookup(static claim => (claim.LeaseId, claim.Work.Id));
-        IEnumerable<WorkIndex> keyed = allWork.Where(static work => work.Kind is WorkKind.Keyed or WorkKind.LeaderOnly);
+        IEnumerable<WorkIndex> keyed = allWork.Where(static work => work.Rules.Spreads);
         foreach (IGrouping<string, WorkIndex> pool in keyed.GroupBy(static work => work.Pool))
         {
             Dictionary<HostIndex, int> loads = hosts.ToDictionary(static host => host, host => host.GetLoad(pool.Key));

@@ -9,7 +9,7 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Manager;
 
-/// <summary>The job of an application with a schedule. Each planned time adds a request, whose id is this time.</summary>
+/// <summary>The queue of an application with a schedule. Each planned time adds a job, whose id is this time.</summary>
 internal sealed class ScheduledQueue(WorkIndex work, WorkStatus status, IStoreReader head) : IScheduledJob
 {
     private static readonly TimeSpan Retention = TimeSpan.FromHours(1);
@@ -28,7 +28,7 @@ internal sealed class ScheduledQueue(WorkIndex work, WorkStatus status, IStoreRe
 
     /// <summary>Stores the schedule of the newest host, starts the run that is due, and records the end of the last run.</summary>
     /// <param name="context">The turn.</param>
-    /// <param name="work">A job with a stored status.</param>
+    /// <param name="work">A queue with a stored status.</param>
     /// <param name="hosts">All hosts.</param>
     /// <param name="due">The time of the next check.</param>
     /// <returns>False if the turn has no room for more writes.</returns>
@@ -71,8 +71,8 @@ internal sealed class ScheduledQueue(WorkIndex work, WorkStatus status, IStoreRe
         Claim? request = FindRequest(run);
         error = request?.State switch
         {
-            null => "the request was deleted",
-            State.Cancelled => "the request was cancelled",
+            null => "the job was deleted",
+            State.Cancelled => "the job was cancelled",
             State.Failed => request.Error,
             _ => null,
         };
@@ -105,7 +105,7 @@ internal sealed class ScheduledQueue(WorkIndex work, WorkStatus status, IStoreRe
 
     private void Store(ClaimTransaction claims, NextRunPlan plan)
     {
-        // Otherwise a job that always fails would fill its queue.
+        // Otherwise a handler that always fails would fill its queue.
         IEnumerable<PlannedRun> forgotten = status.Schedule.History.ExceptBy(plan.Status.History.Select(GetKey), GetKey);
         foreach (Claim failed in forgotten.Select(FindRequest).OfType<Claim>().Where(static request => request.State == State.Failed))
         {

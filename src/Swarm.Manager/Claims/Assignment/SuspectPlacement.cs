@@ -8,8 +8,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Decides where a suspect can run: a request whose host was lost, so that it may end the next one, too. It must neither take another
-/// request with it for good, nor the quorum. Valid for one plan. Not thread-safe.
+/// Decides where a suspect can run: a job whose host was lost, so that it may end the next one, too. It must neither take another
+/// job with it for good, nor the quorum. Valid for one plan. Not thread-safe.
 /// </summary>
 internal sealed class SuspectPlacement
 {

@@ -15,10 +15,10 @@ internal sealed class WorkIndex(string id)
 
     public string Id { get; } = id;
 
-    public WorkKind Kind { get; } = ClaimIds.GetKind(id).GetValueOrDefault();
+    public ClaimRules Rules { get; } = ClaimRules.Of(id);
 
     /// <summary>Gets the name under which hosts count these claims. All leader-only work is spread together.</summary>
-    public string Pool => Kind == WorkKind.LeaderOnly ? nameof(WorkKind.LeaderOnly) : Id;
+    public string Pool => Rules.IsSingleton ? "singletons" : Id;
 
     /// <summary>Gets or sets the stored record. Null while a restore has written only the claims.</summary>
     public WorkStatus? Status { get; set; }
@@ -29,7 +29,7 @@ internal sealed class WorkIndex(string id)
     /// <summary>Gets the claims that can start.</summary>
     public SortedSet<ClaimEntry> Ready { get; } = new(ClaimEntry.InQueueOrder);
 
-    /// <summary>Gets the requests that could start, but have run on a host that was lost. One of them may have ended its process.</summary>
+    /// <summary>Gets the jobs that could start, but have run on a host that was lost. One of them may have ended its process.</summary>
     public SortedSet<ClaimEntry> Suspects { get; } = new(ClaimEntry.InQueueOrder);
 
     /// <summary>Gets the suspects that fail if all their lost hosts have died. They wait until this is known.</summary>
@@ -38,13 +38,13 @@ internal sealed class WorkIndex(string id)
     /// <summary>Gets the waiting claims of callers that want a lock only if it is free.</summary>
     public SortedSet<ClaimEntry> OnlyIfFree { get; } = new(ClaimEntry.InQueueOrder);
 
-    /// <summary>Gets the ended requests, in the order in which they are deleted.</summary>
+    /// <summary>Gets the ended jobs, in the order in which they are deleted.</summary>
     public SortedSet<ClaimEntry> Ended { get; } = new(ClaimEntry.ByDue);
 
-    /// <summary>Gets the failed requests, the oldest first.</summary>
+    /// <summary>Gets the failed jobs, the oldest first.</summary>
     public SortedSet<ClaimEntry> Failed { get; } = new(ClaimEntry.ByDue);
 
-    /// <summary>Gets or sets the time since which requests wait for a reason that may never end.</summary>
+    /// <summary>Gets or sets the time since which jobs wait for a reason that may never end.</summary>
     public DateTimeOffset? BlockedSince { get; set; }
 
     public int Total { get; private set; }
@@ -119,7 +119,7 @@ internal sealed class WorkIndex(string id)
         {
             State.Waiting when entry.OnlyIfFree => OnlyIfFree,
             State.Succeeded or State.Cancelled => Ended,
-            State.Failed when Kind == WorkKind.Job => Failed,
+            State.Failed when Rules.IsJob => Failed,
             _ => null,
         };
 

@@ -42,7 +42,7 @@ internal static class LeaseWrites
         LabelValues.Require(lease.Offers.Count <= ClaimLimits.MaxOffers, $"a host can have at most {ClaimLimits.MaxOffers} kinds of work");
         foreach (WorkOffer offer in lease.Offers)
         {
-            int maxShards = ClaimIds.GetKind(offer.Work) == WorkKind.Keyed ? ClaimLimits.MaxShards : 0;
+            int maxShards = ClaimRules.Of(offer.Work).IsKeySet ? ClaimLimits.MaxShards : 0;
             LabelValues.Require(ClaimIds.IsValidWork(offer.Work), "the name of the work is not valid");
             LabelValues.Require(
                 offer.Concurrency <= ClaimLimits.MaxConcurrency
@@ -142,7 +142,7 @@ internal static class LeaseWrites
     {
         if (known.GetValueOrDefault(offer.Work) is { IsRemoved: true })
         {
-            // Otherwise some of the removed requests would run. The host repeats its call.
+            // Otherwise some of the removed jobs would run. The host repeats its call.
             throw new SwarmException(SwarmErrorCode.Unavailable, $"the leader is still removing {ClaimIds.Describe(offer.Work)}");
         }
 

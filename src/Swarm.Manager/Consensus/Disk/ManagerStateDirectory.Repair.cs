@@ -101,7 +101,7 @@ public sealed partial class ManagerStateDirectory
                     $"the log of this manager cannot be used: {Describe(e)}. It knows no other manager that could repair it. "
                         + "If there are others, start them, and demote this node: hosts with Peers do that by themselves. "
                         + "If it was the only manager, restore a backup into a new cluster. If only the last changes are damaged, you can continue without them: "
-                        + "start once with --force-new-cluster (in C#: SwarmNodeOptions.ForceNewCluster). This fails if more is damaged",
+                        + "start once with --force-new-cluster (in C#: SwarmNodeOptions.Recovery.ForceNewCluster). This fails if more is damaged",
                     e
                 );
             }

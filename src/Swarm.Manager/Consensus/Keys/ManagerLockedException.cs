@@ -14,7 +14,7 @@ public sealed class ManagerLockedException : Exception
                     + "manager last ran. If the key was changed since then, use the previous key. If no key works, the file was changed: "
                     + "restore it from a backup"
                 : $"this manager is locked: {file} is encrypted. Start it with the unlock key "
-                    + "(--unlock-key SWMKEY-1-… or --unlock-key-file FILE, in C#: SwarmNodeOptions.UnlockKey). "
+                    + "(--unlock-key SWMKEY-1-… or --unlock-key-file FILE, in C#: SwarmNodeOptions.Storage.UnlockKey). "
                     + "To get the key, run 'swarmctl cluster unlock-key default' on a running manager"
         )
     {

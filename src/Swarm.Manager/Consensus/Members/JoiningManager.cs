@@ -159,7 +159,7 @@ public sealed class JoiningManager : IAsyncDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"this host has too little memory to become a manager. The cluster stores {ClaimSpace.Format(bytes)} of requests and keys, "
+                $"this host has too little memory to become a manager. The cluster stores {ClaimSpace.Format(bytes)} of jobs and keys, "
                     + $"but the {ClaimSpace.Format(memory)} that .NET can use here hold only {ClaimSpace.Format(Space.Bytes)}. "
                     + "Give this host as much memory as the other managers, or empty the queues"
             );

@@ -49,7 +49,7 @@ public sealed class SecondClusterGuard(StoreWriter writer, TimeProvider time, IL
         string problem =
             $"this node has created a new cluster, but managers of cluster {caller.Organization} call it as their member. So it accepts no requests. "
             + "If it has lost its state directory, stop it, empty the directory, and start it with --join-addr and the --join-token for managers "
-            + "(in C#: SwarmNodeOptions.JoinAddress and JoinToken). To keep the new cluster, demote and remove the former node in the other cluster";
+            + "(in C#: SwarmNodeOptions.Cluster.JoinAddress and JoinToken). To keep the new cluster, demote and remove the former node in the other cluster";
         _last = new Call(time.GetTimestamp(), problem);
         if (isNews)
         {

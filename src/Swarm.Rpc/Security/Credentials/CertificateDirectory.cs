@@ -298,7 +298,7 @@ public sealed class CertificateDirectory
             : throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"the key in {File(name)} is encrypted, because this node is a locked manager. Start it with its unlock key "
-                    + "(--unlock-key SWMKEY-1-…, in C#: SwarmNodeOptions.UnlockKey) and with the file that contains its encrypted keys."
+                    + "(--unlock-key SWMKEY-1-…, in C#: SwarmNodeOptions.Storage.UnlockKey) and with the file that contains its encrypted keys."
             );
     }
 

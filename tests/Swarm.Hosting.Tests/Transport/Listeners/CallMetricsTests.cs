@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Rpc;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

@@ -12,6 +12,7 @@ using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Unix.Internal;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

@@ -2,6 +2,7 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Rpc;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

@@ -5,6 +5,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

@@ -6,6 +6,7 @@ using Swarm.Api.Ext;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Rpc.Links;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

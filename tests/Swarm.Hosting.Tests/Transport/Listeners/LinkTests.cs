@@ -7,6 +7,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

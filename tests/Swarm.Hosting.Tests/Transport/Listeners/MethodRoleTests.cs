@@ -3,6 +3,7 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

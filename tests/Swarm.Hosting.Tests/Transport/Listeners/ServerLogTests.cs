@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

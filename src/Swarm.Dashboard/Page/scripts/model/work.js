@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// The states and actions of jobs, keyed work, leader-only work and locks. Values that are 0 are missing in their rows.
+// The states and actions of queues, keyed work, leader-only work and locks. Values that are 0 are missing in their rows.
 
 import { count } from '../format.js';
 
 /** Describes work. The kinds `bad` and `busy` need attention. */
 export function workState({ kind, hosts, waiting, running, failed, isPaused, schedule, problem }) {
   const noHost = !hosts && kind !== 'lock' && 'no host has this work';
-  const problems = [failed && count(failed, 'failed request'), noHost, problem, schedule?.problem].filter(Boolean);
+  const problems = [failed && count(failed, 'failed job'), noHost, problem, schedule?.problem].filter(Boolean);
   if (problems.length > 0) return { kind: failed || problem || (noHost && (waiting || schedule)) ? 'bad' : 'busy', text: problems.join('; ') };
   if (isPaused) return { kind: 'idle', text: 'paused' };
   // A key that fails waits for its restart.
@@ -27,9 +27,9 @@ export function claimActions({ kind }, { state, notBefore, isStopping }) {
   const isOpen = state === 'waiting' || state === 'running';
   return [
     (state === 'failed' || state === 'cancelled' || notBefore) && ['retry', 'Retry'],
-    kind === 'job' && isOpen && !isStopping && ['cancel', 'Cancel'],
+    kind === 'queue' && isOpen && !isStopping && ['cancel', 'Cancel'],
     kind === 'keyed' && ['cancel', 'Remove'],
-    kind === 'job' && !isOpen && ['delete', 'Delete'],
+    kind === 'queue' && !isOpen && ['delete', 'Delete'],
     state === 'running' && ['revoke', 'Revoke'],
   ].filter(Boolean);
 }

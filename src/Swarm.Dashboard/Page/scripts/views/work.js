@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Jobs, keyed work, leader-only work and locks. Claims can change thousands of times in a second, so the live stream does not contain them.
+// Queues, keyed work, leader-only work and locks. Claims can change thousands of times in a second, so the live stream does not contain them.
 
 import { app } from '../app.js';
 import { polled } from '../details.js';
@@ -17,7 +17,7 @@ import { moreTabs } from './top.js';
 const path = { title: 'Work', address: '#/work' };
 const states = { failed: 'Failed', running: 'Running', waiting: 'Waiting', succeeded: 'Succeeded', cancelled: 'Cancelled' };
 const kinds = {
-  job: { title: 'job', key: 'Request', search: 'Find a request by its exact id' },
+  queue: { title: 'queue', key: 'Job', search: 'Find a job by its exact id' },
   keyed: { title: 'keyed work', key: 'Key', search: 'Find a key by its exact text' },
   leaderOnly: { title: 'leader-only work' },
   lock: { title: 'locks', key: 'Lock', search: 'Find a held lock by its exact name' },
@@ -42,7 +42,7 @@ export function allWorkView() {
     title: 'Work',
     content: [
       moreTabs('work'),
-      heading({ title: 'Work', words: 'The jobs, keyed work, leader-only work and locks inside applications.' }),
+      heading({ title: 'Work', words: 'The queues, keyed work, leader-only work and locks inside applications.' }),
       h('div', { class: 'panel work' }, loaded(polled('work'), (all) => all.length === 0
         ? empty('No application has such work.') : table('work', 'Work', columns, all.toSorted(bySeverity)))),
     ],
@@ -59,7 +59,7 @@ export function workView([id, key = '']) {
     title,
     content: [
       heading({
-        path, title, actions: work?.kind === 'job' && app.access.canChange && jobActions(work),
+        path, title, actions: work?.kind === 'queue' && app.access.canChange && queueActions(work),
         words: work && h('span', { class: 'work' }, stateOf(workState(work)), ' ', badge(kinds[work.kind].title), ' ', badge(count(work.hosts ?? 0, 'host'))),
       }),
       work?.schedule && schedulePanel(work.schedule),
@@ -72,11 +72,11 @@ export function workView([id, key = '']) {
   };
 }
 
-const jobActions = ({ id, schedule, failed, isPaused }) => [
-  schedule && button('Run now', { kind: 'runJob', id }),
+const queueActions = ({ id, schedule, failed, isPaused }) => [
+  schedule && button('Run now', { kind: 'triggerSchedule', id }),
   failed && button('Retry all failed', { kind: 'retryFailed', id }),
   failed && button('Delete all failed', { kind: 'deleteFailed', id }),
-  isPaused ? button('Resume', { kind: 'resumeJob', id }) : button('Pause', { kind: 'pauseJob', id }),
+  isPaused ? button('Resume', { kind: 'resumeQueue', id }) : button('Pause', { kind: 'pauseQueue', id }),
 ];
 
 const schedulePanel = ({ rule, next, history }) => panel('Schedule',

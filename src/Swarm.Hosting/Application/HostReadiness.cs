@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Swarm.Core;
+
+namespace Swarm.Hosting.Internal;
+
+/// <summary>Waits for a host whose services have started. Only for other Swarm packages.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class HostReadiness
+{
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>Waits until the node can run tasks, and the leader knows the jobs and keyed work of the host.</summary>
+    /// <param name="services">The services of the application.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>Completes when the host is ready.</returns>
+    /// <exception cref="SwarmException">The host is not ready in time.</exception>
+    public static async Task WaitAsync(IServiceProvider services, CancellationToken cancellationToken)
+    {
+        SwarmNode node = services.GetRequiredService<SwarmNode>();
+        TimeProvider time = services.GetRequiredService<IMailboxFactory>().Time;
+        TimeSpan timeout = services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value.StartTimeout;
+        long started = time.GetTimestamp();
+        while (!node.Status.IsReady || node.Features.Any(static feature => feature.FindStartProblem() is not null))
+        {
+            if (time.GetElapsedTime(started) > timeout)
+            {
+                throw new SwarmException(SwarmErrorCode.Unavailable, "the node is not ready after its StartTimeout. Read its log");
+            }
+
+            await Task.Delay(CheckInterval, time, cancellationToken);
+        }
+    }
+}

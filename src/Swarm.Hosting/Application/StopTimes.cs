@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+
+namespace Swarm.Hosting;
+
+/// <summary>Divides the <c>ShutdownTimeout</c> of the host. All times count from the beginning of the stop.</summary>
+/// <param name="Timeout">The time after which the host gives up. Null if it has no limit.</param>
+internal sealed record StopTimes(TimeSpan? Timeout)
+{
+    public static readonly StopTimes Unlimited = new(Timeout: null);
+
+    private static readonly TimeSpan MaxReserve = TimeSpan.FromSeconds(10);
+
+    /// <summary>Gets the latest time for the cancellation of jobs and keys, whatever their grace period is.</summary>
+    public TimeSpan? CancelWork => Timeout - Reserve;
+
+    /// <summary>Gets the latest time for the cancellation of locks, and for the stop of the other services.</summary>
+    public TimeSpan? CancelLocks => Timeout - (Reserve / 2);
+
+    /// <summary>Gets the time after which the node stops, although work ignores its token.</summary>
+    public TimeSpan? LeaveWork => Timeout - (Reserve / 4);
+
+    private TimeSpan? Reserve => Timeout / 2 < MaxReserve ? Timeout / 2 : MaxReserve;
+
+    public static StopTimes Of(IServiceProvider services) =>
+        new(
+            services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout is { Ticks: > 0 } timeout
+            && timeout < ClaimArguments.MaxTimeout
+                ? timeout
+                : null
+        );
+}

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Hosting;
+
+/// <summary>Selects jobs of a queue. Immutable.</summary>
+public sealed record JobFilter
+{
+    /// <summary>Gets the state of the jobs.</summary>
+    /// <value>Default: null, which means all states.</value>
+    public JobState? State { get; init; }
+
+    /// <summary>Gets the maximum number of jobs.</summary>
+    /// <value>Default: 1,000. At least 1.</value>
+    public int Limit { get; init; } = 1_000;
+}

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Hosting;
+
+/// <summary>One queue of the cluster: finds and changes its jobs, on all hosts. <see cref="JobQueues"/> provides it. Thread-safe.</summary>
+/// <remarks>
+/// The methods throw an <see cref="ArgumentException"/> for an argument out of its range. They throw a <see cref="SwarmException"/>
+/// (Unavailable) if no leader responds for 10 s. The change may then be stored or not: repeat the call with the same id. Before the application
+/// has started, the first call starts the node, and calls wait for the cluster.
+/// </remarks>
+public class JobQueue
+{
+    private readonly string _work;
+    private readonly ClaimRunner _runner;
+
+    internal JobQueue(QueueWork queue, ClaimRunner runner)
+    {
+        _work = queue.Offer.Work;
+        _runner = runner;
+    }
+
+    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+#pragma warning disable CS8618 // The test overrides the members that use these fields.
+    protected JobQueue() { }
+#pragma warning restore CS8618
+
+    /// <summary>Gets the name of the queue, in lower case.</summary>
+    public virtual string Name => ClaimIds.GetName(_work);
+
+    /// <summary>Waits for the end of a job. It needs an <see cref="EnqueueOptions.Id"/>, because other jobs are deleted at their end.</summary>
+    /// <param name="id">The id of the job.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <returns>The result of its handler.</returns>
+    /// <exception cref="JobFailedException">The job has failed.</exception>
+    /// <exception cref="SwarmException">Aborted: the job was cancelled. NotFound: it does not exist.</exception>
+    public virtual async Task<JobResult> WaitAsync(string id, CancellationToken cancellationToken = default)
+    {
+        Claim? ended = await _runner.WaitForEndAsync(_work, ClaimArguments.CheckKey(id), cancellationToken);
+        return ended?.State switch
+        {
+            null => throw new SwarmException(
+                SwarmErrorCode.NotFound,
+                $"{ClaimIds.Describe(_work)} has no job '{id}'. Only a job with EnqueueOptions.Id stays after its end, "
+                    + "for JobQueueOptions.Retention. Set an id, or use EnqueueAndWaitAsync. A planned job exists from its time on"
+            ),
+            State.Succeeded => new JobResult { Text = ended.Data.ToStringUtf8() },
+            State.Failed => throw new JobFailedException($"{ClaimIds.Describe(ended)} has failed: {ended.Error}", JobInfo.Of(ended)),
+            _ => throw new SwarmException(SwarmErrorCode.Aborted, $"{ClaimIds.Describe(ended)} was cancelled"),
+        };
+    }
+
+    /// <summary>Finds a job.</summary>
+    /// <param name="id">The id of the job.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <returns>The job. Null if it does not exist.</returns>
+    public virtual async Task<JobInfo?> FindAsync(string id, CancellationToken cancellationToken = default) =>
+        await CallAsync(ClaimAction.Get, id, cancellationToken) is { } claim ? JobInfo.Of(claim) : null;
+
+    /// <summary>Lists jobs.</summary>
+    /// <param name="filter">Selects the jobs. Default: the first 1,000.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <returns>The jobs, in the ordinal order of their ids.</returns>
+    public virtual async Task<IReadOnlyList<JobInfo>> ListAsync(JobFilter? filter = null, CancellationToken cancellationToken = default)
+    {
+        filter ??= new JobFilter();
+        ArgumentOutOfRangeException.ThrowIfLessThan(filter.Limit, 1);
+        var request = new ListClaimsRequest { Work = _work, Limit = (uint)filter.Limit };
+        if (filter.State is { } state)
+        {
+            request.States.Add((State)state);
+        }
+
+        List<Claim> claims = await _runner.ListAsync(request, cancellationToken);
+        return claims.ConvertAll(JobInfo.Of);
+    }
+
+    /// <summary>Cancels a waiting job, or the token of a running one. Does nothing for other jobs.</summary>
+    /// <param name="id">The id of the job.</param>
+    /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
+    /// <returns>Completes when a quorum has stored the change.</returns>
+    public virtual Task CancelAsync(string id, CancellationToken cancellationToken = default) => CallAsync(ClaimAction.Cancel, id, cancellationToken);
+
+    /// <summary>Puts a failed or cancelled job at the end of the queue, with all its retries. Ends the delay of a waiting job.</summary>
+    /// <param name="id">The id of the job.</param>
+    /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
+    /// <returns>Completes when a quorum has stored the change.</returns>
+    /// <exception cref="SwarmException">NotFound: the job does not exist. FailedPrecondition: it has succeeded, or still runs after its cancellation.</exception>
+    public virtual Task RetryAsync(string id, CancellationToken cancellationToken = default) => CallAsync(ClaimAction.Retry, id, cancellationToken);
+
+    /// <summary>Deletes a job, if it exists. Its id can then be used again.</summary>
+    /// <param name="id">The id of the job.</param>
+    /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
+    /// <returns>Completes when a quorum has stored the change.</returns>
+    /// <exception cref="SwarmException">FailedPrecondition: the job is running.</exception>
+    public virtual Task DeleteAsync(string id, CancellationToken cancellationToken = default) => CallAsync(ClaimAction.Delete, id, cancellationToken);
+
+    /// <summary>Deletes all failed jobs.</summary>
+    /// <param name="cancellationToken">Ends the wait. Some jobs can already be deleted.</param>
+    /// <returns>The number of jobs that were failed at the time of the call. One that is retried meanwhile stays.</returns>
+    public virtual async Task<int> DeleteFailedAsync(CancellationToken cancellationToken = default)
+    {
+        var request = new ListClaimsRequest { Work = _work, States = { State.Failed } };
+        List<Claim> failed = await _runner.ListAsync(request, cancellationToken);
+        foreach (Claim[] batch in failed.Chunk(ClaimLimits.MaxBatch))
+        {
+            foreach (Task call in Array.ConvertAll(batch, DeleteIfFailedAsync))
+            {
+                await call;
+            }
+        }
+
+        return failed.Count;
+
+        Task DeleteIfFailedAsync(Claim claim) =>
+            _runner.CallAsync(
+                new ClaimCommand
+                {
+                    Action = ClaimAction.Delete,
+                    Claim = new Claim
+                    {
+                        Work = claim.Work,
+                        Key = claim.Key,
+                        State = State.Failed,
+                    },
+                },
+                cancellationToken
+            );
+    }
+
+    /// <summary>Pauses the queue on all hosts. Running jobs continue, and new jobs wait. A schedule skips its planned times.</summary>
+    /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
+    /// <returns>Completes when a quorum has stored the change.</returns>
+    public virtual Task PauseAsync(CancellationToken cancellationToken = default) => _runner.CallAsync(ClaimAction.Pause, _work, "", cancellationToken);
+
+    /// <summary>Ends the pause of the queue.</summary>
+    /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
+    /// <returns>Completes when a quorum has stored the change.</returns>
+    public virtual Task ResumeAsync(CancellationToken cancellationToken = default) => _runner.CallAsync(ClaimAction.Resume, _work, "", cancellationToken);
+
+    private Task<Claim?> CallAsync(ClaimAction action, string id, CancellationToken cancellationToken) =>
+        _runner.CallAsync(action, _work, ClaimArguments.CheckKey(id), cancellationToken);
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Hosting;
+
+/// <summary>Why a job waits. If there are several reasons, this is one of them.</summary>
+public enum JobWaitReason
+{
+    /// <summary>It does not wait, or starts in a moment.</summary>
+    None,
+
+    /// <summary>Its <see cref="EnqueueOptions.Delay"/> has not passed.</summary>
+    Delay,
+
+    /// <summary>An attempt has failed, and the next one is not due.</summary>
+    RetryDelay,
+
+    /// <summary>The queue is paused.</summary>
+    Paused,
+
+    /// <summary>An earlier job of its <see cref="EnqueueOptions.Group"/> has not ended.</summary>
+    Group,
+
+    /// <summary>No running host has the handler.</summary>
+    NoHost,
+
+    /// <summary>Each host with the handler is starting, stopping, paused or drained.</summary>
+    NoReadyHost,
+
+    /// <summary>The hosts run as many jobs as their <see cref="JobQueueOptions.Concurrency"/> permits.</summary>
+    NoFreePlace,
+
+    /// <summary>The results of ended jobs have filled the queue. They stay for <see cref="JobQueueOptions.Retention"/>.</summary>
+    NoSpace,
+
+    /// <summary>It may have ended the process of its last host, and the cluster cannot lose a further manager now.</summary>
+    Quorum,
+
+    /// <summary>It may have ended the process of its last host, and must not share a host with another such job.</summary>
+    OtherSuspect,
+
+    /// <summary>It has lost three hosts. It fails if all of them have died, but one has neither returned nor been removed.</summary>
+    LostHosts,
+}

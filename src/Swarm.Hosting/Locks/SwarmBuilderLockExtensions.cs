@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Swarm.Core;
+using Swarm.Hosting;
+using Swarm.Runtime;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Adds the locks of the cluster.</summary>
+public static class SwarmBuilderLockExtensions
+{
+    /// <summary>Adds <see cref="IClusterLocks"/>. Further calls do nothing.</summary>
+    /// <param name="builder">The builder.</param>
+    /// <returns>The builder.</returns>
+    public static ISwarmBuilder AddLocks(this ISwarmBuilder builder)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        if (builder.Services.All(static s => s.ServiceType != typeof(LockWork)))
+        {
+            builder.AddClaims(WorkKind.Lock, "", type: null);
+            builder.Services.AddSingleton<LockWork>();
+            builder.Services.AddSingleton<ClaimWork>(static services => services.GetRequiredService<LockWork>());
+            builder.Services.TryAddSingleton<IClusterLocks, ClusterLocks>();
+        }
+
+        return builder;
+    }
+}

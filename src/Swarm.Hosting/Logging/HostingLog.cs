@@ -1,0 +1,335 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Core;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// The log messages of a node. Other programs can depend on the ids and names of these events. Add new events, but do not change existing
+/// ones.
+/// </summary>
+internal static partial class HostingLog
+{
+    [LoggerMessage(EventId = 1, Level = LogLevel.Information, Message = "starting cluster {Cluster} with manager {Node}")]
+    public static partial void ClusterStarts(ILogger logger, string cluster, string node);
+
+    [LoggerMessage(EventId = 2, Level = LogLevel.Information, Message = "joined cluster {Cluster} as {Role} {Node}")]
+    public static partial void Joined(ILogger logger, string cluster, NodeRole role, string node);
+
+    [LoggerMessage(EventId = 4, Level = LogLevel.Information, Message = "node {Node} of cluster {Cluster} is running as {Role}")]
+    public static partial void Runs(ILogger logger, string node, string cluster, NodeRole role);
+
+    [LoggerMessage(EventId = 5, Level = LogLevel.Information, Message = "node {Node} is stopping. It {Tasks}")]
+    public static partial void Stops(ILogger logger, string node, string tasks);
+
+    [LoggerMessage(EventId = 8, Level = LogLevel.Information, Message = "node {Node} now works as {Role}")]
+    public static partial void RoleFollowed(ILogger logger, string node, NodeRole role);
+
+    [LoggerMessage(
+        EventId = 9,
+        Level = LogLevel.Error,
+        Message = "node {Node} has a certificate as {Role}, but it cannot work in this role now. It tries again in {Wait}: {Reason}"
+    )]
+    public static partial void RoleNotFollowed(ILogger logger, string node, NodeRole role, string wait, string reason);
+
+    [LoggerMessage(EventId = 15, Level = LogLevel.Warning, Message = "manager {Node} was removed from the managers of the cluster")]
+    public static partial void TakenOut(ILogger logger, string node);
+
+    [LoggerMessage(
+        EventId = 16,
+        Level = LogLevel.Critical,
+        Message = "the manager part of node {Node} stopped because its log failed: {Reason}. Its tasks continue with the other managers. "
+            + "The node starts the manager part again in {Wait}"
+    )]
+    public static partial void ManagerFailed(ILogger logger, string node, string reason, string wait);
+
+    [LoggerMessage(
+        EventId = 17,
+        Level = LogLevel.Information,
+        Message = "the other managers received the new address of this manager: {Address}"
+    )]
+    public static partial void AddressAnnounced(ILogger logger, string address);
+
+    [LoggerMessage(
+        EventId = 18,
+        Level = LogLevel.Warning,
+        Message = "the other managers have not received the new address of this manager yet, {Address}: {Reason}"
+    )]
+    public static partial void AddressNotAnnounced(ILogger logger, string address, string reason);
+
+    [LoggerMessage(
+        EventId = 19,
+        Level = LogLevel.Information,
+        Message = "node {Node} left cluster {Cluster} and deleted only its data on this machine"
+    )]
+    public static partial void Left(ILogger logger, string node, string cluster);
+
+    [LoggerMessage(EventId = 10, Level = LogLevel.Information, Message = "session with the manager at {Manager}")]
+    public static partial void SessionOpened(ILogger logger, string manager);
+
+    [LoggerMessage(EventId = 11, Level = LogLevel.Warning, Message = "no session with a manager ({Code}): {Reason}{Hint}")]
+    public static partial void SessionLost(ILogger logger, SwarmErrorCode code, string reason, string hint);
+
+    [LoggerMessage(
+        EventId = 12,
+        Level = LogLevel.Error,
+        Message = "cannot save the addresses of the managers for the next start: {Reason}"
+    )]
+    public static partial void ManagersNotKept(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 13,
+        Level = LogLevel.Warning,
+        Message = "cannot discover managers, so the node uses the managers that it already knows: {Reason}"
+    )]
+    public static partial void NotDiscovered(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 14,
+        Level = LogLevel.Information,
+        Message = "the node lost all known managers and discovered others: {Managers}"
+    )]
+    public static partial void Rediscovered(ILogger logger, string managers);
+
+    [LoggerMessage(EventId = 20, Level = LogLevel.Information, Message = "renewed the certificate of the node, valid until {NotAfter:u}")]
+    public static partial void Renewed(ILogger logger, DateTimeOffset notAfter);
+
+    [LoggerMessage(
+        EventId = 21,
+        Level = LogLevel.Warning,
+        Message = "cannot renew the certificate of the node, valid until {NotAfter:u}. The node tries again in {Wait}: {Reason}"
+    )]
+    public static partial void NotRenewed(ILogger logger, DateTimeOffset notAfter, string wait, string reason);
+
+    [LoggerMessage(
+        EventId = 22,
+        Level = LogLevel.Error,
+        Message = "rejected the root certificate that the manager sent, and kept the current one: {Reason}"
+    )]
+    public static partial void RootNotTaken(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 23,
+        Level = LogLevel.Error,
+        Message = "cannot encrypt or decrypt the private key of the node after a change of the managers' lock. "
+            + "The node tries again in {Wait}: {Reason}"
+    )]
+    public static partial void NotSealed(ILogger logger, string wait, string reason);
+
+    [LoggerMessage(
+        EventId = 24,
+        Level = LogLevel.Warning,
+        Message = "this manager is now the only manager of a new cluster, with the complete state of its log. "
+            + "Do not start the other old managers again"
+    )]
+    public static partial void ForcedNewCluster(ILogger logger);
+
+    [LoggerMessage(
+        EventId = 25,
+        Level = LogLevel.Warning,
+        Message = "the certificate of manager {Node} is valid from {NotBefore:u} to {NotAfter:u}, but the clock of this machine shows {Now:u}. "
+            + "The manager issued a new certificate with the root key in its own log. If the clock is wrong, correct it"
+    )]
+    public static partial void RenewedFromLog(
+        ILogger logger,
+        string node,
+        DateTimeOffset notBefore,
+        DateTimeOffset notAfter,
+        DateTimeOffset now
+    );
+
+    [LoggerMessage(
+        EventId = 26,
+        Level = LogLevel.Error,
+        Message = "node {Node} was removed from cluster {Cluster}: the managers reject its certificate. Its tasks continue until the node stops. "
+            + "With Peers, it joins again at its next start, or within 30 s if it is ephemeral. "
+            + "Otherwise, it must first leave the cluster ('swarmd leave' with the same options)"
+    )]
+    public static partial void Removed(ILogger logger, string node, string cluster);
+
+    [LoggerMessage(
+        EventId = 27,
+        Level = LogLevel.Critical,
+        Message = "node {Node} cannot work as a manager with its log. Its tasks continue with the other managers. {Reason}"
+    )]
+    public static partial void LogUnusable(ILogger logger, string node, string reason);
+
+    [LoggerMessage(
+        EventId = 28,
+        Level = LogLevel.Warning,
+        Message = "the start failed, and the new identity of the node could not be deleted. "
+            + "Empty the state directory before you start the node again: {Reason}"
+    )]
+    public static partial void IdentityNotDeleted(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 29, Level = LogLevel.Warning, Message = "the node runs without a cluster ({State}): {Reason}")]
+    public static partial void OutsideCluster(ILogger logger, SwarmNodeState state, string reason);
+
+    [LoggerMessage(EventId = 31, Level = LogLevel.Information, Message = "created the declared service {Service}")]
+    public static partial void ServiceDeclared(ILogger logger, string service);
+
+    [LoggerMessage(EventId = 32, Level = LogLevel.Information, Message = "the host stopped before the node was running")]
+    public static partial void StartCanceled(ILogger logger);
+
+    [LoggerMessage(
+        EventId = 33,
+        Level = LogLevel.Warning,
+        Message = "the node has left its cluster, but the executor {Executor} could not remove everything that the tasks left: {Reason}"
+    )]
+    public static partial void WorkNotRemoved(ILogger logger, string executor, string reason);
+
+    [LoggerMessage(
+        EventId = 34,
+        Level = LogLevel.Warning,
+        Message = "this machine has only the address {Address}, so other machines cannot join the cluster. To select another address, use "
+            + "'docker swarm init --advertise-addr ADDRESS' or SwarmNodeOptions.Addresses.Advertise"
+    )]
+    public static partial void OnlyLocalAddress(ILogger logger, string address);
+
+    [LoggerMessage(
+        EventId = 35,
+        Level = LogLevel.Information,
+        Message = "the last message was written several times. If it repeats, it now appears only once in {Minutes} minutes"
+    )]
+    public static partial void LineRepeats(ILogger logger, double minutes);
+
+    [LoggerMessage(EventId = 90, Level = LogLevel.Information, Message = "waiting for the cluster: {Reason}")]
+    public static partial void WaitsForPeers(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 91, Level = LogLevel.Warning, Message = "the node cannot enter its cluster, and tries again: {Reason}")]
+    public static partial void PeersDoNotMatch(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 92,
+        Level = LogLevel.Warning,
+        Message = "the state directory {Directory} is not on a volume, so this node is ephemeral: it leaves the cluster when it stops. If all hosts "
+            + "end at once, the keys and waiting jobs are lost. Mount a volume there, or accept this with SwarmNodeOptions.Storage.IsEphemeral = true"
+    )]
+    public static partial void NoVolume(ILogger logger, string directory);
+
+    [LoggerMessage(
+        EventId = 96,
+        Level = LogLevel.Warning,
+        Message = "no host has a cluster, so this node creates an empty one. If there was a cluster before, its keys and waiting jobs are lost: "
+            + "add them again. A volume for the state directory prevents this"
+    )]
+    public static partial void EmptyCluster(ILogger logger);
+
+    [LoggerMessage(
+        EventId = 97,
+        Level = LogLevel.Information,
+        Message = "this manager stops. It waits up to {Wait} until another node has taken its place"
+    )]
+    public static partial void HandoverBegins(ILogger logger, string wait);
+
+    [LoggerMessage(
+        EventId = 98,
+        Level = LogLevel.Warning,
+        Message = "this manager stops before another node has taken its place. {Result}"
+    )]
+    public static partial void HandoverIncomplete(ILogger logger, string result);
+
+    [LoggerMessage(
+        EventId = 99,
+        Level = LogLevel.Information,
+        Message = "the node could not remove itself from the cluster, so the leader does it later: {Reason}"
+    )]
+    public static partial void NotRemoved(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 93, Level = LogLevel.Error, Message = "There are two clusters: {Problem}")]
+    public static partial void PeerInOtherCluster(ILogger logger, string problem);
+
+    [LoggerMessage(EventId = 67, Level = LogLevel.Information, Message = "The other cluster {Other} is gone, and this cluster works")]
+    public static partial void OtherClusterGone(ILogger logger, string other);
+
+    [LoggerMessage(
+        EventId = 80,
+        Level = LogLevel.Warning,
+        Message = "the certificate of node {Node} expired at {NotAfter:u}. The node gets a new one as soon as a manager responds. "
+            + "If this does not happen, let the node leave ('swarmd leave --force' with the same options) and join again"
+    )]
+    public static partial void CertificateExpired(ILogger logger, string node, DateTimeOffset notAfter);
+
+    [LoggerMessage(
+        EventId = 81,
+        Level = LogLevel.Warning,
+        Message = "the certificate of node {Node} is not valid before {NotBefore:u}, but the clock of this machine shows {Now:u}. "
+            + "If the clock is wrong, correct it. Otherwise, the node gets a new certificate as soon as a manager responds"
+    )]
+    public static partial void CertificateFromFuture(ILogger logger, string node, DateTimeOffset notBefore, DateTimeOffset now);
+
+    [LoggerMessage(
+        EventId = 82,
+        Level = LogLevel.Error,
+        Message = "the certificate of manager {Node} is valid only from {NotBefore:u} to {NotAfter:u}, and its log does not help: {Reason}. "
+            + "Check the clock, and start the other managers. If this does not help, demote this node on another manager, empty its state directory and join again"
+    )]
+    public static partial void NotRenewedFromLog(
+        ILogger logger,
+        string node,
+        DateTimeOffset notBefore,
+        DateTimeOffset notAfter,
+        string reason
+    );
+
+    [LoggerMessage(
+        EventId = 94,
+        Level = LogLevel.Warning,
+        Message = "SwarmNodeOptions.Secret has only {Count} different characters, so a false peer can guess it. To create a secret, run 'openssl rand -hex 32'"
+    )]
+    public static partial void WeakSecret(ILogger logger, int count);
+
+    [LoggerMessage(EventId = 36, Level = LogLevel.Warning, Message = "node {Node} stops its parts: {Reason}")]
+    public static partial void Interrupted(ILogger logger, string node, string reason);
+
+    [LoggerMessage(
+        EventId = 37,
+        Level = LogLevel.Warning,
+        Message = "node {Node} needs a new log, but no leader has accepted its demotion yet. It tries again: {Reason}"
+    )]
+    public static partial void NewLogRejected(ILogger logger, string node, string reason);
+
+    [LoggerMessage(
+        EventId = 38,
+        Level = LogLevel.Warning,
+        Message = "the node cannot check whether this machine has another address. It tries again: {Reason}"
+    )]
+    public static partial void AddressNotChecked(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 39, Level = LogLevel.Error, Message = "the step {Step} of this node failed with an unexpected error")]
+    public static partial void StepFailed(ILogger logger, string step, Exception error);
+
+    [LoggerMessage(
+        EventId = 95,
+        Level = LogLevel.Critical,
+        Message = "unexpected error in the part '{Part}' of this node. The node stops its work. Restart the application"
+    )]
+    public static partial void UnhandledException(ILogger logger, string part, Exception error);
+
+    [LoggerMessage(
+        EventId = 63,
+        Level = LogLevel.Warning,
+        Message = "another process uses the state directory {Directory}. The application waits for its end, at most for {Timeout}. "
+            + "To run both, give each its own SwarmNodeOptions.StateDirectory"
+    )]
+    public static partial void DirectoryInUse(ILogger logger, string directory, string timeout);
+
+    [LoggerMessage(EventId = 64, Level = LogLevel.Warning, Message = "cannot note the stop in the state directory: {Reason}")]
+    public static partial void StopNotSaved(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 65,
+        Level = LogLevel.Warning,
+        Message = "node {NodeId} is no longer a manager, but keeps its log in {Directory}: {Reason}. The log contains the secrets of the cluster, and "
+            + "can contain changes that the other managers lack. If the cluster has all its data, delete this directory"
+    )]
+    public static partial void LogKept(ILogger logger, string nodeId, string directory, string reason);
+
+    [LoggerMessage(
+        EventId = 66,
+        Level = LogLevel.Warning,
+        Message = "{Path} was damaged or missing. The node has restored it from its copy"
+    )]
+    public static partial void RestoredFromCopy(ILogger logger, string path);
+}

@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// Decides whether a node without a cluster waits, joins a cluster or creates it. In each round, the caller requests the state of the other
+/// peers. README.md in this folder explains the rules. Deterministic state machine without clock or I/O. Not thread-safe.
+/// </summary>
+/// <param name="id">A new random id. The node must not enter a cluster while it responds with this id.</param>
+/// <param name="address">The entry of this node in the list of peers.</param>
+/// <param name="agreed">The list that the node stored after <see cref="FirstStartStep.Agree"/>. Empty if there is none.</param>
+internal sealed class FirstStartMachine(string id, string address, IReadOnlyList<string> agreed)
+{
+    private const int MaxDetails = 3;
+
+    private IReadOnlyList<string> _agreed = agreed;
+    private IReadOnlyList<string> _found = [];
+    private string _creatorId = "";
+
+    // The ids of the other peers, if all of them confirmed this node as the creator in the previous round.
+    private string[]? _confirmed;
+
+    /// <summary>Gets the DNS name whose addresses are the peers. Null if the options list the peers.</summary>
+    public string? DnsName { get; init; }
+
+    /// <summary>Gets the number of peers that a new cluster needs.</summary>
+    public int MinPeers { get; init; } = 2;
+
+    /// <summary>Gets the name of this host.</summary>
+    public string Hostname { get; init; } = "";
+
+    /// <inheritdoc cref="NodeClusterOptions.FoundingHosts"/>
+    public IReadOnlyList<string> FoundingHosts { get; init; } = [];
+
+    /// <summary>Gets the response for other peers. After <see cref="FirstStartStep.Agree"/>, store the list before you read it.</summary>
+    public PeerStateResponse State =>
+        new()
+        {
+            Id = id,
+            Address = address,
+            Hostname = Hostname,
+            Peers = { Peers },
+            IsAgreed = _agreed.Count > 0,
+            CreatorId = _creatorId,
+        };
+
+    private IReadOnlyList<string> Peers => _agreed.Count > 0 ? _agreed : _found;
+
+    /// <summary>Starts a round.</summary>
+    /// <param name="found">The sorted peers that the options name now.</param>
+    /// <returns>The peers to ask.</returns>
+    public IReadOnlyList<string> BeginRound(IReadOnlyList<string> found)
+    {
+        _found = found;
+        return [.. _agreed.Union(found).Where(peer => peer != address)];
+    }
+
+    /// <summary>Ends a round.</summary>
+    /// <param name="replies">One reply for each peer from <see cref="BeginRound"/>, in the same order.</param>
+    public FirstStartStep EndRound(IReadOnlyList<PeerReply> replies)
+    {
+        string[]? confirmedBefore = _confirmed;
+        _confirmed = null;
+        if (replies.Where(static r => r.State?.ClusterId.Length > 0).ToArray() is { Length: > 0 } managers)
+        {
+            return Join(managers);
+        }
+
+        if (DnsName is not null && FindDnsProblem() is { } problem)
+        {
+            // A manager with another secret explains more than DNS.
+            PeerReply[] rejecting = [.. replies.Where(static r => r.IsMistake)];
+            return rejecting.Length > 0 ? WaitFor(rejecting) : new FirstStartStep.Wait(problem);
+        }
+
+        // A peer that has agreed cannot change its list. So the other peers of this list must use it, too.
+        if (
+            _agreed.Count == 0
+            && replies.FirstOrDefault(r => r.State is { IsAgreed: true } s && s.Peers.Contains(r.Address) && s.Peers.Contains(address))
+                is { State: { } earlier }
+        )
+        {
+            _agreed = [.. earlier.Peers];
+            return new FirstStartStep.Agree(_agreed);
+        }
+
+        PeerReply[] others = [.. replies.Where(r => Peers.Contains(r.Address)).Select(Check)];
+        if (Peers.Count < MinPeers || !Peers.Contains(address))
+        {
+            return new FirstStartStep.Wait($"no manager responds, and the peers for a new cluster are: {Show(Peers)}. {HowToChangePeers}");
+        }
+
+        // DNS can list a member of a cluster that the agreed peers do not know.
+        IEnumerable<PeerReply> later = DnsName is null ? [] : replies.Where(r => !Peers.Contains(r.Address));
+        if (others.Concat(later).Where(static r => r.State is null).ToArray() is { Length: > 0 } missing)
+        {
+            // The creator stops responding before it starts its manager.
+            return _creatorId.Length > 0 && missing is [{ IsMistake: false } creator] && creator.Address == _agreed[0]
+                ? new FirstStartStep.Wait(
+                    $"{creator.Address} creates the cluster, and does not respond yet. If this continues, check that it runs"
+                )
+                : WaitFor(missing);
+        }
+
+        IEnumerable<string> present = others.Select(static r => r.State!.Hostname).Append(Hostname);
+        if (FoundingHosts.Except(present, StringComparer.OrdinalIgnoreCase).ToArray() is { Length: > 0 } absent)
+        {
+            return new FirstStartStep.Wait(
+                $"no manager responds, and a new cluster needs the hosts {Show(absent)} (SwarmNodeOptions.Cluster.FoundingHosts). "
+                    + $"Start them, because they may have a cluster. These hosts respond: {Show(present.Order(StringComparer.Ordinal))}"
+            );
+        }
+
+        if (_agreed.Count == 0)
+        {
+            _agreed = _found;
+            return new FirstStartStep.Agree(_agreed);
+        }
+
+        if (_agreed[0] != address)
+        {
+            _creatorId = others[0].State!.Id;
+            return new FirstStartStep.Wait($"all peers respond, and {_agreed[0]} creates the cluster");
+        }
+
+        if (others.Any(r => r.State!.CreatorId != id))
+        {
+            return new FirstStartStep.Wait("all peers respond, and this node creates the cluster when they have agreed");
+        }
+
+        // The responses of one round are from different moments. The same ids in two rounds prove a moment at which no peer had a cluster.
+        _confirmed = [.. others.Select(static r => r.State!.Id)];
+        return confirmedBefore?.SequenceEqual(_confirmed) == true ? new FirstStartStep.Create() : new FirstStartStep.Repeat();
+    }
+
+    private string? FindDnsProblem()
+    {
+        if (_agreed.Count == 0 && !_found.Contains(address))
+        {
+            return $"no manager responds, and the DNS name {DnsName} does not list this host ({address}) yet. A cache of DNS can delay this. "
+                + "In Kubernetes, the service needs 'clusterIP: None' and 'publishNotReadyAddresses: true'";
+        }
+
+        if (_found.Count < MinPeers)
+        {
+            return $"a new cluster needs {MinPeers} addresses of the DNS name {DnsName}, but it has {_found.Count}. Start more hosts. "
+                + "A StatefulSet of Kubernetes needs 'podManagementPolicy: Parallel' for this. SwarmNodeOptions.Cluster.MinPeers allows fewer addresses";
+        }
+
+        return null;
+    }
+
+    private string HowToChangePeers =>
+        _agreed.Count == 0 || _agreed.SequenceEqual(_found)
+            ? "Check SwarmNodeOptions.Peers on all machines"
+            : "This node has agreed to this list. For a new cluster with other peers, stop all nodes and empty their state directories";
+
+    private static string Show(IEnumerable<string> addresses) => string.Join(", ", addresses);
+
+    private static FirstStartStep Join(PeerReply[] managers)
+    {
+        string[] stopped = [.. managers.Where(static m => m.State!.Rank?.IsStopped == true).Select(static m => m.State!.ClusterId)];
+        if (Array.FindAll(managers, m => !stopped.Contains(m.State!.ClusterId)) is { Length: > 0 } working)
+        {
+            managers = working;
+        }
+
+        if (managers.Any(m => m.State!.ClusterId != managers[0].State!.ClusterId))
+        {
+            return new FirstStartStep.Wait(
+                $"the peers belong to different clusters: {Show(managers.Select(static m => $"{m.Address} to {m.State!.ClusterId}"))}. "
+                    + "This node waits until one of them has stopped its work. That needs a leader in both",
+                IsMistake: true
+            );
+        }
+
+        return Array.FindAll(managers, static m => m.State!.JoinToken.Length > 0) is { Length: > 0 } ready
+            ? new FirstStartStep.Join(ready)
+            : new FirstStartStep.Wait($"the manager {managers[0].Address} is starting or leaving") { MayHaveLostState = true };
+    }
+
+    private FirstStartStep.Wait WaitFor(PeerReply[] missing) =>
+        new(
+            $"missing peers: {Show(missing.Select(static r => r.Address))}. A new cluster needs all peers, and an existing cluster needs a manager. "
+                + string.Join(
+                    ' ',
+                    missing.OrderBy(static r => !r.IsMistake).Take(MaxDetails).Select(static r => $"{r.Address}: {r.Problem}.")
+                )
+                + (_agreed.Count == 0 || _agreed.SequenceEqual(_found) ? "" : $" {HowToChangePeers}."),
+            missing.Any(static r => r.IsMistake)
+        )
+        {
+            MayHaveLostState = !missing.Any(static r => r.IsMistake),
+        };
+
+    private PeerReply Check(PeerReply reply)
+    {
+        if (reply.State is not { } state)
+        {
+            return reply;
+        }
+
+        if (state.Address != reply.Address)
+        {
+            return new(
+                reply.Address,
+                null,
+                $"the node {state.Address} responds at this address. Check the addresses of the machines",
+                IsMistake: true
+            );
+        }
+
+        if (!state.Peers.SequenceEqual(Peers) && DnsName is not null)
+        {
+            return new(
+                reply.Address,
+                null,
+                $"it has got other addresses from DNS ({Show(state.Peers)}). A cache of DNS can cause this for some time"
+            );
+        }
+
+        if (!state.Peers.SequenceEqual(Peers))
+        {
+            return new(
+                reply.Address,
+                null,
+                $"it has other peers ({Show(state.Peers)}). Set the same SwarmNodeOptions.Peers on all machines",
+                IsMistake: true
+            );
+        }
+
+        return reply;
+    }
+}
+
+/// <summary>The result of a request to a peer.</summary>
+/// <param name="Address">The entry of the peer.</param>
+/// <param name="State">The response. Null if there is none, or if it cannot be used.</param>
+/// <param name="Problem">The reason why there is no response.</param>
+/// <param name="IsMistake">True if an operator must probably correct something.</param>
+internal sealed record PeerReply(string Address, PeerStateResponse? State, string Problem = "", bool IsMistake = false);
+
+/// <summary>The action after a round of a <see cref="FirstStartMachine"/>.</summary>
+internal abstract record FirstStartStep
+{
+    /// <summary>Report the reason, and start the next round after a delay.</summary>
+    public sealed record Wait(string Reason, bool IsMistake = false) : FirstStartStep
+    {
+        /// <summary>Gets whether the peers would respond in this way if a cluster had lost all managers.</summary>
+        public bool MayHaveLostState { get; init; }
+    }
+
+    /// <summary>Store the list durably, then start the next round.</summary>
+    public sealed record Agree(IReadOnlyList<string> Peers) : FirstStartStep;
+
+    /// <summary>Start the next round.</summary>
+    public sealed record Repeat : FirstStartStep;
+
+    /// <summary>The last step: stop responding to peers, then join at one of these managers.</summary>
+    public sealed record Join(IReadOnlyList<PeerReply> Managers) : FirstStartStep;
+
+    /// <summary>The last step: stop responding to peers, then create the cluster.</summary>
+    public sealed record Create : FirstStartStep;
+}

@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Sockets;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Hosting.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>Resolves <see cref="SwarmNodeOptions.Peers"/>, and finds the entry of this node. Thread-safe.</summary>
+/// <param name="peers">The valid value of the option.</param>
+/// <param name="network">Resolves names, and knows the addresses of this machine.</param>
+/// <param name="time">The clock for the timeout of a name.</param>
+internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork network, TimeProvider time) : IManagerDiscovery
+{
+    private const int DefaultPort = 4242;
+    private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly string[] _entries = [.. peers.Select(Normalize).Order(StringComparer.Ordinal)];
+    private volatile string _own = "";
+
+    /// <summary>Gets the DNS name whose addresses are the peers. Null if the option lists the peers.</summary>
+    public string? DnsName => _entries is [var only] ? HostOf(only) : null;
+
+    /// <summary>Gets whether all peers have loopback addresses.</summary>
+    public bool IsLocal => Array.TrueForAll(_entries, static entry => FindLiteral(entry) is { } address && IPAddress.IsLoopback(address));
+
+    /// <summary>Gets the port of the first entry.</summary>
+    public int FirstPort => PortOf(_entries[0]);
+
+    /// <summary>Validates the value of the option.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the value is not valid.</exception>
+    public static void Validate(IReadOnlyList<string> peers)
+    {
+        string[] entries = [.. peers.Select(Normalize)];
+        string? problem;
+        if (entries.Length > SwarmNodeOptions.MaxManagers)
+        {
+            problem = $"has more than {SwarmNodeOptions.MaxManagers} entries. Remove some";
+        }
+        else if (entries.GroupBy(static e => e).FirstOrDefault(static g => g.Count() > 1) is { } twice)
+        {
+            problem = $"contains {twice.Key} twice. Remove one";
+        }
+        else if (entries is [var only] && FindLiteral(only) is not null)
+        {
+            problem = $"contains only {only}. List all machines. One machine alone needs neither Peers nor Secret";
+        }
+        else
+        {
+            problem = null;
+        }
+
+        if (problem is not null)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"SwarmNodeOptions.Peers {problem}.");
+        }
+    }
+
+    /// <summary>Gets all peers as HOST:PORT, sorted. Empty if the DNS name has no address now.</summary>
+    public async Task<IReadOnlyList<string>> GetAllAsync(CancellationToken cancellationToken)
+    {
+        if (DnsName is null)
+        {
+            return _entries;
+        }
+
+        IEnumerable<IPAddress> addresses = await ResolveAsync(_entries[0], cancellationToken);
+
+        // Each address can be the only manager. The size of a DNS response limits their number.
+        return [.. addresses.Select(address => new IPEndPoint(address, FirstPort).ToString()).Distinct().Order(StringComparer.Ordinal)];
+    }
+
+    /// <summary>Gets the other peers. Each of them can be a manager.</summary>
+    public async ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) =>
+        [.. (await GetAllAsync(cancellationToken)).Where(peer => peer != _own)];
+
+    /// <summary>Finds the entry of this node, and the addresses that follow from it. Addresses in the options have priority.</summary>
+    /// <returns>Null if no entry belongs to this machine now.</returns>
+    /// <exception cref="SwarmException">InvalidArgument: several entries belong to this machine.</exception>
+    public async Task<OwnPeer?> FindOwnAsync(UsedAddresses options, string nodeName, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<string> all = await GetAllAsync(cancellationToken);
+        Task<IPAddress[]>[] resolving = [.. all.Select(peer => ResolveAsync(peer, cancellationToken))];
+        var found = new List<(string Entry, IPAddress[] Addresses)>();
+        for (int i = 0; i < resolving.Length; i++)
+        {
+            found.Add((all[i], await resolving[i]));
+        }
+
+        Lazy<IPAddress[]> local = new(network.GetAddresses);
+        (string Entry, IPAddress[] Addresses)[] own = [.. found.Where(peer => IsOwn(peer.Entry, peer.Addresses, options, nodeName, local))];
+        if (own.Length > 1)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"several entries of SwarmNodeOptions.Peers belong to this machine: {string.Join(", ", own.Select(static o => o.Entry))}. "
+                    + "Give each program its own StateDirectory, and set Listen to the IP address and the port of its entry."
+            );
+        }
+
+        bool isUnlisted = own.Length == 0 && DnsName is not null && all.Count > 0;
+        if (isUnlisted && GuessOwnEntry(options, found.SelectMany(static p => p.Addresses)) is { } unlisted)
+        {
+            own = [(unlisted, await ResolveAsync(unlisted, cancellationToken))];
+        }
+
+        if (own is not [var (entry, addresses)])
+        {
+            return null;
+        }
+
+        _own = entry;
+        int port = PortOf(entry);
+
+        // The own name also resolves to addresses that no peer can reach, such as 127.0.0.1. So the other peers decide about the family.
+        IPAddress[] others = [.. found.Where(peer => peer.Entry != entry).SelectMany(static peer => peer.Addresses)];
+        bool isIPv6 = (others.Length > 0 ? others : addresses) is { Length: > 0 } known && Array.TrueForAll(known, IsIPv6);
+        string listen;
+        if (options.HasListenPort)
+        {
+            listen = options.Listen;
+        }
+        else if (options.Advertise.Length == 0 && FindLiteral(entry) is { } literal)
+        {
+            listen = new IPEndPoint(literal, port).ToString();
+        }
+        else if (isIPv6 || addresses.Any(IsIPv6))
+        {
+            listen = $"[::]:{port}";
+        }
+        else
+        {
+            listen = $"0.0.0.0:{port}";
+        }
+
+        if (options.Advertise.Length > 0 || !NodeAddresses.IsWildcard(RpcAddress.ParseListen(listen).Address))
+        {
+            return new OwnPeer(entry, listen, options.Advertise);
+        }
+
+        // Clients of tasks need an IP address. Many systems resolve their own name to a loopback address, which other machines cannot use.
+        IPAddress? advertised = FindLiteral(entry)
+            ?? Array.Find(addresses, a => !IPAddress.IsLoopback(a) && (!isIPv6 || IsIPv6(a)) && local.Value.Contains(a))
+            ?? others.Select(network.FindSource).OfType<IPAddress>().FirstOrDefault();
+        return new OwnPeer(entry, listen, advertised is null ? "" : new IPEndPoint(advertised, port).ToString());
+    }
+
+    private static bool IsIPv6(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6;
+
+    private static bool IsOwn(string entry, IPAddress[] addresses, UsedAddresses options, string nodeName, Lazy<IPAddress[]> local)
+    {
+        string configured;
+        if (options.Advertise.Length > 0)
+        {
+            configured = options.Advertise;
+        }
+        else if (options.HasListenPort)
+        {
+            configured = options.Listen;
+        }
+        else
+        {
+            configured = "";
+        }
+
+        if (configured.Length > 0 && PortOf(configured) != PortOf(entry))
+        {
+            return false;
+        }
+
+        if (
+            string.Equals(configured, entry, StringComparison.OrdinalIgnoreCase)
+            || string.Equals(HostOf(entry), nodeName, StringComparison.OrdinalIgnoreCase)
+        )
+        {
+            return true;
+        }
+
+        if (configured.Length > 0 && FindLiteral(configured) is { } address && !NodeAddresses.IsWildcard(address))
+        {
+            return addresses.Contains(address);
+        }
+
+        return addresses.Any(a => IPAddress.IsLoopback(a) || local.Value.Contains(a));
+    }
+
+    // A cache of DNS can be older than this host. The host needs its entry only to create a cluster, and not to join one.
+    private string? GuessOwnEntry(UsedAddresses options, IEnumerable<IPAddress> peers)
+    {
+        if (options.Advertise.Length > 0)
+        {
+            return options.Advertise;
+        }
+
+        if (options.HasListenPort && FindLiteral(options.Listen) is { } listen && !NodeAddresses.IsWildcard(listen))
+        {
+            return options.Listen;
+        }
+
+        IPAddress? source = peers.Select(network.FindSource).OfType<IPAddress>().FirstOrDefault();
+        return source is null ? null : new IPEndPoint(source, options.HasListenPort ? PortOf(options.Listen) : FirstPort).ToString();
+    }
+
+    private static string Normalize(string? peer)
+    {
+        string text = (peer ?? "").Trim().ToLowerInvariant();
+        if (IPEndPoint.TryParse(text, out IPEndPoint? ip))
+        {
+            return new IPEndPoint(ip.Address, ip.Port == 0 ? DefaultPort : ip.Port).ToString();
+        }
+
+        string entry = text.Contains(':', StringComparison.Ordinal) ? text : $"{text}:{DefaultPort}";
+        NodeAddresses.RequireHostAndPort(entry, "SwarmNodeOptions.Peers");
+        return Uri.CheckHostName(HostOf(entry)) == UriHostNameType.Dns && PortOf(entry) > 0
+            ? entry
+            : throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"'{peer}' in SwarmNodeOptions.Peers is not valid. Use one HOST or HOST:PORT in each entry."
+            );
+    }
+
+    private static string HostOf(string entry) => entry[..entry.LastIndexOf(':')];
+
+    private static int PortOf(string entry) => int.Parse(entry.AsSpan(entry.LastIndexOf(':') + 1), provider: null);
+
+    private static IPAddress? FindLiteral(string entry)
+    {
+        if (HostOf(entry) == "localhost")
+        {
+            return IPAddress.Loopback;
+        }
+
+        return IPEndPoint.TryParse(entry, out IPEndPoint? ip) ? ip.Address : null;
+    }
+
+    // A machine with both kinds of addresses must count once. So IPv6 addresses count only if there are no others.
+    private async Task<IPAddress[]> ResolveAsync(string entry, CancellationToken cancellationToken)
+    {
+        try
+        {
+            IPAddress[] all = FindLiteral(entry) is { } literal
+                ? [literal]
+                : await network.Resolve(HostOf(entry), cancellationToken).WaitAsync(ResolveTimeout, time, cancellationToken);
+            return Array.FindAll(all, static a => a.AddressFamily == AddressFamily.InterNetwork) is { Length: > 0 } preferred
+                ? preferred
+                : all;
+        }
+        catch (Exception e) when (e is SocketException or TimeoutException)
+        {
+            return [];
+        }
+    }
+}
+
+/// <summary>The entry of this node in <see cref="SwarmNodeOptions.Peers"/>.</summary>
+/// <param name="Entry">The entry, as HOST:PORT.</param>
+/// <param name="Listen">The value for <see cref="NodeAddressOptions.Listen"/>.</param>
+/// <param name="Advertise">The value for <see cref="NodeAddressOptions.Advertise"/>.</param>
+internal sealed record OwnPeer(string Entry, string Listen, string Advertise);

@@ -1,0 +1,401 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Sockets;
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Hosting.Life;
+using Swarm.Manager;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
+using Swarm.Hosting.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// The I/O adapter of <see cref="FirstStartMachine"/>. It lets a node with <see cref="SwarmNodeOptions.Peers"/> find its cluster. Used only in
+/// the node's mailbox.
+/// </summary>
+internal sealed class PeerMembership(NodeContext context, PeerList list) : Membership
+{
+    /// <summary>Says what to do if only workers remain. They do not listen, so they look like missing peers.</summary>
+    public const string IfAllManagersAreLost =
+        "Check whether a manager still runs on any host. Only if none does, the keys and waiting jobs are lost: "
+        + "then start all hosts again with empty directories";
+
+    /// <summary>The time without a manager before <see cref="IfAllManagersAreLost"/> is shown. A normal start or handover is shorter.</summary>
+    public static readonly TimeSpan AdviceDelay = TimeSpan.FromSeconds(20);
+
+    private const int MinDifferentCharacters = 8;
+    private const int MaxJoinPolls = 4;
+
+    private static readonly TimeSpan RoundDelay = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MaxJoinDelay = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan TemporaryValidity = TimeSpan.FromDays(3650);
+
+    // Caches of DNS usually keep a response for up to 30 s.
+    private static readonly TimeSpan MaxDnsAge = TimeSpan.FromMinutes(1);
+
+    private readonly FormationCalls _calls = CreateCalls(context, context.Options.Secret!, context.Options.Cluster.Name);
+
+    // The cluster may not have had a name before.
+    private readonly FormationCalls[] _previousCalls =
+        context.Options.Cluster.PreviousSecret is { } previous && !string.IsNullOrWhiteSpace(previous)
+            ? [.. new[] { context.Options.Cluster.Name, "" }.Distinct().Select(name => CreateCalls(context, previous, name))]
+            : [];
+    private volatile PeerStateResponse _state = new();
+    private long _started;
+    private int _joins;
+    private bool _hasWarned;
+    private bool _showsJoinError;
+
+    public override EntryKind Entry => EntryKind.Join;
+
+    public override IManagerDiscovery Discovery => list;
+
+    // Peers with loopback addresses share one container, for example during development. No platform replaces one of them.
+    public override bool IsEphemeral { get; } =
+        context.Configured.Storage.IsEphemeral
+        ?? (!list.IsLocal && context.Dependencies.Identity is NodeStateDirectory directory && ContainerStorage.IsTemporary(directory.Path));
+
+    public override bool JoinsAgain => true;
+
+    public override bool SelectsAddresses => true;
+
+    public override bool HandsOverVotes => true;
+
+    public override bool TrustsWorkers => true;
+
+    public override bool ExpectsOthers => true;
+
+    public override int ExpectedManagers =>
+        context.Options.WantedManagers is { } wanted
+            ? HandoverRules.GetTarget(wanted, list.DnsName is null ? context.Options.Peers.Count : context.Options.Cluster.MinPeers)
+            : 0;
+
+    public override string Label => IsEphemeral ? PeerNodes.Ephemeral : PeerNodes.Persistent;
+
+    private SwarmNodeDependencies Dependencies => context.Dependencies;
+
+    public override Membership Restart() => new PeerMembership(context, list);
+
+    public override string GetSelectedAddress(ManagerAddress manager) => context.Addresses.Advertise;
+
+    public override async Task<string?> FindAddressAsync(ManagerAddress manager, CancellationToken cancellationToken) =>
+        (await list.FindOwnAsync(UsedAddresses.Of(context.Configured), context.Configured.NodeName, cancellationToken))?.Advertise;
+
+    // A node that belongs to a cluster also starts if it does not find its entry.
+    public override async Task UseOwnAddressesAsync(CancellationToken cancellationToken)
+    {
+        WarnAboutRisks();
+        if (await TryUseOwnAddressesAsync(cancellationToken) is not null || context.Addresses.HasListenPort)
+        {
+            return;
+        }
+
+        int port = Dependencies.Identity.LoadPort() is > 0 and var saved ? saved : list.FirstPort;
+        string advertise = context.Addresses.Advertise;
+        IPAddress? source = FindSourceForKnownManagers();
+        if (advertise.Length == 0 && source is not null)
+        {
+            advertise = new IPEndPoint(source, port).ToString();
+        }
+
+        UseAddresses(source?.AddressFamily == AddressFamily.InterNetworkV6 ? $"[::]:{port}" : $"0.0.0.0:{port}", advertise);
+    }
+
+    public override async Task<NodeCredentials?> JoinAsync(EntryKind kind, CancellationToken cancellationToken)
+    {
+        WarnAboutRisks();
+        _started = context.Time.GetTimestamp();
+        _showsJoinError = false;
+        TimeSpan timeout = context.Options.Cluster.Timeout;
+        using var limit = new CancellationTokenSource(timeout, context.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        try
+        {
+            string own = await WaitForOwnEntryAsync(linked.Token);
+            var delay = new ExponentialBackoff(context.Time, RoundDelay, MaxJoinDelay);
+            while (await AskUntilDecidedAsync(own, linked.Token) is FirstStartStep.Join join)
+            {
+                // The error of the previous attempt stays visible, because it says what to do.
+                if (!_showsJoinError)
+                {
+                    context.ReportWait("the cluster exists, and the node joins it");
+                }
+
+                if (await TryJoinAsync(join.Managers, linked.Token) is { } joined)
+                {
+                    return joined;
+                }
+
+                await Task.Delay(delay.Next(), context.Time, linked.Token);
+            }
+
+            context.ReportWait("all peers have agreed, and this node creates the cluster");
+            Founders = _state.Peers.Count;
+            if (IsEphemeral)
+            {
+                HostingLog.EmptyCluster(context.Logger);
+            }
+
+            return null;
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.DeadlineExceeded,
+                $"the node waited {timeout.TotalSeconds:0} s for its cluster: {context.State.WaitReason}"
+            );
+        }
+    }
+
+    // A manager gives the current join token to the nodes that know the secret.
+    public override IReadOnlyList<ServerServiceDefinition> CreateServices(SwarmManager manager, Func<bool> isDemoted)
+    {
+        NodeCredentialsSource credentials = context.Credentials;
+        return [_calls.Serve(credentials, Describe)];
+
+        PeerStateResponse Describe()
+        {
+            Cluster? cluster = manager.Writer.Committed.All<Cluster>().FirstOrDefault();
+            bool hasLeader = manager.ManagerStatuses.Members.Any(static m => m.IsLeader);
+            return new PeerStateResponse
+            {
+                ClusterId = credentials.Current!.Organization,
+                JoinToken = isDemoted() ? "" : cluster?.RootCa?.JoinTokens?.Worker ?? "",
+                Rank = cluster is not null && hasLeader ? OtherClusterMachine.GetRank(cluster) : null,
+            };
+        }
+    }
+
+    /// <summary>Leaves out the peers that are workers or off. An agent that tried each of them would need too long to find a manager.</summary>
+    /// <returns>The managers of this cluster, and the peers that may be managers with another secret.</returns>
+    public override async Task<IReadOnlyList<string>> SelectManagersAsync(IReadOnlyList<string> addresses, CancellationToken cancellationToken)
+    {
+        string? own = context.Credentials.Current?.Organization;
+        IReadOnlyList<PeerReply> replies = await _calls.FindManagersAsync(addresses, cancellationToken);
+        return [.. replies.Where(r => r.State is { } s ? s.ClusterId == own : r.IsMistake).Select(static r => r.Address)];
+    }
+
+    public override Task WatchOtherClustersAsync(SwarmManager manager, CancellationToken stopping) =>
+        new OtherClusterWatch(manager, list, _calls, context.Time).RunAsync(stopping);
+
+    private static FormationCalls CreateCalls(NodeContext context, string secret, string? clusterName) =>
+        new(secret.Trim(), context.Dependencies.Transport, context.Dependencies.Issuer, context.Time, clusterName?.Trim() ?? "");
+
+    // The previous secret only finds a cluster. It never creates one.
+    private async Task<IReadOnlyList<PeerReply>> FindManagersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<PeerReply> replies = await _calls.FindManagersAsync(peers, cancellationToken);
+        foreach (FormationCalls previous in _previousCalls)
+        {
+            if (replies.Any(static r => r.State?.JoinToken.Length > 0))
+            {
+                break;
+            }
+
+            string[] rejecting = [.. replies.Where(static r => r.IsMistake).Select(static r => r.Address)];
+            IReadOnlyList<PeerReply> again = await previous.FindManagersAsync(rejecting, cancellationToken);
+            replies =
+            [
+                .. replies.Select(reply => again.FirstOrDefault(r => r.Address == reply.Address && r.State?.ClusterId.Length > 0) ?? reply),
+            ];
+        }
+
+        return replies;
+    }
+
+    private async Task<string> WaitForOwnEntryAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            if (await TryUseOwnAddressesAsync(cancellationToken) is { } own)
+            {
+                return own;
+            }
+
+            IReadOnlyList<string> all = await list.GetAllAsync(cancellationToken);
+            Report(
+                all.Count == 0
+                    ? $"the DNS name {list.DnsName} has no address yet. If this continues, check SwarmNodeOptions.Peers. "
+                        + "In Kubernetes, the service needs 'clusterIP: None' and 'publishNotReadyAddresses: true'"
+                    : $"none of the peers {string.Join(", ", all)} is this machine, '{context.Options.NodeName}'. "
+                        + "Add it to SwarmNodeOptions.Peers, or set Advertise to its entry",
+                isMistake: all.Count > 0
+            );
+            await Task.Delay(RoundDelay, context.Time, cancellationToken);
+        }
+    }
+
+    private async Task<string?> TryUseOwnAddressesAsync(CancellationToken cancellationToken)
+    {
+        if (await list.FindOwnAsync(context.Addresses, context.Options.NodeName, cancellationToken) is not { } own)
+        {
+            return null;
+        }
+
+        UseAddresses(own.Listen, own.Advertise);
+        int port = RpcAddress.ParseListen(own.Listen).Port;
+        if (port != Dependencies.Identity.LoadPort())
+        {
+            Dependencies.Identity.SavePort(port);
+        }
+
+        return own.Entry;
+    }
+
+    // A failure of DNS must not move a machine with several networks into another one.
+    private IPAddress? FindSourceForKnownManagers() =>
+        Dependencies
+            .Identity.LoadManagers()
+            .Select(address =>
+                IPEndPoint.TryParse(address, out IPEndPoint? manager) ? Dependencies.Network.FindSource(manager.Address) : null
+            )
+            .FirstOrDefault(static source => source is not null && !IPAddress.IsLoopback(source));
+
+    private void UseAddresses(string listen, string advertise) =>
+        context.UseAddresses(context.Addresses with { Listen = listen, Advertise = advertise });
+
+    // The server stops before the node enters a cluster. So a response always means that the node has no cluster.
+    private async Task<FirstStartStep> AskUntilDecidedAsync(string own, CancellationToken cancellationToken)
+    {
+        // A node without an identity knows no managers. So their place in the store is free for the agreed list.
+        FirstStartMachine machine = CreateMachine(own, Dependencies.Identity.LoadManagers());
+        var absent = new AbsentPeers(MaxDnsAge);
+        IReadOnlyList<string> found = await list.GetAllAsync(cancellationToken);
+        machine.BeginRound(found);
+        _state = machine.State;
+        await using IAsyncDisposable server = await ServeAsync(cancellationToken);
+        while (true)
+        {
+            // The platform has replaced a peer before the cluster existed. Like a new start of this ephemeral host, this ends its agreement.
+            absent.Update(_state.Peers, found, context.Time.GetElapsedTime(_started));
+            if (IsEphemeral && list.DnsName is not null && _state.IsAgreed && absent.HasGone(_state.Peers))
+            {
+                Dependencies.Identity.SaveManagers([]);
+                machine = CreateMachine(own, []);
+            }
+
+            IReadOnlyList<string> others = machine.BeginRound(found);
+            _state = machine.State;
+            IReadOnlyList<PeerReply> replies = await FindManagersAsync(others, cancellationToken);
+            FirstStartStep step = machine.EndRound([.. replies.Select(reply => _state.IsAgreed ? reply : absent.Check(reply))]);
+            switch (step)
+            {
+                case FirstStartStep.Join or FirstStartStep.Create:
+                    return step;
+                case FirstStartStep.Agree agree:
+                    Dependencies.Identity.SaveManagers(agree.Peers);
+                    break;
+            }
+
+            _state = machine.State;
+            if (step is FirstStartStep.Wait wait)
+            {
+                Report(wait.MayHaveLostState && list.DnsName is not null ? AddAdvice(wait.Reason) : wait.Reason, wait.IsMistake);
+                await Task.Delay(RoundDelay, context.Time, cancellationToken);
+                found = await list.GetAllAsync(cancellationToken);
+            }
+        }
+    }
+
+    private FirstStartMachine CreateMachine(string own, IReadOnlyList<string> agreed) =>
+        new(Dependencies.Ids.NewId(), own, agreed)
+        {
+            DnsName = list.DnsName,
+            Hostname = context.Options.NodeName,
+            FoundingHosts = context.Options.Cluster.FoundingHosts,
+            MinPeers = list.DnsName is null ? 2 : context.Options.Cluster.MinPeers,
+        };
+
+    // TLS needs a certificate. It has a random key, and has no meaning in the cluster.
+    private Task<IAsyncDisposable> ServeAsync(CancellationToken cancellationToken)
+    {
+        DateTimeOffset now = context.Time.GetUtcNow();
+        string id = Dependencies.Ids.NewId();
+        var credentials = new NodeCredentialsSource(
+            ClusterCa.Create(Dependencies.Issuer, now).IssueCredentials(id, NodeRole.Manager, id, TemporaryValidity, now)
+        );
+        var options = new RpcServerOptions
+        {
+            RemoteAddress = context.Addresses.Listen,
+            RemoteAddressSetting = "port in SwarmNodeOptions.Peers",
+            RemoteApiName = "temporary API for the peers",
+            RemoteServices = [_calls.Serve(credentials, () => _state)],
+            Time = context.Time,
+        };
+        return Dependencies.Transport.ServeAsync(options, credentials, cancellationToken);
+    }
+
+    private async Task<NodeCredentials?> TryJoinAsync(IReadOnlyList<PeerReply> managers, CancellationToken cancellationToken)
+    {
+        var join = new JoinOptions
+        {
+            Token = Rpc.JoinToken.Parse(managers[0].State!.JoinToken),
+            Availability = context.Options.Placement.Availability,
+
+            // These managers can be replaced at any time. So ask the peers again soon.
+            MaxTries = 2,
+            MaxPolls = MaxJoinPolls,
+            RetryDelay = RoundDelay,
+        };
+        try
+        {
+            // Each attempt begins with another manager, in case one of them cannot reach the leader.
+            int first = _joins++ % managers.Count;
+            string[] addresses = [.. managers.Skip(first).Concat(managers.Take(first)).Select(static m => m.Address)];
+            return await context.JoinAsync(addresses, join, cancellationToken);
+        }
+        catch (SwarmException e) when (e.Code != SwarmErrorCode.FailedPrecondition)
+        {
+            // The only manager that is left can be one that has not received the log yet.
+            string reason = $"the cluster exists, but the node cannot join yet: {e.Message.TrimEnd('.')}";
+            Report(IsEphemeral ? AddAdvice(reason) : reason, isMistake: false);
+            _showsJoinError = true;
+            return null;
+        }
+    }
+
+    private string AddAdvice(string reason) =>
+        context.Time.GetElapsedTime(_started) < AdviceDelay ? reason : $"{reason.TrimEnd('.')}. {IfAllManagersAreLost}";
+
+    private void Report(string reason, bool isMistake)
+    {
+        _showsJoinError = false;
+
+        // After this time, no cache explains the wait.
+        isMistake |= list.DnsName is not null && context.Time.GetElapsedTime(_started) > MaxDnsAge;
+        if (reason == context.State.WaitReason && isMistake == _hasWarned)
+        {
+            return;
+        }
+
+        _hasWarned = isMistake;
+        context.ReportWait(reason);
+        if (isMistake)
+        {
+            HostingLog.PeersDoNotMatch(context.Logger, reason);
+        }
+        else
+        {
+            HostingLog.WaitsForPeers(context.Logger, reason);
+        }
+    }
+
+    private void WarnAboutRisks()
+    {
+        if (context.Options.Secret!.Distinct().Count() is < MinDifferentCharacters and var count)
+        {
+            HostingLog.WeakSecret(context.Logger, count);
+        }
+
+        if (IsEphemeral && context.Options.Storage.IsEphemeral is null)
+        {
+            HostingLog.NoVolume(context.Logger, context.Options.StateDirectory);
+        }
+    }
+}

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+using Swarm.Hosting.Life;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
+using Swarm.Hosting.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>A node that creates its cluster alone, or joins with a token. Used only in the node's mailbox.</summary>
+/// <param name="context">The shared objects of the node.</param>
+/// <param name="managers">The addresses of the managers to join. Can be empty.</param>
+/// <param name="token">The join token. Empty if there is none.</param>
+internal sealed class TokenMembership(NodeContext context, IReadOnlyList<string> managers, string token) : Membership
+{
+    public override EntryKind Entry => token.Length > 0 ? EntryKind.Join : EntryKind.Create;
+
+    public override IReadOnlyList<string> JoinAddresses => managers;
+
+    public override string JoinToken => token;
+
+    public override async Task<NodeCredentials?> JoinAsync(EntryKind kind, CancellationToken cancellationToken) =>
+        kind == EntryKind.Join ? await JoinKnownManagerAsync(cancellationToken) : null;
+
+    public override string GetSelectedAddress(ManagerAddress manager) => context.Addresses.Advertise.Length == 0 ? manager.Selected : "";
+
+    public override Task<string?> FindAddressAsync(ManagerAddress manager, CancellationToken cancellationToken) =>
+        Task.FromResult<string?>(NodeAddresses.GetOfferedAddress("", manager.Listen));
+
+    private async Task<NodeCredentials> JoinKnownManagerAsync(CancellationToken cancellationToken)
+    {
+        bool waits = context.WaitsForCluster;
+        TimeSpan timeout = waits ? context.Options.Cluster.Timeout : context.Options.StartTimeout;
+        using var limit = new CancellationTokenSource(timeout, context.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        IReadOnlyList<string> addresses = FindOtherAddresses();
+        string shown = string.Join(", ", addresses);
+        var join = new JoinOptions { Token = Rpc.JoinToken.Parse(token), Availability = context.Options.Placement.Availability };
+        join.MaxTries = waits ? int.MaxValue : Math.Max(join.MaxTries, 2 * addresses.Count);
+        string problem = "";
+        join.CallFailed = error =>
+        {
+            problem = $": {AddRecovery(error).Message}";
+            context.ReportWait($"the node cannot join yet{problem}");
+        };
+        try
+        {
+            return await context.JoinAsync(addresses, join, linked.Token);
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.DeadlineExceeded,
+                $"the node could not join at {shown} within {timeout.TotalSeconds:0} s{problem}"
+            );
+        }
+        catch (SwarmException e) when (e.Reason == LeaderForwarding.NoLeaderReason)
+        {
+            throw AddRecovery(e);
+        }
+    }
+
+    // A new node cannot know whether the cluster is electing a leader, or has lost its majority.
+    private static SwarmException AddRecovery(SwarmException error)
+    {
+        if (error.Reason != LeaderForwarding.NoLeaderReason)
+        {
+            return error;
+        }
+
+        return new SwarmException(error.Code, $"{error.Message.TrimEnd('.')}. {LeaderForwarding.HowToRecover}", error);
+    }
+
+    // All managers can have the same list. Nothing listens at the address of this node yet.
+    private IReadOnlyList<string> FindOtherAddresses()
+    {
+        UsedAddresses own = context.Addresses;
+        string[] others = [.. managers.Where(a => !NodeAddresses.IsAdvertised(a, own.Advertise, own.Listen))];
+        return others.Length > 0 ? others : managers;
+    }
+}

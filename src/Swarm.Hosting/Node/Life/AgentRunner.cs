@@ -1,0 +1,315 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using System.Net;
+using Google.Protobuf;
+using Microsoft.Extensions.Logging;
+using Swarm.Agent;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
+
+namespace Swarm.Hosting.Life;
+
+/// <summary>Starts and stops the agent of a node, and reports its events. Used only in the node's mailbox.</summary>
+/// <param name="context">The shared objects of the node.</param>
+/// <param name="managerPart">The manager part of this node.</param>
+/// <param name="address">The addresses of this manager part.</param>
+/// <param name="managers">The other managers.</param>
+/// <param name="router">Connects to the managers.</param>
+/// <param name="report">Receives events in the node's mailbox.</param>
+internal sealed class AgentRunner(
+    NodeContext context,
+    ManagerRunner managerPart,
+    ManagerAddress address,
+    KnownManagers managers,
+    ManagerRouter router,
+    Action<NodeLifeInput> report
+) : IAgentObserver
+{
+    private const ulong InstanceStream = 4;
+    private const int MaxUnknownCount = 4;
+    private const int UsualFailures = 3;
+
+    private volatile SwarmAgent? _agent;
+    private CertificateRenewer? _renewer;
+    private CancellationToken _stopping;
+
+    // How often the managers have not known this node since its last session.
+    private int _unknownCount;
+
+    // How often a manager was unavailable since the last session. Used only in the mailbox of the agent.
+    private int _unavailableCount;
+
+    /// <summary>Gets the agent, also while it is starting. Null if there is none. Thread-safe.</summary>
+    public SwarmAgent? Agent => _agent;
+
+    /// <summary>Starts the agent. It continues the stored tasks, and connects to a manager later.</summary>
+    /// <param name="renewer">Receives the changes of the node and of the root certificate.</param>
+    /// <param name="random">The source of random delays.</param>
+    /// <param name="isAlone">True to use only the manager part of this node, after a recovery.</param>
+    /// <param name="stopping">Cancelled when the node stops or leaves. This cancels the start, and ends the events.</param>
+    /// <exception cref="SwarmException">The node knows no manager, or the stored tasks cannot be read.</exception>
+    public async Task<NodeLifeInput> StartAsync(CertificateRenewer renewer, SeededRandom random, bool isAlone, CancellationToken stopping)
+    {
+        _renewer = renewer;
+        _stopping = stopping;
+
+        // A manager needs no other manager.
+        bool isManager = context.Current.Role == NodeRole.Manager;
+        IReadOnlyList<string> others = isAlone && isManager ? [] : await managers.FindAsync(isRequired: !isManager, stopping);
+        if (others.Count == 0 && !isManager)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "the node belongs to a cluster but knows no manager. "
+                    + "Set --join-addr and --join-token (in C#: SwarmNodeOptions.Cluster.JoinAddress and JoinToken)."
+            );
+        }
+
+        managers.Set(others);
+        var picker = new ManagerPicker(random.Fork());
+        IReadOnlyList<string> first = managerPart.Manager is null ? others : [address.Local];
+        foreach (string manager in first)
+        {
+            // The first manager has just accepted this node. In a rollout, the others can have gone, and would delay the first session.
+            bool isPreferred = !context.IsEphemeral || manager == first[0];
+            picker.Observe(new ManagerPeer("", manager), isPreferred ? ManagerPicker.ObservationWeight : 0);
+        }
+
+        var agent = new SwarmAgent(
+            CreateOptions(isManager),
+            context.Dependencies.Executors,
+            context.Dependencies.Tasks,
+            router.CreateAgentConnector(),
+            picker,
+            context.Dependencies.Mailboxes,
+            random.Fork(),
+            this,
+            context.Dependencies.Loggers.CreateLogger<SwarmAgent>()
+        );
+
+        // The manager part can start before the agent has started. The agent then needs its address.
+        _agent = agent;
+        try
+        {
+            await agent.StartAsync(stopping);
+            return new NodeLifeInput.AgentStarted();
+        }
+        catch
+        {
+            await StopAsync(endTasks: false);
+            throw;
+        }
+    }
+
+    /// <summary>Stops the agent.</summary>
+    /// <param name="endTasks">True to stop the tasks of the node.</param>
+    public async Task StopAsync(bool endTasks)
+    {
+        if (_agent is { } agent)
+        {
+            await agent.StopAsync(endTasks);
+            _agent = null;
+        }
+    }
+
+    /// <summary>Adds managers that the agent can use.</summary>
+    public void AddManagers(IReadOnlyList<string> addresses) => _agent?.AddManagers(addresses);
+
+    void IAgentObserver.OnSessionOpened(string sessionId, string manager)
+    {
+        _unavailableCount = 0;
+        HostingLog.SessionOpened(context.Logger, manager);
+        context.Change(state => state with { SessionManager = manager, SessionProblem = "", SessionLostAt = null, SessionsOpened = state.SessionsOpened + 1 });
+        Post(() =>
+        {
+            _unknownCount = 0;
+            managers.OnSessionOpened();
+            report(new NodeLifeInput.SessionOpened());
+        });
+    }
+
+    void IAgentObserver.OnSessionLost(SwarmException error)
+    {
+        if (error.Reason == SwarmAgentOptions.NoManagerReason)
+        {
+            // This is the start of the only manager. The agent connects as soon as the manager part is running.
+            return;
+        }
+
+        SwarmErrorCode code = error.Code;
+        string reason = error.Message;
+        if (error.Reason == NodeInstances.CopyReason)
+        {
+            Post(() => report(new NodeLifeInput.RejectedAsCopy()));
+        }
+
+        bool isRejected = RpcErrors.IsNodeRemovedError(code, reason, context.Credentials.Current?.NodeId);
+        long now = context.Time.GetTimestamp();
+        context.Change(state => state with { SessionManager = "", SessionProblem = reason, SessionLostAt = state.SessionLostAt ?? now, SessionsLost = state.SessionsLost + 1 });
+
+        // The managers of peers leave in each deployment. The next attempts then use other managers.
+        bool isUsual = context.Membership.HandsOverVotes && code == SwarmErrorCode.Unavailable && ++_unavailableCount <= UsualFailures;
+        if (!isRejected && !isUsual)
+        {
+            string hint =
+                code == SwarmErrorCode.NotFound
+                    ? " (the node was removed, or the manager lost its state at a restart. "
+                        + "To return to the cluster, the node must join again with an empty state directory)"
+                    : " (the node tries again automatically)";
+            HostingLog.SessionLost(context.Logger, code, reason, hint);
+        }
+
+        Post(() =>
+        {
+            // A recovery can lose the join of this node. But a single manager may also just not have received it yet.
+            _unknownCount += code == SwarmErrorCode.NotFound ? 1 : 0;
+            if (isRejected || (context.IsEphemeral && code == SwarmErrorCode.NotFound && _unknownCount >= MaxUnknownCount))
+            {
+                report(new NodeLifeInput.NodeRejected());
+            }
+
+            // A manager without a leader may have been demoted. Since then, all other managers may have been replaced.
+            if (!managerPart.HasLeader)
+            {
+                managers.OnSessionLost(_stopping);
+            }
+            else if (code == SwarmErrorCode.DeadlineExceeded)
+            {
+                // The other known addresses may not respond either, if the managers have moved.
+                AddManagers([address.Local]);
+            }
+        });
+    }
+
+    void IAgentObserver.OnExecutorDescribed(string executor, string problem) => context.Change(state => state with { Executors = state.Executors.SetItem(executor, problem) });
+
+    void IAgentObserver.OnNodeChanged(Node node)
+    {
+        SetOtherCluster(OtherCluster.Find(node.Spec?.Annotations));
+        Post(() => _renewer?.OnNodeChanged(node));
+    }
+
+    void IAgentObserver.OnRootCaChanged(ByteString rootCaPem) => Post(() => _renewer?.OnRootChanged(rootCaPem));
+
+    void IAgentObserver.OnManagersChanged(IReadOnlyList<WeightedPeer> peers)
+    {
+        managers.SetMissing(peers);
+        Post(() =>
+        {
+            managers.OnManagersChanged(peers);
+            if (managerPart.Manager is not null && !peers.Any(p => address.IsOwn(p.Peer?.Addr ?? "")))
+            {
+                // The other managers do not know the new address of this manager yet. If they also get new addresses, the agent knows no other
+                // manager.
+                AddManagers([address.Local]);
+            }
+        });
+    }
+
+    private void SetOtherCluster(OtherCluster? other)
+    {
+        OtherCluster? before = context.State.OtherCluster;
+        context.Change(state => state with { OtherCluster = other });
+        if (other is not null && other.Problem != before?.Problem)
+        {
+            HostingLog.PeerInOtherCluster(context.Logger, other.Problem);
+        }
+        else if (other is null && before is not null)
+        {
+            HostingLog.OtherClusterGone(context.Logger, before.Id);
+        }
+    }
+
+    // The agent reports in its own mailbox. The parts of the node change only in the node's mailbox.
+    private void Post(Action work) =>
+        context.Mailbox.Post(() =>
+        {
+            // An event can arrive after the agent has stopped. It may belong to a cluster that the node has left.
+            if (!_stopping.IsCancellationRequested)
+            {
+                work();
+            }
+        });
+
+    private SwarmAgentOptions CreateOptions(bool isManager)
+    {
+        SwarmAgentOptions options = context.Dependencies.Agent;
+        options.NodeId = context.Current.NodeId;
+
+        // The node can have had another address in its previous cluster.
+        options.EngineLabels.Remove(DataPath.AddressLabel);
+        if (
+            isManager
+            && options.Networks is not null
+            && NodeAddresses.FindManagerAddress(context.Addresses.Advertise, context.Addresses.Listen) is { } own
+        )
+        {
+            // The agent of a manager connects to the manager on its own machine, often with a loopback address. Other nodes cannot send
+            // traffic between tasks there.
+            options.EngineLabels[DataPath.AddressLabel] = own;
+        }
+
+        options.EngineLabels.Remove(ManagerSite.Label);
+        if (context.Options.WantedManagers is not null)
+        {
+            options.EngineLabels[ManagerSite.Label] = NodeAddresses.GetOfferedAddress(context.Addresses.Advertise, context.Addresses.Listen);
+        }
+
+        options.EngineLabels.Remove(PeerNodes.Label);
+        if (context.Membership.Label is { } peer)
+        {
+            options.EngineLabels[PeerNodes.Label] = peer;
+        }
+
+        // With peers, the entry of the node is in Advertise or in Listen.
+        options.EngineLabels.Remove(AdvertisedAddress.Label);
+        string configured =
+            context.Addresses.Advertise.Length > 0 || !context.Membership.SelectsAddresses ? context.Addresses.Advertise : context.Addresses.Listen;
+        if (IPEndPoint.TryParse(configured, out IPEndPoint? advertised) && !NodeAddresses.IsWildcard(advertised.Address))
+        {
+            options.EngineLabels[AdvertisedAddress.Label] = advertised.Address.ToString();
+        }
+
+        options.Hostname = context.Options.NodeName;
+        if (context.Options.Placement.GenericResources.Count > 0)
+        {
+            options.GenericResources = NodeResourceText.Parse(context.Options.Placement.GenericResources);
+        }
+
+        if (!context.Options.Tasks.AllowExec)
+        {
+            options.MaxExecs = 0;
+        }
+
+        options.TlsInfo = () => context.Credentials.Current?.TlsInfo;
+        foreach ((string key, string value) in context.Options.Placement.EngineLabels)
+        {
+            options.EngineLabels[key] = value;
+        }
+
+        if (context.Options.Placement.Rebalance == RebalanceMode.Never)
+        {
+            options.EngineLabels[RebalanceLabels.Engine] = RebalanceLabels.Never;
+        }
+
+        if (context.Addresses.DataPath.Length > 0)
+        {
+            options.EngineLabels[DataPath.AddressLabel] = NodeAddresses.FindDataPathAddress(context.Addresses.DataPath);
+        }
+
+        if (ClaimSpace.Of(context.Dependencies.Mailboxes) is { IsLimitedByMemory: true, Memory: { } memory })
+        {
+            options.EngineLabels[ClaimSpace.Label] = memory.ToString(CultureInfo.InvariantCulture);
+        }
+
+        options.EngineLabels[NodeVersions.Label] = NodeVersions.Current;
+        options.EngineLabels[NodeInstances.Label] = $"{new SeededRandom(context.Dependencies.Seed, InstanceStream).NextUInt64():x16}";
+        PlacementPluginReport.AddTo(options.EngineLabels, context.Dependencies.Manager.PlacementPlugins);
+
+        return options;
+    }
+}

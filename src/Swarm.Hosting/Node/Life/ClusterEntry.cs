@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Rpc;
+using Swarm.Runtime;
+using Swarm.Store;
+using Swarm.Hosting.Internal;
+
+namespace Swarm.Hosting.Life;
+
+/// <summary>
+/// Loads the identity of a node, or lets the node create or join a cluster. Deletes the state of a cluster that the node leaves. Used only in
+/// the node's mailbox.
+/// </summary>
+/// <param name="context">The shared objects of the node.</param>
+/// <param name="keys">The keys that can encrypt the private key of the node.</param>
+/// <param name="managers">The other managers.</param>
+internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, KnownManagers managers)
+{
+    // When all managers start after a long time, none of them can respond. So a manager waits only for a short time.
+    private static readonly TimeSpan RenewalTimeout = TimeSpan.FromSeconds(10);
+
+    // An executor that does not respond must not prevent the node from leaving.
+    private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(30);
+
+    // The cluster blocks the certificate of each removed node until it expires, and each deployment removes all ephemeral nodes.
+    private static readonly TimeSpan EphemeralCertificateExpiry = TimeSpan.FromDays(7);
+
+    private ClusterBootstrap? _bootstrap;
+    private bool _isNewCluster;
+
+    /// <summary>Gets how the node gets a cluster according to its options, if it has none.</summary>
+    public EntryKind Configured => context.Options.Cluster.IsOptional ? EntryKind.None : context.Membership.Entry;
+
+    /// <summary>Gets whether the certificate of the last start is only in memory, because this manager has issued it itself.</summary>
+    public bool HasTemporaryCertificate { get; private set; }
+
+    private SwarmNodeDependencies Dependencies => context.Dependencies;
+
+    private JoinToken? Token => context.Membership.JoinToken.Length > 0 ? JoinToken.Parse(context.Membership.JoinToken) : null;
+
+    private DateTimeOffset Now => context.Time.GetUtcNow();
+
+    /// <summary>Returns the data for the first start of the manager part. Later starts find everything in the log.</summary>
+    /// <returns>The data of the cluster if this node created it, now or earlier. Otherwise null. And whether this start creates the
+    /// cluster.</returns>
+    public (ClusterBootstrap? Bootstrap, bool IsNewCluster) TakeBootstrap()
+    {
+        (ClusterBootstrap? Bootstrap, bool IsNewCluster) taken = (_bootstrap, _isNewCluster);
+        _bootstrap = null;
+        _isNewCluster = false;
+        return taken;
+    }
+
+    /// <summary>Loads the identity from an earlier start.</summary>
+    /// <exception cref="SwarmException">The identity cannot be used. The message says what to do.</exception>
+    public async Task<NodeLifeInput> LoadAsync(CancellationToken cancellationToken)
+    {
+        if (Dependencies.Transport is KestrelNodeTransport)
+        {
+            KestrelNodeTransport.RequireHome();
+        }
+
+        _bootstrap = null;
+        _isNewCluster = false;
+        HasTemporaryCertificate = false;
+        if (CanReplaceLostKeys())
+        {
+            Dependencies.ManagerState.ReplaceKeys();
+        }
+
+        if (Dependencies.ManagerState.HasKeys)
+        {
+            // A locked node also reports its address.
+            context.RestoreAddresses();
+            keys.Open();
+        }
+
+        NodeCredentials? known = Dependencies.Identity.Load(Token);
+        RequireLogToForce(known);
+        if (known is null)
+        {
+            return new NodeLifeInput.NoIdentity();
+        }
+
+        context.RestoreAddresses();
+        await context.Membership.UseOwnAddressesAsync(cancellationToken);
+        if (known.Role == NodeRole.Manager && Dependencies.Identity.LoadRoot() is { } root)
+        {
+            _bootstrap = LoadCluster(known, root);
+            known = _bootstrap.Node;
+        }
+
+        if (!IsValidNow(known))
+        {
+            known = await RenewExpiredAsync(known, cancellationToken);
+        }
+
+        context.Credentials.Replace(known);
+        return new NodeLifeInput.Entered(
+            Dependencies.ManagerState.HasKeys ? IdentityOrigin.LoadedAsMember : IdentityOrigin.Loaded,
+            known.Role,
+            HasManagerData: Dependencies.ManagerState.HasState
+        );
+    }
+
+    /// <summary>
+    /// Creates or joins a cluster. A node that joins saves its identity immediately. The data of a new cluster are saved when the manager
+    /// part starts.
+    /// </summary>
+    /// <exception cref="SwarmException">The node cannot join. The message says why.</exception>
+    public async Task<NodeLifeInput> CreateIdentityAsync(EntryKind kind, CancellationToken cancellationToken)
+    {
+        context.SaveAddresses(context.Addresses);
+
+        if (await context.Membership.JoinAsync(kind, cancellationToken) is { } joined)
+        {
+            context.Credentials.Replace(joined);
+            return new NodeLifeInput.Entered(IdentityOrigin.Joined, joined.Role);
+        }
+
+        ClusterBootstrap made = ClusterBootstrap.Create(Dependencies.Issuer, Dependencies.Ids, context.Time);
+        HostingLog.ClusterStarts(context.Logger, made.ClusterId, made.Node.NodeId);
+        _bootstrap = CreateBootstrap(made.ClusterId, made.Ca, made.Node);
+        _isNewCluster = true;
+        context.Credentials.Replace(made.Node);
+        return new NodeLifeInput.Entered(IdentityOrigin.Created, NodeRole.Manager);
+    }
+
+    /// <summary>Finds a certificate for a running node whose certificate is not valid now, for example because its clock was corrected.</summary>
+    /// <param name="store">The state of the running manager part, or null.</param>
+    /// <param name="cancellationToken">Cancels the call of an external authority.</param>
+    /// <returns>The stored certificate, or one that this manager has issued itself. Null if there is none.</returns>
+    public async Task<NodeCredentials?> FindValidAsync(StoreView? store, CancellationToken cancellationToken)
+    {
+        if (Dependencies.Identity.Load(null) is { } saved && IsValidNow(saved))
+        {
+            return saved;
+        }
+
+        if (store is not null && context.Current.Role == NodeRole.Manager)
+        {
+            return await IssueFromLogAsync(context.Current, store, cancellationToken);
+        }
+
+        return null;
+    }
+
+    // A failed first start must leave nothing, so that the next start joins again. The leader removes the unused node later.
+    public void DeleteIdentity()
+    {
+        try
+        {
+            Dependencies.Identity.Clear();
+        }
+        catch (Exception e)
+        {
+            HostingLog.IdentityNotDeleted(context.Logger, e.Message);
+        }
+    }
+
+    // Delete the certificate last, because it identifies the cluster to which the remaining data belong.
+    public async Task DeleteClusterStateAsync()
+    {
+        IReadOnlyList<StoredTask> tasks = await Dependencies.Tasks.LoadAsync(CancellationToken.None);
+        await Dependencies.Tasks.WriteAsync([.. tasks.Select(static t => new TaskStateWrite(t.Task.Id, null))], CancellationToken.None);
+        Dependencies.ManagerState.Remove();
+        await RemoveWorkAsync(Dependencies.Executors);
+        if (Dependencies.Agent.Networks is { } networks)
+        {
+            await networks.ClearAsync(CancellationToken.None);
+        }
+
+        Dependencies.Identity.Clear();
+        HostingLog.Left(context.Logger, context.Credentials.Current?.NodeId ?? "", context.Credentials.Current?.Organization ?? "");
+        context.ForgetCluster();
+    }
+
+    // The agent has stopped the tasks. Their containers would stay, because the next cluster does not know them.
+    private async Task RemoveWorkAsync(IReadOnlyList<IExecutor> executors)
+    {
+        using var limit = new CancellationTokenSource(RemovalTimeout, context.Time);
+        foreach (IExecutor executor in executors)
+        {
+            try
+            {
+                await executor.ReconcileAsync([], limit.Token);
+            }
+            catch (Exception e)
+            {
+                string reason =
+                    e is OperationCanceledException && limit.IsCancellationRequested
+                        ? $"no response within {RemovalTimeout.TotalSeconds} s"
+                        : e.Message;
+                HostingLog.WorkNotRemoved(context.Logger, executor.RuntimeName, reason);
+            }
+        }
+    }
+
+    private bool CanReplaceLostKeys()
+    {
+        try
+        {
+            return !context.ForcesNewCluster
+                && Dependencies.ManagerState.HasLostKeys()
+                && Dependencies.Identity.Load(Token) is { } known
+                && Dependencies.ManagerState.FindRaftIdAmongOthers(known.NodeId) != 0;
+        }
+        catch (SwarmException)
+        {
+            // On a locked manager, the lost keys also encrypt the private key of the node. The start reports the first of these errors.
+            return false;
+        }
+    }
+
+    private void RequireLogToForce(NodeCredentials? known)
+    {
+        if (context.ForcesNewCluster && (known?.Role != NodeRole.Manager || !Dependencies.ManagerState.HasKeys))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"{context.Options.StateDirectory} contains no log of a manager. "
+                    + "--force-new-cluster (in C#: SwarmNodeOptions.Recovery.ForceNewCluster) needs one. "
+                    + "Use the state directory of a remaining manager."
+            );
+        }
+    }
+
+    private ClusterBootstrap LoadCluster(NodeCredentials known, CertificateKeyPair root)
+    {
+        var ca = new ClusterCa(Dependencies.Issuer, root);
+
+        // A manager with a log gets its new certificate from other managers, or issues it with the newest root in its log.
+        if (!IsValidNow(known) && !Dependencies.ManagerState.HasState)
+        {
+            known = ca.IssueCredentials(known.NodeId, NodeRole.Manager, known.Organization, SwarmDefaults.NodeCertificateExpiry, Now);
+            Dependencies.Identity.Save(known);
+        }
+
+        return CreateBootstrap(known.Organization, ca, known);
+    }
+
+    private ClusterBootstrap CreateBootstrap(string clusterId, ClusterCa ca, NodeCredentials node) =>
+        new(clusterId, ca, ca.CreateToken(), ca.CreateToken(), node)
+        {
+            Spec = CreateSpec(),
+            Availability = context.Options.Placement.Availability,
+            UnlockKey = context.Options.NewCluster.AutoLock ? UnlockKey.Create(Dependencies.Issuer) : null,
+            AddressPools = context.Options.NewCluster.AddressPools,
+            SubnetSize = context.Options.NewCluster.SubnetSize,
+            DataPathPort = context.Options.NewCluster.DataPathPort,
+        };
+
+    private ClusterSpec CreateSpec()
+    {
+        ClusterSpec spec = ClusterBootstrap.DefaultSpec;
+        spec.CaConfig.ExternalCas.AddRange(context.Options.NewCluster.ExternalAuthorities);
+        if (context.IsEphemeral)
+        {
+            spec.CaConfig.NodeCertExpiry = Google.Protobuf.WellKnownTypes.Duration.FromTimeSpan(EphemeralCertificateExpiry);
+        }
+
+        SpecValidator.Validate(spec);
+        return spec;
+    }
+
+    private bool IsValidNow(NodeCredentials credentials) => credentials.NotBefore <= Now && Now < credentials.NotAfter;
+
+    private void LogNotValid(NodeCredentials known)
+    {
+        if (Now < known.NotBefore)
+        {
+            HostingLog.CertificateFromFuture(context.Logger, known.NodeId, known.NotBefore, Now);
+        }
+        else
+        {
+            HostingLog.CertificateExpired(context.Logger, known.NodeId, known.NotAfter);
+        }
+    }
+}

@@ -1,0 +1,635 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent.Internal;
+using Swarm.Agent;
+using Swarm.Api;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
+using Swarm.Hosting.Internal;
+
+namespace Swarm.Hosting.Life;
+
+/// <summary>
+/// The I/O adapter of <see cref="NodeLifeMachine"/>. It starts and stops the parts of a node as the state machine decides, and reports the
+/// results. Used only in the node's mailbox, except the members that are marked as thread-safe.
+/// </summary>
+internal sealed class NodeLifeRunner : IDisposable
+{
+    private readonly NodeContext _context;
+    private readonly NodeLifeMachine _machine;
+    private readonly MonotonicClock _clock;
+    private readonly MailboxTimer _timer;
+    private readonly Queue<NodeLifeInput> _inputs = new();
+    private readonly Dictionary<UserCall, TaskCompletionSource> _calls = [];
+    private readonly ManagerAddress _address;
+    private readonly AddressWatch _addressWatch;
+    private readonly KnownManagers _managers;
+    private readonly NodeKeys _keys;
+    private readonly ClusterEntry _entry;
+    private readonly ManagerRunner _manager;
+    private readonly AgentRunner _agent;
+    private readonly Handover _handover;
+
+    private readonly SeededRandom _random;
+    private CancellationTokenSource _stopping = new();
+    private CancellationTokenSource? _managerStart;
+    private CertificateRenewer? _renewer;
+    private Task _addressWatching = Task.CompletedTask;
+    private Exception? _stopError;
+    private bool _isStepping;
+    private bool _isStopping;
+
+    public NodeLifeRunner(NodeContext context, TaskStarts taskStarts)
+    {
+        _context = context;
+        _machine = new NodeLifeMachine(context.Options.StartTimeout);
+        _clock = new MonotonicClock(context.Time);
+        _timer = new MailboxTimer(context.Mailbox, () => _clock.Now, () => Step(new NodeLifeInput.Ticked()));
+        _random = new SeededRandom(context.Dependencies.Seed, 2);
+        _address = new ManagerAddress(() => context.Addresses, context.Dependencies.Transport, context.Dependencies.Identity);
+        _addressWatch = new AddressWatch(context, _address, () => Step(new NodeLifeInput.AddressChanged()));
+        _managers = new KnownManagers(context, _address);
+        _keys = new NodeKeys(context, () => _renewer?.RenewNow());
+        _entry = new ClusterEntry(context, _keys, _managers);
+        _manager = new ManagerRunner(
+            context,
+            _keys,
+            _address,
+            _managers,
+            taskStarts,
+            OnManagerAccepted,
+            OnLeaderFound,
+            logFailed: error => Step(new NodeLifeInput.ManagerLogFailed(error)),
+            removed: withNode => Step(new NodeLifeInput.MemberRemoved(withNode)),
+            foundCopy: () => Step(new NodeLifeInput.CopyFound())
+        );
+        Router = new ManagerRouter(context, _manager, _address, _managers);
+        _agent = new AgentRunner(context, _manager, _address, _managers, Router, Step);
+        _handover = new Handover(context, _manager, _agent);
+        _managers.Found = _agent.AddManagers;
+        Load = new LoadMonitor(context.Dependencies.Mailboxes, () => Manager?.Consensus.OldestWriteAge ?? TimeSpan.Zero, context.Logger);
+        Client = new SwarmClient(Router.ControlApi, context.Time, SwarmClient.DefaultCallTimeout);
+    }
+
+    /// <summary>Gets the running manager part. Null if there is none. Thread-safe.</summary>
+    public SwarmManager? Manager => _manager.Manager;
+
+    /// <summary>Gets the replicated log of the manager part, also while the manager part is starting. Null if there is none.</summary>
+    public ManagerConsensus? Consensus => _manager.Consensus;
+
+    /// <summary>Gets the agent. Null if there is none. Thread-safe.</summary>
+    public SwarmAgent? Agent => _agent.Agent;
+
+    /// <summary>Gets the managers that the node knows. Their addresses are thread-safe.</summary>
+    public KnownManagers Managers => _managers;
+
+    /// <summary>Gets the object that measures the thread pool, the garbage collector and the disk of this host. Thread-safe.</summary>
+    public LoadMonitor Load { get; }
+
+    /// <summary>Gets the object that selects the manager for the calls of this host. Thread-safe.</summary>
+    public ManagerRouter Router { get; }
+
+    /// <summary>Gets a client that calls the manager part, or another manager. Thread-safe.</summary>
+    public SwarmClient Client { get; }
+
+    /// <summary>Gets or sets the action for each start of the manager part after the start of the node. It runs in the node's mailbox.</summary>
+    public Action? OnPromoted { get; set; }
+
+    /// <summary>Gets how the node gets a cluster according to its options, if it has none.</summary>
+    public EntryKind ConfiguredEntry => _entry.Configured;
+
+    /// <summary>Gets whether the node can create or join a cluster, or load its identity again.</summary>
+    public bool CanEnter => _machine.CanEnter;
+
+    /// <summary>Gets the relation between the node and its cluster.</summary>
+    public SwarmNodeState State => _machine.State;
+
+    /// <summary>Loads the identity of the node and starts its parts.</summary>
+    /// <param name="otherwise">The action if the node does not belong to a cluster yet.</param>
+    /// <param name="cancellationToken">Cancels the start. Everything is stopped again.</param>
+    public Task EnterAsync(EntryKind otherwise, CancellationToken cancellationToken)
+    {
+        _context.Change(static state => state.WithoutProblems());
+        var enter = new NodeLifeInput.Enter(otherwise)
+        {
+            ForcesNewCluster = _context.ForcesNewCluster,
+            JoinsAgain = _context.Membership.JoinsAgain,
+            IsEphemeral = _context.IsEphemeral,
+            LeaderSelectsManagers = _context.Options.WantedManagers is not null,
+            WaitsForCluster = _context.WaitsForCluster,
+        };
+        return CallAsync(UserCall.Enter, enter, cancellationToken);
+    }
+
+    /// <summary>Leaves the cluster and deletes its state.</summary>
+    /// <param name="force">True to leave without a demotion.</param>
+    /// <param name="cancellationToken">Cancels the wait for the demotion.</param>
+    public Task LeaveAsync(bool force, CancellationToken cancellationToken) =>
+        CallAsync(UserCall.Leave, new NodeLifeInput.Leave(force), cancellationToken);
+
+    /// <summary>Stops all parts. The node stays in its cluster, and can enter it again. Its tasks continue where possible.</summary>
+    /// <exception cref="SwarmException">The node is not running.</exception>
+    /// <exception cref="OperationCanceledException">The node stopped permanently.</exception>
+    public Task PauseAsync() => CallAsync(UserCall.Pause, new NodeLifeInput.Pause(), CancellationToken.None);
+
+    /// <inheritdoc cref="Handover.Begin"/>
+    public void BeginHandover()
+    {
+        if (_machine.Phase == SwarmNodePhase.Running)
+        {
+            _handover.Begin();
+        }
+    }
+
+    /// <summary>Stops the node permanently.</summary>
+    public async Task StopAsync(bool endTasks)
+    {
+        _isStopping = true;
+        BeginHandover();
+        await _handover.WaitAsync();
+        await CallAsync(UserCall.Stop, new NodeLifeInput.Stop(endTasks), CancellationToken.None);
+    }
+
+    /// <summary>Stops the tasks of the node, if it stops them with the host. The node continues to run. Does not throw.</summary>
+    /// <param name="limit">Ends the wait. Null means no limit.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    public async Task DrainAsync(TimeSpan? limit, CancellationToken cancellationToken)
+    {
+        if (!_context.StopsTasks || _isStopping || _machine.Phase != SwarmNodePhase.Running || Agent is not { TaskCounts.Count: > 0 } agent)
+        {
+            return;
+        }
+
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using ITimer timer = _context.Time.CreateTimer(_ => ended.TrySetResult(), null, limit ?? Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        using CancellationTokenRegistration cancellation = cancellationToken.Register(() => ended.TrySetResult());
+        agent.DrainAsync().GetAwaiter().OnCompleted(() => ended.TrySetResult());
+        await ended.Task;
+    }
+
+    /// <summary>Decides whether the tasks stop with the node. Thread-safe.</summary>
+    public void SetStopsTasks(bool stopsTasks) => _context.Change(state => state with { StopsTasks = stopsTasks });
+
+    /// <summary>Stops the parts of the node after the first unexpected error. Thread-safe.</summary>
+    /// <remarks>The state of the part is unknown now. A node that stops is safer than a leader that works wrongly: the other nodes replace it.</remarks>
+    public void OnUnhandledException(object? sender, MailboxExceptionEventArgs e)
+    {
+        HostingLog.UnhandledException(_context.Logger, e.MailboxName, e.Exception);
+        string error =
+            $"unexpected error in the part '{e.MailboxName}' of this node: {e.Exception.Message.TrimEnd('.')}. The log has the details. Restart the application";
+        if (_context.Change(state => state.UnhandledError.Length > 0 ? state : state with { UnhandledError = error }))
+        {
+            _context.Mailbox.Post(() => Step(new NodeLifeInput.Faulted(e.Exception)));
+        }
+    }
+
+    /// <summary>Releases the timer. Call it after the node has stopped, on any thread.</summary>
+    public void Dispose()
+    {
+        _stopping.Dispose();
+        _timer.Stop();
+    }
+
+    // Calls of the same kind share one result.
+    private async Task CallAsync(UserCall call, NodeLifeInput input, CancellationToken cancellationToken)
+    {
+        _calls.TryAdd(call, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        Task ended = _calls[call].Task;
+        Step(input);
+        using (cancellationToken.Register(() => _context.Mailbox.Post(() => Step(new NodeLifeInput.Cancel(call)))))
+        {
+            await ended;
+        }
+    }
+
+    // An output can cause a new input. The queue makes sure that all outputs of the previous input are executed first.
+    private void Step(NodeLifeInput input)
+    {
+        _inputs.Enqueue(input);
+        if (_isStepping)
+        {
+            return;
+        }
+
+        _isStepping = true;
+        while (_inputs.TryDequeue(out NodeLifeInput? next))
+        {
+            IReadOnlyList<NodeLifeOutput> outputs = _machine.Step(next, _clock.Now);
+            _context.Change(state => state with { Phase = _machine.Phase, State = _machine.State });
+            foreach (NodeLifeOutput output in outputs)
+            {
+                try
+                {
+                    Execute(output);
+                }
+                catch (Exception e)
+                {
+                    // Without this input, the start and the stop of the node would wait forever.
+                    HostingLog.StepFailed(_context.Logger, output.GetType().Name, e);
+                    _inputs.Enqueue(new NodeLifeInput.Faulted(e));
+                }
+            }
+        }
+
+        _isStepping = false;
+        _timer.Set(_machine.NextDue);
+    }
+
+    private void SetManagerProblem(string problem) => _context.Change(state => state with { ManagerProblem = problem });
+
+    private void SetStateReason(string reason) => _context.Change(state => state with { StateReason = reason });
+
+    private void OnManagerAccepted()
+    {
+        _renewer?.OnManagerAccepted();
+        Step(new NodeLifeInput.ManagerAccepted());
+    }
+
+    // While there was no leader, the backoff of the agent has grown. And the other managers that it knows may be off, or have moved.
+    private void OnLeaderFound() => _agent.Agent?.ReportReadyManager(_address.Local);
+
+    private void Execute(NodeLifeOutput output)
+    {
+        switch (output)
+        {
+            case NodeLifeOutput.LoadIdentity:
+                _context.Mailbox.Observe(RunAsync(LoadIdentity, static e => new NodeLifeInput.EntryFailed(e)));
+                break;
+            case NodeLifeOutput.CreateIdentity create:
+                if (create.Kind != EntryKind.Create)
+                {
+                    _context.ReportWait("waiting until the cluster accepts this node");
+                }
+
+                _context.Mailbox.Observe(
+                    RunAsync(() => _entry.CreateIdentityAsync(create.Kind, _stopping.Token), static e => new NodeLifeInput.EntryFailed(e))
+                );
+                break;
+            case NodeLifeOutput.StartRenewal:
+                StartRenewal();
+                break;
+            case NodeLifeOutput.RenewCertificate:
+                _renewer!.RenewNow();
+                break;
+            case NodeLifeOutput.StartAgent agent:
+                _context.Mailbox.Observe(
+                    RunAsync(
+                        () => _agent.StartAsync(_renewer!, _random, agent.IsAlone, _stopping.Token),
+                        static e => new NodeLifeInput.AgentFailed(e)
+                    )
+                );
+                break;
+            case NodeLifeOutput.StopAgent stop:
+                _context.Mailbox.Observe(StopPartAsync(() => StopAgentAsync(stop.EndTasks), new NodeLifeInput.AgentStopped()));
+                break;
+            case NodeLifeOutput.StartManager:
+                _context.Mailbox.Observe(RunAsync(StartManagerAsync, e => new NodeLifeInput.ManagerFailed(e, _managers.KnewOthers())));
+                break;
+            case NodeLifeOutput.CancelManagerStart:
+                _managerStart?.Cancel();
+                break;
+            case NodeLifeOutput.StopManager:
+                _context.Mailbox.Observe(StopPartAsync(StopManagerAsync, new NodeLifeInput.ManagerStopped()));
+                break;
+            case NodeLifeOutput.DeleteManagerData:
+                _context.Mailbox.Observe(RunAsync(DeleteManagerDataAsync, static e => new NodeLifeInput.ManagerDataDeleted(e)));
+                break;
+            case NodeLifeOutput.CancelAll:
+                _stopping.Cancel();
+                break;
+            case NodeLifeOutput.DeleteIdentity:
+                _entry.DeleteIdentity();
+                break;
+            case NodeLifeOutput.Close close:
+                _context.Mailbox.Observe(RunAsync(() => CloseAsync(close.DeletesState), static e => new NodeLifeInput.Closed(e)));
+                break;
+            case NodeLifeOutput.ResetOptions:
+                _context.Change(static state => state.WithoutProblems());
+                _context.ResetOptions();
+                break;
+            case NodeLifeOutput.Demote:
+                _context.Mailbox.Observe(DemoteAsync());
+                break;
+            case NodeLifeOutput.RequestNewLog:
+                _context.Mailbox.Observe(RequestNewLogAsync());
+                break;
+            default:
+                Report(output);
+                break;
+        }
+    }
+
+    // Each operation ends with exactly one input, also after an unexpected error.
+    private async Task RunAsync(Func<Task<NodeLifeInput>> operation, Func<Exception, NodeLifeInput> onError)
+    {
+        NodeLifeInput result;
+        try
+        {
+            result = await operation();
+        }
+        catch (Exception e)
+        {
+            result = onError(e);
+        }
+
+        Step(result);
+    }
+
+    private Task<NodeLifeInput> LoadIdentity()
+    {
+        if (_stopping.IsCancellationRequested)
+        {
+            _stopping.Dispose();
+            _stopping = new CancellationTokenSource();
+        }
+
+        return _entry.LoadAsync(_stopping.Token);
+    }
+
+    private void StartRenewal()
+    {
+        SwarmNodeDependencies dependencies = _context.Dependencies;
+        _renewer = new CertificateRenewer(
+            _context.Enroller,
+            _context.Credentials,
+            dependencies.Identity,
+            dependencies.Issuer,
+            _context.Mailbox,
+            _random.Fork(),
+            () => Router.ForCertificates,
+            _context.Logger,
+            problem => _context.Change(state => state.WithRenewal(problem))
+        )
+        {
+            // The node that created the cluster has a file with the old root key. The log contains the new one.
+            RootReplacing = dependencies.Identity.RemoveRootKey,
+            FindValid = cancel => _entry.FindValidAsync(Manager?.Writer.Committed, cancel),
+            IsManagerInOwnLog = () => _manager.HasLeader && _manager.IsManagerInOwnLog,
+            IsTemporary = _entry.HasTemporaryCertificate,
+            Renewed = () =>
+            {
+                _agent.Agent?.ReopenSession();
+                Step(new NodeLifeInput.CertificateRenewed(_context.Current.Role));
+            },
+        };
+        _renewer.Start(_stopping.Token);
+        _addressWatching = _addressWatch.RunAsync(_stopping.Token);
+        Router.Open();
+    }
+
+    private Task StopAgentAsync(bool endTasks)
+    {
+        string tasks = endTasks ? "now stops its tasks" : "leaves its tasks running where possible";
+        HostingLog.Stops(_context.Logger, _context.Current.NodeId, tasks);
+        return _agent.StopAsync(endTasks);
+    }
+
+    private async Task<NodeLifeInput> StartManagerAsync()
+    {
+        (ClusterBootstrap? bootstrap, bool isNewCluster) = _entry.TakeBootstrap();
+        using var start = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        if (!isNewCluster && _managers.KnewOthers())
+        {
+            _context.ReportWait("waiting for the other managers");
+        }
+
+        _managerStart = start;
+        try
+        {
+            await _manager.StartAsync(bootstrap, isNewCluster, _stopping.Token, start.Token);
+        }
+        finally
+        {
+            _managerStart = null;
+        }
+
+        if (isNewCluster && NodeAddresses.LacksAddress(_context.Addresses.Advertise, _context.Addresses.Listen))
+        {
+            HostingLog.OnlyLocalAddress(_context.Logger, _address.Advertised);
+        }
+
+        _agent.AddManagers([_address.Local]);
+        return new NodeLifeInput.ManagerStarted();
+    }
+
+    private async Task StopManagerAsync()
+    {
+        await _manager.TransferLeadershipAsync();
+        await _manager.StopAsync();
+    }
+
+    private async Task<NodeLifeInput> DeleteManagerDataAsync()
+    {
+        await KeepLogUnlessRemovedAsync();
+        _keys.DeleteManagerData();
+        return new NodeLifeInput.ManagerDataDeleted();
+    }
+
+    private async Task KeepLogUnlessRemovedAsync()
+    {
+        ManagerStateDirectory directory = _context.Dependencies.ManagerState;
+        if (directory.HasKeys && await _manager.FindReasonToKeepLogAsync() is { } reason && directory.KeepLog(reason) is { } path)
+        {
+            HostingLog.LogKept(_context.Logger, _context.Current.NodeId, path, reason);
+        }
+    }
+
+    private async Task DemoteAsync()
+    {
+        string nodeId = _context.Current.NodeId;
+        try
+        {
+            if (Manager is null)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"the manager part of this node is not running ({_context.State.ManagerProblem}). "
+                        + $"First run 'swarmctl node demote {nodeId}' on another manager."
+                );
+            }
+
+            await Client.Nodes.UpdateAsync(nodeId, static spec => spec.DesiredRole = NodeRole.Worker, _stopping.Token);
+        }
+        catch (Exception e)
+        {
+            Step(new NodeLifeInput.DemotionFailed(e));
+        }
+    }
+
+    private async Task RequestNewLogAsync()
+    {
+        CancellationToken stopping = _stopping.Token;
+        try
+        {
+            await Client.Nodes.UpdateAsync(_context.Current.NodeId, static spec => spec.DesiredRole = NodeRole.Worker, stopping);
+        }
+        catch (Exception e)
+        {
+            if (!stopping.IsCancellationRequested)
+            {
+                Step(new NodeLifeInput.NewLogRejected(e));
+            }
+        }
+    }
+
+    private async Task<NodeLifeInput> CloseAsync(bool deletesState)
+    {
+        if (_renewer is { } renewer)
+        {
+            await renewer.StopAsync();
+        }
+
+        _renewer = null;
+        await _addressWatching;
+        bool isRemoved = !deletesState && await _handover.TryRemoveNodeAsync(Router.Others);
+        if (deletesState && State != SwarmNodeState.Leaving)
+        {
+            await KeepLogUnlessRemovedAsync();
+        }
+
+        await Router.CloseAsync();
+        _keys.Close();
+        if (deletesState || isRemoved)
+        {
+            await _entry.DeleteClusterStateAsync();
+        }
+
+        Exception? error = _stopError;
+        _stopError = null;
+        return new NodeLifeInput.Closed(error);
+    }
+
+    // Stop all other parts, even if one part fails to stop. The user receives the first error.
+    private async Task StopPartAsync(Func<Task> stop, NodeLifeInput stopped)
+    {
+        try
+        {
+            await stop();
+        }
+        catch (Exception e)
+        {
+            _stopError ??= e;
+        }
+
+        Step(stopped);
+    }
+
+    private void Report(NodeLifeOutput output)
+    {
+        string nodeId = _context.Credentials.Current?.NodeId ?? "";
+        string clusterId = _context.Credentials.Current?.Organization ?? "";
+        switch (output)
+        {
+            case NodeLifeOutput.CallEnded ended:
+                OnCallEnded(ended.Call, ended.Error);
+                break;
+            case NodeLifeOutput.ManagerWorks works:
+                SetManagerProblem("");
+                if (works.IsNews)
+                {
+                    HostingLog.RoleFollowed(_context.Logger, nodeId, _context.Current.Role);
+                    _context.Mailbox.Post(() => OnPromoted?.Invoke());
+                }
+
+                break;
+            case NodeLifeOutput.ManagerEnded ended:
+                SetManagerProblem("");
+                if (ended.IsWorker)
+                {
+                    HostingLog.RoleFollowed(_context.Logger, nodeId, _context.Current.Role);
+                }
+
+                break;
+            case NodeLifeOutput.ManagerFailed failed:
+                OnManagerFailed(failed, nodeId);
+                break;
+            case NodeLifeOutput.NewLogRejected rejected:
+                HostingLog.NewLogRejected(_context.Logger, nodeId, rejected.Error.Message);
+                break;
+            case NodeLifeOutput.Interrupted interrupted:
+                SetStateReason(interrupted.Reason);
+                HostingLog.Interrupted(_context.Logger, nodeId, interrupted.Reason);
+                break;
+            case NodeLifeOutput.MemberRemoved when _handover.HasBegun:
+                break;
+            case NodeLifeOutput.MemberRemoved:
+                HostingLog.TakenOut(_context.Logger, nodeId);
+                break;
+            case NodeLifeOutput.NodeRemoved:
+                // The agent continues to connect, because the information can come from a manager without a majority. The tasks of this
+                // node stop only when its managers request it.
+                HostingLog.Removed(_context.Logger, nodeId, clusterId);
+                break;
+            default:
+                throw new InvalidOperationException($"the output {output} is not supported");
+        }
+    }
+
+    private void OnCallEnded(UserCall call, Exception? error)
+    {
+        if (call == UserCall.Enter && error is not null)
+        {
+            SetStateReason(State is SwarmNodeState.Locked or SwarmNodeState.Failed ? error.Message : "");
+        }
+        else if (call == UserCall.Enter && State is SwarmNodeState.Worker or SwarmNodeState.Manager)
+        {
+            HostingLog.Runs(_context.Logger, _context.Current.NodeId, _context.Current.Organization, _context.Current.Role);
+        }
+
+        if (!_calls.Remove(call, out TaskCompletionSource? waiting) && call == UserCall.Enter)
+        {
+            OnEnteredAgain(error);
+        }
+
+        if (error is null)
+        {
+            waiting?.SetResult();
+        }
+        else
+        {
+            waiting?.SetException(error);
+        }
+    }
+
+    // No user waits for this start.
+    private void OnEnteredAgain(Exception? error)
+    {
+        if (error is null && Manager is not null)
+        {
+            _context.Mailbox.Post(() => OnPromoted?.Invoke());
+        }
+        else if (error is not (null or OperationCanceledException))
+        {
+            SetStateReason(error.Message);
+            HostingLog.OutsideCluster(_context.Logger, State, error.Message);
+        }
+    }
+
+    private void OnManagerFailed(NodeLifeOutput.ManagerFailed failed, string nodeId)
+    {
+        string reason = failed.Error.Message;
+        SetManagerProblem(reason);
+        if (failed.RetryDelay is null && _context.Options.WantedManagers is not null)
+        {
+            SetManagerProblem($"{reason.TrimEnd('.')}. The node requests its demotion. The leader then selects another manager, or gives this one a new log");
+            HostingLog.LogUnusable(_context.Logger, nodeId, _context.State.ManagerProblem);
+        }
+        else if (failed.RetryDelay is not { } delay)
+        {
+            SetManagerProblem($"{reason.TrimEnd('.')}. To give this manager a new log, run 'swarmctl node demote {nodeId}' "
+                + $"on another manager, wait until this node is a worker, then run 'swarmctl node promote {nodeId}'");
+            HostingLog.LogUnusable(_context.Logger, nodeId, _context.State.ManagerProblem);
+        }
+        else if (failed.WasRunning)
+        {
+            HostingLog.ManagerFailed(_context.Logger, nodeId, reason, GoDuration.Format(delay));
+        }
+        else if (failed.Error is not SwarmException e || !RpcErrors.IsNodeRemovedError(e.Code, reason))
+        {
+            HostingLog.RoleNotFollowed(_context.Logger, nodeId, _context.Current.Role, GoDuration.Format(delay), reason);
+        }
+    }
+}

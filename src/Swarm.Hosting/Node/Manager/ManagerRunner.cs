@@ -1,0 +1,488 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Google.Protobuf;
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager;
+using Swarm.Manager.Internal;
+using Swarm.Raft;
+using Swarm.Rpc;
+using Swarm.Hosting.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>Starts and stops the manager part of a node, and reports its events. Used only in the node's mailbox.</summary>
+/// <param name="context">The shared objects of the node.</param>
+/// <param name="keys">The keys of the log.</param>
+/// <param name="address">The addresses of this manager.</param>
+/// <param name="managers">The other managers.</param>
+/// <param name="taskStarts">Measures how long tasks need to start.</param>
+/// <param name="accepted">Called in the node's mailbox when the other managers have accepted this one.</param>
+/// <param name="foundLeader">Called in the node's mailbox when the running manager part has a leader, after a time without one.</param>
+/// <param name="logFailed">Called in the node's mailbox when the log of the running manager part has failed.</param>
+/// <param name="removed">Called in the node's mailbox when the other managers have removed this one. True if they also removed the node.</param>
+/// <param name="foundCopy">Called in the node's mailbox when this manager is already running on another machine.</param>
+internal sealed class ManagerRunner(
+    NodeContext context,
+    NodeKeys keys,
+    ManagerAddress address,
+    KnownManagers managers,
+    TaskStarts taskStarts,
+    Action accepted,
+    Action foundLeader,
+    Action<Exception> logFailed,
+    Action<bool> removed,
+    Action foundCopy
+)
+{
+    /// <summary>The name of the setting for the address on which a manager listens.</summary>
+    public const string RemoteAddressSetting = "--listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen)";
+
+    private const string Repairing =
+        "the log of this manager was damaged. It does not vote until it has received the log again. This needs a quorum of the other managers";
+
+    private const ulong FirstManagerStream = 1000;
+
+    // If the successor has just ended, the other managers elect a leader as usual.
+    private static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly ManagerLogStore _logs = new(context, keys, address, managers);
+    private StartedManager? _part;
+    private volatile StartedManager? _running;
+    private ulong _starts;
+
+    // What the last manager part knew when it stopped.
+    private bool _wasDemoted;
+
+    /// <summary>Gets the manager part. Null if it is not running. Thread-safe.</summary>
+    public SwarmManager? Manager => _running?.Manager;
+
+    /// <summary>Gets the replicated log of the manager part, also while the manager part is starting. Null if there is none.</summary>
+    public ManagerConsensus? Consensus => _part?.Consensus;
+
+    /// <summary>Gets the call invoker for the control API of the manager part. Null if it is not running. Thread-safe.</summary>
+    public CallInvoker? ControlApi => _running?.Local.Invoker;
+
+    /// <summary>Gets whether the manager part can forward calls to the leader.</summary>
+    public bool HasLeader =>
+        _running is { Stopping.IsCancellationRequested: false } part
+        && part.Manager.ManagerStatuses.Members.Any(static m => m.IsLeader)
+        && !IsDemoted;
+
+    /// <summary>
+    /// Gets whether the manager part leaves, and this node knows other managers. The leader stops accepting the calls that it forwards some
+    /// seconds before it learns of its removal. Thread-safe.
+    /// </summary>
+    public bool IsDemoted =>
+        _running?.Manager is { Writer.IsLeading: false } manager
+        && manager.Writer.Committed.Get<Node>(context.Credentials.Current?.NodeId ?? "")?.Spec?.DesiredRole == NodeRole.Worker
+        && managers.Others.Count > 0;
+
+    /// <summary>Gets whether the log of the manager part says that this node must stay a manager.</summary>
+    public bool IsManagerInOwnLog =>
+        _running?.Manager.Writer.Committed.Get<Node>(context.Current.NodeId)?.Spec?.DesiredRole == NodeRole.Manager;
+
+    private SwarmNodeDependencies Dependencies => context.Dependencies;
+
+    /// <summary>Connects to the manager part without a network and without TLS. Null if it is not running. Thread-safe.</summary>
+    /// <param name="isVital">True if the calls must not need the thread pool. The application must not await them.</param>
+    public IRpcConnection? ConnectInProcess(bool isVital) => _running?.Local.Connect(isVital);
+
+    /// <summary>Starts the manager part, and waits until it has the cluster state.</summary>
+    /// <param name="bootstrap">The data of the cluster if this node created it. Null on other managers.</param>
+    /// <param name="isNewCluster">True if this start creates the cluster.</param>
+    /// <param name="stopping">Cancelled when the node stops.</param>
+    /// <param name="cancellationToken">Cancels the start.</param>
+    /// <exception cref="SwarmException">The manager part cannot start. Nothing of it is left.</exception>
+    /// <exception cref="OperationCanceledException">The start was cancelled, or the managers removed this manager.</exception>
+    public async Task StartAsync(
+        ClusterBootstrap? bootstrap,
+        bool isNewCluster,
+        CancellationToken stopping,
+        CancellationToken cancellationToken
+    )
+    {
+        address.Select();
+        Dependencies.Manager.AdvertiseAddress = address.Advertised;
+        Dependencies.Manager.Managers = context.Options.WantedManagers;
+        Dependencies.Manager.HasPeers = context.Membership.TrustsWorkers;
+        ManagerDisk disk = isNewCluster ? _logs.Create() : await OpenLogAsync(stopping, cancellationToken);
+        if (disk.Initial.HardState.IsRepairing)
+        {
+            context.Change(static state => state with { ManagerProblem = Repairing });
+            context.ReportWait(Repairing);
+        }
+
+        StartedManager part = Create(bootstrap, disk, stopping);
+        _part = part;
+        bool isSaving = false;
+        try
+        {
+            if (await RunsElsewhereAsync(part, cancellationToken))
+            {
+                foundCopy();
+                throw new OperationCanceledException(NodeInstances.CopyMessage);
+            }
+
+            part.Server = await ServeAsync(part.Manager, cancellationToken);
+            if (isNewCluster)
+            {
+                isSaving = true;
+                SaveNewCluster(bootstrap!);
+            }
+
+            part.Announcer.Check();
+            await BeginAsync(part, cancellationToken);
+            address.SavePort();
+        }
+        catch (Exception e)
+        {
+            await StopAsync();
+            if (isNewCluster && !(isSaving && e is OperationCanceledException))
+            {
+                // Nothing must remain of a cluster that could not start. After a cancellation, other nodes may already know its token.
+                Dependencies.ManagerState.Remove();
+                if (isSaving)
+                {
+                    Dependencies.Identity.Clear();
+                }
+            }
+
+            throw;
+        }
+
+        _running = part;
+        part.Telemetry = taskStarts.FollowAsync(part.Manager, Dependencies.Mailboxes.Create("telemetry"), part.Stopping);
+        part.Introducer = WorkerIntroducer.Start(context, address, part.Manager);
+        part.PeerChecks = context.Membership.WatchOtherClustersAsync(part.Manager, part.Stopping);
+    }
+
+    /// <summary>Lets another manager lead, if this one does. So nobody waits for an election after its stop.</summary>
+    public async Task TransferLeadershipAsync()
+    {
+        if (_running is not { Stopping.IsCancellationRequested: false, Manager: { Writer.IsLeading: true } leader })
+        {
+            return;
+        }
+
+        try
+        {
+            await TransferAsync().WaitAsync(TransferTimeout, context.Time);
+        }
+        catch (Exception e) when (e is SwarmException or TimeoutException)
+        {
+            // This manager no longer leads, or stops as the leader.
+        }
+
+        // This task ends in the mailbox of the node. The wait for a task of another mailbox would continue on the thread pool.
+        async Task TransferAsync() => await leader.Membership.TransferLeadershipAsync();
+    }
+
+    /// <summary>Stops the manager part. The agent and the certificate renewal continue with the other managers.</summary>
+    public async Task StopAsync()
+    {
+        if (_part is not { } part)
+        {
+            return;
+        }
+
+        _wasDemoted =
+            part.Consensus.Members.IsRemoved(part.Consensus.RaftId)
+            || part.Manager.Writer.Committed.Get<Node>(context.Current.NodeId)?.Spec?.DesiredRole == NodeRole.Worker;
+        if (part.Failure is RaftStateException problem)
+        {
+            Dependencies.ManagerState.SaveProblem(problem);
+        }
+
+        _part = null;
+        _running = null;
+        address.Forget();
+        IReadOnlyList<string> others = part.GetOthers(context.Current.NodeId);
+        if (others.Count > 0)
+        {
+            // This manager had the newest list of the managers.
+            managers.Add(others);
+        }
+
+        await part.DisposeAsync();
+    }
+
+    /// <summary>
+    /// Finds out why the log must be kept, although this node is no longer a manager. Null if the group of this log has committed the demotion.
+    /// A certificate does not prove this: it can come from a manager that was forced to continue alone, and lacks acknowledged writes.
+    /// </summary>
+    public async Task<string?> FindReasonToKeepLogAsync()
+    {
+        bool wasDemoted = _wasDemoted;
+        string? contradiction = Dependencies.ManagerState.FindContradiction();
+        _wasDemoted = false;
+        if (wasDemoted || contradiction is not null)
+        {
+            return contradiction;
+        }
+
+        bool isRemoved = false;
+        if (Dependencies.ManagerState.FindRaftIdAmongOthers(context.Current.NodeId) is > 0 and var raftId)
+        {
+            var probe = new ManagerProbe(context.CreateConnector(), context.Time);
+            Task<bool>[] calls = [.. managers.Others.Select(at => probe.IsRemovedByQuorumAsync(raftId, at))];
+            foreach (Task<bool> call in calls)
+            {
+                isRemoved |= await call;
+            }
+        }
+
+        return isRemoved ? null : "no quorum of its managers has confirmed its removal";
+    }
+
+    private static async Task BeginAsync(StartedManager part, CancellationToken cancellationToken)
+    {
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, part.Stopping);
+        try
+        {
+            await part.Manager.StartAsync(linked.Token);
+            linked.Token.ThrowIfCancellationRequested();
+        }
+        catch (OperationCanceledException) when (part.Failure is { } reason && !cancellationToken.IsCancellationRequested)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, $"the log of the manager failed: {reason.Message}", reason);
+        }
+    }
+
+    // Two members with one id could vote twice in a term. So a manager with a new address first calls itself at its former address.
+    private async Task<bool> RunsElsewhereAsync(StartedManager part, CancellationToken cancellationToken)
+    {
+        string nodeId = context.Current.NodeId;
+        if (part.Consensus.Members.FindByNode(nodeId)?.Addr is not { Length: > 0 } former || address.IsOwn(former))
+        {
+            return false;
+        }
+
+        // The original can have moved, too, before the copy of its log was made.
+        IEnumerable<string> addresses = (await managers.FindAsync(isRequired: false, cancellationToken)).Prepend(former).Distinct();
+        var probe = new ManagerProbe(context.CreateConnector(), context.Time);
+        Task<bool>[] calls = [.. addresses.Select(at => probe.RespondsAsync(nodeId, at, cancellationToken))];
+        bool responds = false;
+        foreach (Task<bool> call in calls)
+        {
+            responds |= await call;
+        }
+
+        return responds;
+    }
+
+    private Task<ManagerDisk> OpenLogAsync(CancellationToken stopping, CancellationToken cancellationToken) =>
+        _logs.OpenAsync(accepted, isNewlyLocked: () => keys.Reprotect(isNewlyLocked: true, stopping), cancellationToken);
+
+    private void SaveNewCluster(ClusterBootstrap bootstrap)
+    {
+        Dependencies.Identity.SaveRoot(new CertificateKeyPair(bootstrap.Ca.CertificatePem, bootstrap.Ca.KeyPem));
+        Dependencies.Identity.Save(bootstrap.Node);
+    }
+
+    private Task<IAsyncDisposable> ServeAsync(SwarmManager manager, CancellationToken cancellationToken)
+    {
+        var options = new RpcServerOptions
+        {
+            RemoteAddress = address.Listen,
+            RemoteAddressSetting = RemoteAddressSetting,
+
+            // Usually, nobody ever connects to an application that is alone on its machine.
+            StartsOnDemand =
+                !context.Membership.ExpectsOthers
+                && manager.Consensus.Members.All.Count == 1
+                && IPAddress.IsLoopback(RpcAddress.ParseListen(address.Listen).Address),
+            StartFailed = error => context.Mailbox.Observe(Task.FromException(error)),
+            RemoteServices = [.. manager.RemoteServices, .. context.Membership.CreateServices(manager, () => IsDemoted)],
+            ControlSocketPath = context.ControlSocket is { Length: > 0 } socket ? socket : null,
+            ControlSocketPathSetting = "--listen-control-api (in C#: SwarmNodeOptions.Addresses.ControlSocket)",
+            LocalServices = manager.LocalServices,
+            IsBlacklisted = manager.IsBlacklisted,
+            IsWorker = id => manager.Writer.Committed.Get<Node>(id)?.Role == NodeRole.Worker,
+            IsNodeAddress = new KnownAddresses(manager, context.Time).Contains,
+            HasNewerCertificate = manager.HasNewerCertificate,
+            IsLastCertificate = manager.IsLastCertificate,
+            WorkerClientRole = manager.GetWorkerClientRole,
+            CertificateRejected = manager.SecondCluster.OnRejected,
+            Time = context.Time,
+            Mailboxes = Dependencies.Mailboxes,
+        };
+        return Dependencies.Transport.ServeAsync(options, context.Credentials, cancellationToken);
+    }
+
+    private StartedManager Create(ClusterBootstrap? bootstrap, ManagerDisk disk, CancellationToken stopping)
+    {
+        // These random numbers identify requests. They must not repeat after this node becomes a manager again.
+        var random = new SeededRandom(Dependencies.Seed, FirstManagerStream + _starts++);
+        ManagerConsensus consensus = CreateConsensus(disk, random.NextUInt64(), stopping);
+        var manager = new SwarmManager(
+            Dependencies.Manager,
+            consensus,
+            context.Current.NodeId,
+            bootstrap,
+            Dependencies.Mailboxes,
+            Dependencies.Ids,
+            Dependencies.Issuer,
+            random.NextUInt64(),
+            Dependencies.Loggers
+        );
+        var local = new LocalControl(manager, context.Credentials, Dependencies.Mailboxes);
+        var part = new StartedManager(manager, consensus, local, new AddressAnnouncer(context, address, manager, consensus));
+        consensus.Members.Removed += (_, _) => Post(part, OnMemberRemoved);
+        consensus.Members.Changed += (_, _) => Post(part, OnMembersChanged);
+        consensus.Proposer.HasFailed += (_, _) => Post(part, OnLogFailed);
+        manager.ManagerStatuses.Changed += (_, _) => Post(part, OnStatusesChanged);
+        return part;
+    }
+
+    private ManagerConsensus CreateConsensus(ManagerDisk disk, ulong seed, CancellationToken stopping)
+    {
+        var connector = new OwnAddressConnector(context.CreateVitalConnector(), address);
+        return new ManagerConsensus(Dependencies.Consensus, disk, connector, Dependencies.Mailboxes, seed, Dependencies.Loggers)
+        {
+            UnlockKeyChanged = change => context.Mailbox.Post(() => keys.Reprotect(!change.WasLocked && change.IsLocked, stopping)),
+            FindManagers = cancel => context.Mailbox.RunAsync(() => managers.FindAsync(isRequired: false, cancel)),
+        };
+    }
+
+    private void OnMembersChanged(StartedManager part)
+    {
+        if (part.Consensus.Members.IsRemoved(part.Consensus.RaftId))
+        {
+            OnMemberRemoved(part);
+        }
+        else
+        {
+            part.Announcer.Check();
+        }
+    }
+
+    private void OnStatusesChanged(StartedManager part)
+    {
+        bool hadLeader = part.HadLeader;
+        part.HadLeader = HasLeader;
+        if (part.HadLeader && !hadLeader)
+        {
+            foundLeader();
+        }
+    }
+
+    // If the manager part is still starting, its start fails now and reports the reason.
+    private void OnLogFailed(StartedManager part)
+    {
+        Exception reason = part.Consensus.Proposer.Failure!;
+        bool isRunning = _running == part;
+        part.RequestStop(reason);
+        if (isRunning)
+        {
+            logFailed(reason);
+        }
+    }
+
+    private void OnMemberRemoved(StartedManager part)
+    {
+        if (!part.Stopping.IsCancellationRequested)
+        {
+            part.RequestStop(null);
+            removed(part.Consensus.Members.IsNodeRemoved);
+        }
+    }
+
+    // An event can arrive after the manager part has stopped.
+    private void Post(StartedManager part, Action<StartedManager> work) =>
+        context.Mailbox.Post(() =>
+        {
+            if (_part == part)
+            {
+                work(part);
+            }
+        });
+}
+
+/// <summary>The manager part of a running node, with everything that must be stopped in order. Used only in the node's mailbox.</summary>
+internal sealed class StartedManager(SwarmManager manager, ManagerConsensus consensus, LocalControl local, AddressAnnouncer announcer)
+    : IAsyncDisposable
+{
+    private readonly CancellationTokenSource _stopping = new();
+
+    public SwarmManager Manager => manager;
+
+    public LocalControl Local => local;
+
+    public ManagerConsensus Consensus => consensus;
+
+    /// <summary>Gets or sets the server for other nodes. Null before it is started.</summary>
+    public IAsyncDisposable? Server { get; set; }
+
+    /// <summary>Gets or sets whether the manager part had a leader at the last change of the list of managers.</summary>
+    public bool HadLeader { get; set; }
+
+    /// <summary>Gets the object that reports a new address of this manager.</summary>
+    public AddressAnnouncer Announcer => announcer;
+
+    /// <summary>Gets or sets the object that introduces Docker Engines to each other. Null if the manager does not do it.</summary>
+    public WorkerIntroducer? Introducer { get; set; }
+
+    /// <summary>Gets or sets the work that looks for other clusters among the peers. It ends after <see cref="Stopping"/> was cancelled.</summary>
+    public Task PeerChecks { get; set; } = Task.CompletedTask;
+
+    /// <summary>Gets or sets the work that measures the start of tasks. It ends after <see cref="Stopping"/> was cancelled.</summary>
+    public Task Telemetry { get; set; } = Task.CompletedTask;
+
+    /// <summary>Gets a token that is cancelled when the manager part must stop, for any reason.</summary>
+    public CancellationToken Stopping => _stopping.Token;
+
+    /// <summary>Gets the error with which the log failed. Null if the log works, or if the manager was removed from the group.</summary>
+    public Exception? Failure { get; private set; }
+
+    /// <summary>Gets the addresses of the other managers, from the log of this manager.</summary>
+    public IReadOnlyList<string> GetOthers(string nodeId)
+    {
+        RaftMemberTable members = consensus.Members;
+        return [.. members.All.Where(m => m.NodeId != nodeId && m.Addr.Length > 0).Select(m => members.Find(m.RaftId)?.Address ?? m.Addr)];
+    }
+
+    /// <summary>Requests the stop of the manager part and cancels everything that waits for it.</summary>
+    public void RequestStop(Exception? failure)
+    {
+        Failure ??= failure;
+        _stopping.Cancel();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        // Stop each part, even if another part fails to stop.
+        _stopping.Cancel();
+        try
+        {
+            await announcer.DisposeAsync();
+            await PeerChecks;
+            await Telemetry;
+            if (Introducer is { } introducer)
+            {
+                await introducer.DisposeAsync();
+            }
+
+            await local.DisposeAsync();
+            if (Server is { } server)
+            {
+                await server.DisposeAsync();
+            }
+        }
+        finally
+        {
+            try
+            {
+                await manager.DisposeAsync();
+            }
+            finally
+            {
+                await consensus.DisposeAsync();
+                _stopping.Dispose();
+            }
+        }
+    }
+}

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Immutable;
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+using Swarm.Hosting.Internal;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// The objects that all parts of a node share. Used only in the node's mailbox, except the members that are marked as thread-safe.
+/// </summary>
+internal sealed class NodeContext
+{
+    private readonly TaskCompletionSource _needsOthers = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private NodeLifeState _state;
+    private volatile SwarmNodeOptions _options;
+    private volatile Membership _membership;
+    private volatile NodeCredentialsSource _credentials = new();
+
+    public NodeContext(SwarmNodeOptions options, SwarmNodeDependencies dependencies)
+    {
+        Configured = options.Copy();
+        _options = Configured;
+        _state = new NodeLifeState { Addresses = UsedAddresses.Of(options), StopsTasks = options.Tasks.StopOnShutdown };
+        Dependencies = dependencies;
+        Logger = dependencies.Loggers.CreateLogger<SwarmNode>();
+        Mailbox = dependencies.Mailboxes.Create("node");
+        Enroller = new NodeEnroller(dependencies.Transport, dependencies.Issuer, dependencies.Mailboxes.Time, Logger);
+        UnlockKey = options.Storage.UnlockKey ?? "";
+        ForcesNewCluster = options.Recovery.ForceNewCluster;
+        dependencies.Manager.ExternalAuthority ??= new CfsslAuthority(() => Credentials.Current);
+        _membership = Membership.Of(this);
+        Discovery = dependencies.Discovery ?? _membership.Discovery;
+        IsEphemeral = _membership.IsEphemeral;
+        ConfiguredMembership = _membership;
+    }
+
+    /// <summary>Gets the state of the node. Thread-safe.</summary>
+    public NodeLifeState State => Volatile.Read(ref _state);
+
+    /// <summary>Gets the addresses that the node uses. Thread-safe.</summary>
+    public UsedAddresses Addresses => State.Addresses;
+
+    /// <summary>Gets the discovery of managers. Null if there is none.</summary>
+    public IManagerDiscovery? Discovery { get; }
+
+    /// <summary>Gets whether the state directory is deleted with this host. Always false without peers. Thread-safe.</summary>
+    public bool IsEphemeral { get; }
+
+    /// <summary>Gets the path of the control socket of the manager part. Empty if it has none. Thread-safe.</summary>
+    public string ControlSocket
+    {
+        get
+        {
+            string configured = Options.Addresses.ControlSocket ?? "";
+            if (configured.Length > 0 || !IsEphemeral || !OperatingSystem.IsLinux() || Dependencies.Identity is not NodeStateDirectory directory)
+            {
+                return configured;
+            }
+
+            string path = Path.Combine(directory.Path, "swarm.sock");
+            return System.Text.Encoding.UTF8.GetByteCount(path) <= SwarmNodeOptions.MaxSocketPath ? path : "";
+        }
+    }
+
+    /// <summary>Gets the options with which the node has entered its current cluster. Nobody changes this object. Thread-safe.</summary>
+    public SwarmNodeOptions Options => _options;
+
+    /// <summary>Gets the options of the program. Nobody changes this object. Thread-safe.</summary>
+    public SwarmNodeOptions Configured { get; }
+
+    /// <summary>Gets whether to stop the tasks when the node stops. Thread-safe.</summary>
+    public bool StopsTasks => State.StopsTasks || IsEphemeral;
+
+    public SwarmNodeDependencies Dependencies { get; }
+
+    public ILogger Logger { get; }
+
+    public Mailbox Mailbox { get; }
+
+    public NodeEnroller Enroller { get; }
+
+    public TimeProvider Time => Mailbox.Time;
+
+    /// <summary>Gets the credentials of the node in its current cluster. Thread-safe.</summary>
+    public NodeCredentialsSource Credentials => _credentials;
+
+    /// <summary>Gets or sets how the node belongs to its current cluster. Any thread can read it.</summary>
+    public Membership Membership
+    {
+        get => _membership;
+        set => _membership = value;
+    }
+
+    /// <summary>Gets or sets the unlock key of the managers. Empty if there is none.</summary>
+    public string UnlockKey { get; set; }
+
+    /// <summary>Gets or sets whether the next start of the manager part makes it the only manager of a new cluster.</summary>
+    public bool ForcesNewCluster { get; set; }
+
+    /// <summary>Gets the current credentials of the node.</summary>
+    /// <exception cref="InvalidOperationException">The node does not belong to a cluster.</exception>
+    public NodeCredentials Current => Credentials.Current ?? throw new InvalidOperationException("the node does not belong to a cluster");
+
+    /// <summary>Gets a task that completes with the first call of <see cref="ReportWait"/>. Thread-safe.</summary>
+    public Task NeedsOthers => _needsOthers.Task;
+
+    /// <summary>
+    /// Gets whether the node joins the cluster in its options. Machines start in any order, so it then waits. A person who calls a method needs
+    /// the response.
+    /// </summary>
+    public bool WaitsForCluster => !Options.Cluster.IsOptional && Membership.JoinToken == (Options.Cluster.JoinToken ?? "");
+
+    private Membership ConfiguredMembership { get; }
+
+    /// <summary>Replaces the state. Only the life cycle calls this method. Thread-safe.</summary>
+    /// <param name="change">A pure function, because it can run several times.</param>
+    /// <returns>False if the function has returned the same object.</returns>
+    public bool Change(Func<NodeLifeState, NodeLifeState> change) => ImmutableInterlocked.Update(ref _state, change);
+
+    /// <summary>Reports that the start of the node depends on other machines. A web application then starts its web server.</summary>
+    /// <param name="reason">The text for the health check, in one line.</param>
+    public void ReportWait(string reason)
+    {
+        Change(state => state with { WaitReason = reason });
+        _needsOthers.TrySetResult();
+    }
+
+    /// <summary>Creates a connector that authenticates with the certificate of the node.</summary>
+    public IRpcConnector CreateConnector() => Dependencies.Transport.CreateConnector(RpcTrust.Mutual(Credentials));
+
+    /// <summary>Creates a connector whose calls for Raft, leases and sessions need no thread pool. Thread-safe.</summary>
+    public IRpcConnector CreateVitalConnector() =>
+        Dependencies.Transport.CreateVitalConnector(RpcTrust.Mutual(Credentials), Dependencies.Mailboxes);
+
+    /// <summary>Gets the first certificate from one of the managers, and saves the new identity.</summary>
+    /// <exception cref="SwarmException">The node cannot join. The message says why.</exception>
+    public async Task<NodeCredentials> JoinAsync(IReadOnlyList<string> managers, JoinOptions join, CancellationToken cancellationToken)
+    {
+        int next = 0;
+        string called = "";
+        List<string> responding = [.. managers];
+        join.CallFailed += _ => responding.Remove(called);
+        NodeCredentials joined = await Enroller.JoinAsync(() => called = managers[next++ % managers.Count], join, cancellationToken);
+
+        // A manager that has failed may be gone for ever. The first session would wait for it.
+        Dependencies.Identity.SaveManagers([.. responding.Prepend(called).Distinct()]);
+        Dependencies.Identity.Save(joined);
+        HostingLog.Joined(Logger, joined.Organization, joined.Role, joined.NodeId);
+        return joined;
+    }
+
+    /// <summary>Creates the options for the next start in a cluster.</summary>
+    /// <param name="configure">Changes a copy of the current options.</param>
+    /// <returns>The new options. <see cref="UseOptions"/> applies them.</returns>
+    /// <exception cref="SwarmException">An option is not valid.</exception>
+    public SwarmNodeOptions CreateOptions(Action<SwarmNodeOptions> configure)
+    {
+        SwarmNodeOptions options = _options.Copy();
+        (options.Addresses.Listen, options.Addresses.Advertise, options.Addresses.DataPath) = Addresses;
+        configure(options);
+        options.Validate();
+        return options.Copy();
+    }
+
+    /// <summary>Uses other options, and their addresses.</summary>
+    public void UseOptions(SwarmNodeOptions options)
+    {
+        _options = options;
+        UseAddresses(UsedAddresses.Of(options));
+    }
+
+    public void UseAddresses(UsedAddresses addresses) => Change(state => state with { Addresses = addresses });
+
+    /// <summary>Saves the addresses with which the node enters a cluster, so that a restart does not change them.</summary>
+    /// <exception cref="SwarmException">The addresses cannot be saved.</exception>
+    public void SaveAddresses(UsedAddresses addresses) =>
+        Dependencies.Identity.SaveAddresses(Membership.SelectsAddresses || addresses == UsedAddresses.Of(Configured) ? null : addresses);
+
+    /// <summary>Uses the addresses with which the node entered its cluster.</summary>
+    public void RestoreAddresses() => UseAddresses(Dependencies.Identity.LoadAddresses() ?? Addresses);
+
+    /// <summary>Uses the options of the program again, so that the node selects its addresses again. It also returns to its peers.</summary>
+    public void ResetOptions()
+    {
+        UseOptions(Configured);
+        if (_credentials.Current is null && ConfiguredMembership.JoinsAgain && !Membership.JoinsAgain)
+        {
+            Membership = ConfiguredMembership.Restart();
+        }
+    }
+
+    /// <summary>Removes everything that this object knows about the cluster, after the node has left it.</summary>
+    public void ForgetCluster()
+    {
+        _credentials = new NodeCredentialsSource();
+        Change(static state => state with { WaitReason = "" });
+        UseOptions(Configured);
+        ForcesNewCluster = false;
+        UnlockKey = "";
+        Membership = new TokenMembership(this, [], "");
+    }
+}

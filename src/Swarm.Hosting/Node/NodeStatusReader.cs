@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Immutable;
+using Swarm.Api;
+using Swarm.Hosting.Life;
+using Swarm.Manager;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
+
+namespace Swarm.Hosting;
+
+/// <summary>Makes the status of a node from its state and its parts. Changes nothing. Thread-safe.</summary>
+internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
+{
+    public SwarmNodeStatus Read(IReadOnlyList<FeatureProblem> featureProblems)
+    {
+        NodeLifeState state = context.State;
+        SwarmManager? manager = life.Manager;
+        NodeCredentials? credentials = context.Credentials.Current;
+        return new SwarmNodeStatus
+        {
+            Phase = state.Phase,
+            State = state.State,
+            StateReason = state is { StateReason: "", Phase: SwarmNodePhase.Starting } ? state.WaitReason : state.StateReason,
+            NodeId = credentials?.NodeId ?? "",
+            ClusterId = credentials?.Organization ?? "",
+            Role = credentials?.Role ?? NodeRole.Worker,
+            SessionManager = state.Phase == SwarmNodePhase.Running ? state.SessionManager : "",
+            SessionProblem = state.SessionProblem,
+            HasManager = manager is not null,
+            HasLeader = manager is not null && manager.ManagerStatuses.Members.Any(static m => m.IsLeader),
+            CertificateRemaining = credentials?.NotAfter - context.Time.GetUtcNow(),
+            CertificateLifetime = credentials is null ? TimeSpan.Zero : credentials.NotAfter - credentials.NotBefore,
+            CertificateProblem = state.RenewalProblem,
+            ManagerProblem = FindManagerProblem(manager) ?? state.ManagerProblem,
+            AgentProblem = life.Agent?.Problem ?? "",
+            Managers = state.State is SwarmNodeState.Worker or SwarmNodeState.Manager
+                ? life.Managers.Addresses
+                : ImmutableSortedDictionary<string, string>.Empty,
+            Executors = state.Executors,
+            ExpectedManagers = context.Membership.ExpectedManagers,
+            MissingManagers = [.. life.Managers.Missing.Union(FindMissingAsLeader(manager, credentials))],
+            RecoveryAdvice = GetRecoveryAdvice(state, manager),
+            FeatureProblems = featureProblems,
+            OtherCluster = state.OtherCluster,
+            ClockProblem = manager?.ClockProblem ?? "",
+            LoadProblem = life.Load.Current.Problem,
+            UnhandledError = state.UnhandledError,
+            OwnAddress = state.Addresses.Advertise.Length > 0 ? state.Addresses.Advertise : state.Addresses.Listen,
+        };
+    }
+
+    private static string? FindManagerProblem(SwarmManager? manager)
+    {
+        if (manager?.SecondCluster.Problem is { Length: > 0 } rejection)
+        {
+            return rejection;
+        }
+
+        return manager?.StateProblem is { Length: > 0 } problem ? problem : null;
+    }
+
+    // The list from the session waits for the thread pool. Meanwhile, a new leader would already count as healthy.
+    private static IEnumerable<string> FindMissingAsLeader(SwarmManager? manager, NodeCredentials? own)
+    {
+        IReadOnlyList<ManagerMember> members = manager?.ManagerStatuses.Members ?? [];
+        return members.Any(member => member.IsLeader && member.NodeId == own?.NodeId)
+            ? members.Where(static m => m.Reachability != RaftMemberStatus.Types.Reachability.Reachable).Select(static m => m.Addr)
+            : [];
+    }
+
+    private string GetRecoveryAdvice(NodeLifeState state, SwarmManager? manager)
+    {
+        if (manager is null)
+        {
+            // Only a manager can reject a node as removed.
+            bool isAlone = state.SessionLostAt is { } lost && context.Time.GetElapsedTime(lost) >= PeerMembership.AdviceDelay;
+            return context.IsEphemeral && isAlone && state.State != SwarmNodeState.Removed ? PeerMembership.IfAllManagersAreLost : "";
+        }
+
+        if (manager.QuorumAdvice is not { Length: > 0 } advice)
+        {
+            return "";
+        }
+
+        return context.ControlSocket is { Length: > 0 } socket
+            ? $"{advice}. On this host: swarmctl --socket {socket} cluster recover"
+            : advice;
+    }
+}

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
+using Swarm.Agent;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// The metrics and activities of a node. docs/reference/metrics.md lists them. It only reads the node, and only if someone collects them.
+/// Thread-safe.
+/// </summary>
+internal sealed class NodeTelemetry : IDisposable
+{
+    public static readonly ActivitySource Activities = new(SwarmTelemetry.Hosting);
+
+    // The start of a task can include the download of an image.
+    private static readonly InstrumentAdvice<double> StartDurations = new()
+    {
+        HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 600],
+    };
+
+    private readonly SwarmNode _node;
+    private readonly Meter _meter;
+    private readonly Meter _swarmKitMeter;
+    private readonly bool _ownsMeter;
+
+    public NodeTelemetry(SwarmNode node, IMeterFactory? meters)
+    {
+        _node = node;
+        _ownsMeter = meters is null;
+        _meter = meters?.Create(new MeterOptions(SwarmTelemetry.Hosting)) ?? new Meter(SwarmTelemetry.Hosting);
+        _swarmKitMeter = meters?.Create(new MeterOptions(SwarmTelemetry.SwarmKit)) ?? new Meter(SwarmTelemetry.SwarmKit);
+        TaskStarts = new TaskStarts(
+            _meter.CreateHistogram(
+                "swarm.cluster.task.start.duration",
+                "s",
+                "Time from the creation of a task until it runs",
+                null,
+                StartDurations
+            ),
+            NodeTags
+        );
+    }
+
+    /// <summary>Gets the object that measures the start of tasks on the leader.</summary>
+    public TaskStarts TaskStarts { get; }
+
+    private LoadMonitor Load => _node.Life.Load;
+
+    /// <summary>Adds the instruments that read the node. Call it when all parts of the node exist.</summary>
+    public void Observe()
+    {
+        _meter.CreateObservableCounter("swarm.node.sessions.opened", () => Count(_node.Context.State.SessionsOpened), "{session}", "Sessions with a manager");
+        _meter.CreateObservableCounter("swarm.node.sessions.lost", () => Count(_node.Context.State.SessionsLost), "{session}", "Sessions that failed or could not be opened");
+        _meter.CreateObservableCounter("swarm.node.certificate.renewals", Renewals, "{renewal}", "Renewals of the certificate");
+        _meter.CreateObservableGauge("swarm.node.ready", Ready, "{node}", "1 if the node can run tasks and accept requests, otherwise 0");
+        _meter.CreateObservableGauge("swarm.node.certificate.remaining", CertificateRemaining, "s", "Time until the certificate expires");
+        _meter.CreateObservableGauge("swarm.node.tasks", Tasks, "{task}", "Tasks on the node by state, until they are deleted");
+        AddLoadMetrics();
+        new SwarmKitMetrics(() => _node.Manager, () => (_node.ClusterId, _node.NodeId)).AddTo(_swarmKitMeter);
+        new ClusterMetrics(() => _node.Context.State.Phase == SwarmNodePhase.Running ? _node.Manager : null, NodeTags, _node.Context.Time).AddTo(_meter);
+    }
+
+    public void Dispose()
+    {
+        // A factory disposes its own meters.
+        if (_ownsMeter)
+        {
+            _meter.Dispose();
+            _swarmKitMeter.Dispose();
+        }
+    }
+
+    private void AddLoadMetrics()
+    {
+        Add(
+            "swarm.node.thread_pool.delay",
+            static last => last.PoolDelay.TotalSeconds,
+            "s",
+            "Time for which work waits for the thread pool"
+        );
+        Add(
+            "swarm.node.disk.write.age",
+            static last => last.WriteAge.TotalSeconds,
+            "s",
+            "Time for which the oldest write to the log has waited"
+        );
+        Add(
+            "swarm.node.gc.pause.ratio",
+            static last => last.Used.GcPauseTime / last.Interval,
+            "1",
+            "Share of the last second in pauses of the garbage collector"
+        );
+        _meter.CreateObservableGauge("swarm.node.overloaded", Overloads, "{node}", "1 for the cause that overloads the host, otherwise 0");
+
+        void Add(string name, Func<LoadSample, double> read, string unit, string description) =>
+            _meter.CreateObservableGauge<double>(
+                name,
+                () =>
+                    Load is { IsRunning: true, Current.Last: { Interval.Ticks: > 0 } last }
+                        ? [new Measurement<double>(read(last), NodeTags())]
+                        : [],
+                unit,
+                description
+            );
+    }
+
+    private IEnumerable<Measurement<long>> Overloads()
+    {
+        (LoadCause Cause, string Name)[] causes =
+        [
+            (LoadCause.ThreadPool, "thread_pool"),
+            (LoadCause.Cpu, "cpu"),
+            (LoadCause.GarbageCollector, "gc"),
+            (LoadCause.Disk, "disk"),
+        ];
+        LoadCause current = Load.Current.Cause;
+        return Load.IsRunning
+            ? causes.Select(c => new Measurement<long>(c.Cause == current ? 1 : 0, [.. NodeTags(), new("cause", c.Name)]))
+            : [];
+    }
+
+    private KeyValuePair<string, object?>[] NodeTags() => [new("swarm.node.id", _node.NodeId), new("swarm.node.name", _node.Context.Options.NodeName)];
+
+    // A node has no id before its first event, so a count of 0 would start a series that never continues.
+    private IEnumerable<Measurement<long>> Count(long count, params KeyValuePair<string, object?>[] tags) =>
+        count == 0 ? [] : [new Measurement<long>(count, [.. NodeTags(), .. tags])];
+
+    private IEnumerable<Measurement<long>> Renewals() =>
+        [
+            .. Count(_node.Context.State.Renewals, KeyValuePair.Create<string, object?>("outcome", "renewed")),
+            .. Count(_node.Context.State.FailedRenewals, KeyValuePair.Create<string, object?>("outcome", "failed")),
+        ];
+
+    private IEnumerable<Measurement<long>> Ready() =>
+        _node.Status is { Phase: not SwarmNodePhase.Stopped } status ? [new Measurement<long>(status.IsReady ? 1 : 0, NodeTags())] : [];
+
+    private IEnumerable<Measurement<long>> Tasks() =>
+        _node.Life.Agent is not { } agent
+            ? []
+            : agent.TaskCounts.Select(c => new Measurement<long>(
+                c.Value,
+                [.. NodeTags(), new("state", c.Key.ToString().ToLowerInvariant())]
+            ));
+
+    private IEnumerable<Measurement<double>> CertificateRemaining() =>
+        _node.Status.CertificateRemaining is { } rest ? [new Measurement<double>(rest.TotalSeconds, NodeTags())] : [];
+}

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Hosting;
+
+/// <summary>How a node runs its tasks. Not thread-safe.</summary>
+public sealed class NodeTaskOptions
+{
+    /// <summary>
+    /// Gets or sets whether clients can start programs in the tasks of this node, for example with <c>swarmctl task exec</c>.
+    /// </summary>
+    /// <value>Default: true.</value>
+    public bool AllowExec { get; set; } = true;
+
+    /// <summary>
+    /// Gets or sets whether tasks are stopped when the node stops. If false, tasks that can run without the node continue, for example
+    /// processes. The node finds them again at its next start. The managers wait one minute for it before they replace the tasks.
+    /// <see cref="SwarmNode.StopsTasksOnShutdown"/> changes this after the start.
+    /// </summary>
+    /// <value>Default: true.</value>
+    public bool StopOnShutdown { get; set; } = true;
+
+    internal NodeTaskOptions Copy() => (NodeTaskOptions)MemberwiseClone();
+}

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Swarm.Hosting;
+using Swarm.Manager;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+using Swarm.Runtime;
+using Swarm.Scheduler;
+using Swarm.Store;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Configures how a node finds its cluster, and adds plugins and extensions of the managers.</summary>
+public static class SwarmBuilderExtensions
+{
+    /// <summary>Sets a fixed list of managers.</summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="addresses">Addresses as HOST:PORT.</param>
+    /// <returns>The builder.</returns>
+    public static ISwarmBuilder UseManagers(this ISwarmBuilder builder, params string[] addresses) =>
+        builder.UseManagerDiscovery(_ => new StaticManagerDiscovery(addresses));
+
+    /// <summary>Finds the managers with a DNS name.</summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="name">The DNS name.</param>
+    /// <param name="port">The port on which the managers listen.</param>
+    /// <returns>The builder.</returns>
+    public static ISwarmBuilder UseManagersFromDns(this ISwarmBuilder builder, string name, int port) =>
+        builder.UseManagerDiscovery(_ => new DnsManagerDiscovery(name, port));
+
+    /// <summary>Finds the managers with your own discovery. The last call replaces earlier calls.</summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="create">Creates the discovery.</param>
+    /// <returns>The builder.</returns>
+    public static ISwarmBuilder UseManagerDiscovery(this ISwarmBuilder builder, Func<IServiceProvider, IManagerDiscovery> create)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(create);
+        builder.Services.Replace(ServiceDescriptor.Singleton(create));
+        return builder;
+    }
+
+    /// <summary>
+    /// Adds a controller, which writes the difference between the desired state and the current state to the store. The leader creates a
+    /// new instance for each leadership term. Add it on all nodes that can become managers.
+    /// </summary>
+    /// <remarks>
+    /// The host also creates one instance when it starts, to check the dependencies. Do not register the type as a service. The name of the
+    /// controller must be unique among all controllers, also those of the library. Otherwise the host does not start.
+    /// </remarks>
+    /// <typeparam name="T">The type of the controller. Its constructor can have singletons of the application as parameters.</typeparam>
+    /// <param name="builder">The builder.</param>
+    /// <returns>The builder.</returns>
+    public static ISwarmBuilder AddController<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+        this ISwarmBuilder builder
+    )
+        where T : class, IController
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<HostFeature, ControllerCheck>());
+        builder.Services.AddSingleton(new ControllerRegistration(static services => ActivatorUtilities.CreateInstance<T>(services)));
+        return builder;
+    }
+
+    /// <summary>
+    /// Adds a reactor, which follows the committed changes of the cluster and can have effects outside of it. The leader creates a new
+    /// instance for each leadership term, and disposes it at the end of the term. Add it on all nodes that can become managers.
+    /// </summary>
+    /// <typeparam name="T">The type of the reactor. Its constructor can have singletons of the application as parameters.</typeparam>
+    /// <param name="builder">The builder.</param>
+    /// <returns>The builder.</returns>
+    public static ISwarmBuilder AddReactor<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+        this ISwarmBuilder builder
+    )
+        where T : class, IReactor
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.Services.AddSingleton(new ReactorRegistration(static services => ActivatorUtilities.CreateInstance<T>(services)));
+        return builder;
+    }
+
+    /// <summary>
+    /// Adds a placement plugin, which takes part in the selection of nodes for tasks. It is created once, together with the node. Add it on
+    /// all nodes that can become managers. If the managers have different plugins, the leader logs it.
+    /// </summary>
+    /// <typeparam name="T">
+    /// The type of the plugin. Its constructor can have singletons of the application as parameters, but not the node or its client.
+    /// </typeparam>
+    /// <param name="builder">The builder.</param>
+    /// <returns>The builder.</returns>
+    public static ISwarmBuilder AddPlacementPlugin<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+        this ISwarmBuilder builder
+    )
+        where T : class, IPlacementPlugin
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.Services.AddSingleton(new PlacementPluginRegistration(static services => ActivatorUtilities.CreateInstance<T>(services)));
+        return builder;
+    }
+
+    /// <summary>
+    /// Adds a secret driver, which gets the data of secrets from another program. It is created once, together with the node. Add it on all
+    /// nodes that can become managers.
+    /// </summary>
+    /// <remarks>A secret uses the driver if its spec contains the name: <c>swarmctl secret create --driver NAME</c>.</remarks>
+    /// <typeparam name="T">
+    /// The type of the driver. Its constructor can have singletons of the application as parameters, but not the node or its client.
+    /// </typeparam>
+    /// <param name="builder">The builder.</param>
+    /// <param name="name">The name of the driver.</param>
+    /// <returns>The builder.</returns>
+    public static ISwarmBuilder AddSecretDriver<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+        this ISwarmBuilder builder,
+        string name
+    )
+        where T : class, ISecretDriver
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        builder.Services.AddSingleton(
+            new SecretDriverRegistration(name, static services => ActivatorUtilities.CreateInstance<T>(services))
+        );
+        return builder;
+    }
+
+    /// <summary>
+    /// Adds a storage plugin for cluster volumes. The plugin is a program on this machine that uses the Container Storage Interface (CSI). It
+    /// does not have to run when the node starts. Add it on all nodes that can become managers, and on all nodes whose tasks use its volumes.
+    /// </summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="name">The name. Volumes select their plugin by this name.</param>
+    /// <param name="socketPath">The path of the Unix socket on which the plugin listens.</param>
+    /// <returns>The builder.</returns>
+    public static ISwarmBuilder AddVolumePlugin(this ISwarmBuilder builder, string name, string socketPath)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentNullException.ThrowIfNull(socketPath);
+        builder.Services.AddSingleton(new VolumePluginRegistration(name, socketPath));
+        builder.Services.TryAddSingleton<IVolumePlugins>(static services => new VolumePluginSockets(
+            services.GetServices<VolumePluginRegistration>().Select(static p => KeyValuePair.Create(p.Name, p.Socket))
+        ));
+        return builder;
+    }
+}

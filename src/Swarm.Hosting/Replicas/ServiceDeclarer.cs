@@ -1,0 +1,311 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Objects;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager;
+using Swarm.Store;
+using GoDuration = Swarm.Core.GoDuration;
+using NodeState = Swarm.Api.NodeStatus.Types.State;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// Creates and updates the declared services when a node becomes a manager. The highest version wins: an older program never replaces the
+/// service of a newer program. <see cref="ServiceDeclaration.Replaces"/> has the exceptions.
+/// </summary>
+internal sealed class ServiceDeclarer(
+    IEnumerable<ServiceDeclaration> declarations,
+    TimeProvider time,
+    ILogger<SwarmNode> logger,
+    IHostEnvironment? environment = null
+)
+{
+    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan FoundersTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan RollbackInterval = TimeSpan.FromSeconds(2);
+
+    private volatile string _problem = "";
+    private SwarmManager? _followed;
+    private ApplicationStart _start = new(time.GetUtcNow(), IsNow: true, environment?.IsDevelopment() == true);
+
+    /// <summary>Gets why the services are not written yet. Empty if they are. Thread-safe.</summary>
+    public string Problem => _problem;
+
+    /// <summary>Reports that the start of the program is over. From now on, it wins only against programs that started earlier.</summary>
+    public void EndStart() => _start = _start with { IsNow = false };
+
+    /// <summary>Waits for the hosts with which this node has created the cluster. Otherwise all replicas would start on this host.</summary>
+    public async Task WaitForFoundersAsync(SwarmNode node, CancellationToken cancellationToken)
+    {
+        if (!declarations.Any() || node.Manager?.Writer is not { } writer || AreReady())
+        {
+            return;
+        }
+
+        using FeedReader feed = writer.Feed.Subscribe(capacity: 1);
+        using var timeout = new CancellationTokenSource(FoundersTimeout, time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
+        try
+        {
+            while (!AreReady() && await feed.WaitAsync(end.Token))
+            {
+                feed.TryRead(out _);
+            }
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            // The missing hosts get their replicas later.
+        }
+
+        bool AreReady() => writer.Committed.All<Node>().Count(static n => n.Status?.State == NodeState.Ready) >= node.Context.Membership.Founders;
+    }
+
+    /// <summary>Gets whether the services must not be written yet, because the host waits for a restore.</summary>
+    public bool MustWait(SwarmNode node) => node.Context.Options.Recovery.WaitsForRestore && declarations.Any() && node.Manager is { IsRestored: false };
+
+    /// <summary>Writes all declared services that win against the services in the cluster.</summary>
+    /// <exception cref="SwarmException">A service cannot be written. The message names the service and contains the reason.</exception>
+    public async Task DeclareAsync(ServiceOperations services, CancellationToken cancellationToken)
+    {
+        SwarmException? missing = null;
+        foreach (ServiceDeclaration declaration in declarations)
+        {
+            try
+            {
+                await DeclareAsync(services, declaration, cancellationToken);
+            }
+            catch (SwarmException e)
+            {
+                SwarmException error = Explain(declaration, e);
+                if (e.Code is not (SwarmErrorCode.NotFound or SwarmErrorCode.InvalidArgument or SwarmErrorCode.AlreadyExists))
+                {
+                    throw error;
+                }
+
+                // An operator must first create a secret, or free a port or a host name. The other services do not need it.
+                missing ??= error;
+            }
+        }
+
+        // Otherwise each retry for a missing secret would overwrite the services of a program that started later.
+        EndStart();
+        if (missing is not null)
+        {
+            throw missing;
+        }
+    }
+
+    /// <summary>Finds the mistakes that do not depend on the state of the cluster. Only they end the start of the host.</summary>
+    /// <exception cref="SwarmException">A declaration is not valid.</exception>
+    public void Validate()
+    {
+        foreach (ServiceDeclaration declaration in declarations)
+        {
+            try
+            {
+                Swarm.Core.SpecValidator.Validate(declaration.CreateSpec(_start), acceptNames: true);
+            }
+            catch (SwarmException e)
+            {
+                throw Explain(declaration, e);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Writes the declared services after the start of the node. An error cannot end the start of the host any longer. So this method logs
+    /// each error, and tries again while the node is a manager.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    public async Task DeclareInBackgroundAsync(SwarmNode node, CancellationToken cancellationToken)
+    {
+        while (MustWait(node))
+        {
+            _problem = "this host declares no services until a backup is restored. Run 'swarmctl restore'";
+            await Task.Delay(FirstRetryDelay, time, cancellationToken);
+        }
+
+        var delay = new ExponentialBackoff(time, FirstRetryDelay, MaxRetryDelay);
+        while (node.Manager is not null)
+        {
+            TimeSpan wait;
+            try
+            {
+                await DeclareAsync(node.Client.Services, cancellationToken);
+                break;
+            }
+            catch (Exception e)
+            {
+                // A call can also be cancelled because the manager part has stopped.
+                cancellationToken.ThrowIfCancellationRequested();
+                wait = delay.Next();
+                _problem = e.Message;
+                DeclarationLog.NotDeclared(logger, e.Message, GoDuration.Format(wait));
+            }
+
+            await Task.Delay(wait, time, cancellationToken);
+        }
+
+        _problem = "";
+
+        EndStart();
+    }
+
+    /// <summary>
+    /// While an ephemeral node leads, gives its own version to each service for whose version no host has the code. This happens after a
+    /// rollback of the platform. Ephemeral hosts do not return. Call it after each start of the manager part: it ends with this part.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The host stops.</exception>
+    public async Task FollowRollbacksAsync(SwarmNode node, CancellationToken cancellationToken)
+    {
+        if (
+            !node.Context.IsEphemeral
+            || !declarations.Any()
+            || node.Manager is not { } manager
+            || Interlocked.Exchange(ref _followed, manager) == manager
+        )
+        {
+            return;
+        }
+
+        // Each new leader commits an entry, so the feed also reports an election.
+        using FeedReader feed = manager.Writer.Feed.Subscribe(capacity: 1);
+        bool hasWorked = false;
+        while (hasWorked || await feed.WaitAsync(cancellationToken))
+        {
+            // A rollout has many changes. And a write that has failed needs another attempt.
+            await Task.Delay(RollbackInterval, time, cancellationToken);
+            while (feed.TryRead(out _))
+            {
+                // Only the newest state matters.
+            }
+
+            hasWorked = false;
+            foreach (ServiceDeclaration declaration in declarations)
+            {
+                if (
+                    manager.Writer is { IsLeading: true, Committed: { } state }
+                    && state.GetByName<Service>(declaration.Name) is { } stored
+                    && declaration.GetStatus(stored.Spec) is DeclarationStatus.Outdated or DeclarationStatus.Newer
+                    && !state.All<Node>().Any(other => declaration.MayHaveCodeOf(other, stored.Spec))
+                )
+                {
+                    hasWorked = true;
+                    await TakeOverAsync(node.Client.Services, declaration, stored, cancellationToken);
+                }
+            }
+        }
+    }
+
+    private async Task TakeOverAsync(
+        ServiceOperations services,
+        ServiceDeclaration declaration,
+        Service stored,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            await services.EditAsync(stored.Id, spec => declaration.TakeOver(spec, stored.Spec, _start), cancellationToken);
+            DeclarationLog.ServiceUpdated(logger, declaration.Name, declaration.Version);
+        }
+        catch (SwarmException e)
+        {
+            DeclarationLog.NotDeclared(logger, $"{declaration.Name}: {e.Message}", GoDuration.Format(RollbackInterval));
+        }
+    }
+
+    private async Task DeclareAsync(ServiceOperations services, ServiceDeclaration declaration, CancellationToken cancellationToken)
+    {
+        if (await FindAsync(services, declaration.Name, cancellationToken) is not { } stored)
+        {
+            try
+            {
+                await services.CreateAsync(declaration.CreateSpec(_start), cancellationToken);
+                HostingLog.ServiceDeclared(logger, declaration.Name);
+                return;
+            }
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.AlreadyExists)
+            {
+                // Another manager created the service at the same time.
+                stored = await services.ResolveAsync(declaration.Name, cancellationToken);
+            }
+        }
+
+        switch (declaration.GetStatus(stored.Spec))
+        {
+            case var _ when declaration.Replaces(stored.Spec, _start):
+                await services.EditAsync(stored.Id, spec => declaration.ApplyTo(spec, _start), cancellationToken);
+                DeclarationLog.ServiceUpdated(logger, declaration.Name, declaration.Version);
+                break;
+            case DeclarationStatus.Outdated:
+                DeclarationLog.DeclarationOutdated(logger, declaration.Name, declaration.Version);
+                break;
+            case DeclarationStatus.Changed:
+                DeclarationLog.DeclarationIgnored(logger, declaration.Name, declaration.Version);
+                break;
+            case DeclarationStatus.Foreign:
+                DeclarationLog.ServiceForeign(logger, declaration.Name);
+                break;
+        }
+    }
+
+    private static SwarmException Explain(ServiceDeclaration declaration, SwarmException error) =>
+        new(error.Code, $"cannot create the declared service '{declaration.Name}': {Swarm.Core.SpecErrors.Explain(error)}", error)
+        {
+            Reason = error.Reason,
+            Arguments = error.Arguments,
+        };
+
+    private static async Task<Service?> FindAsync(ServiceOperations services, string name, CancellationToken cancellationToken) =>
+        await services.ListAsync(new() { Names = { name } }, cancellationToken) is [{ } service, ..] ? service : null;
+}
+
+/// <summary>Log messages of declared services. Event ids and names are part of the public contract.</summary>
+internal static partial class DeclarationLog
+{
+    [LoggerMessage(
+        EventId = 50,
+        Level = LogLevel.Information,
+        Message = "updated the declared service {Service} to the settings of this program (version {Version})"
+    )]
+    public static partial void ServiceUpdated(ILogger logger, string service, string version);
+
+    [LoggerMessage(
+        EventId = 51,
+        Level = LogLevel.Information,
+        Message = "the cluster has a newer version of the declared service {Service}, so version {Version} of this program has no effect"
+    )]
+    public static partial void DeclarationOutdated(ILogger logger, string service, string version);
+
+    [LoggerMessage(
+        EventId = 52,
+        Level = LogLevel.Warning,
+        Message = "the program declares the service {Service} with a new spec, but with the same version {Version}. "
+            + "So the cluster keeps the old spec. Increase the version of the program, or set a higher version in the declaration"
+    )]
+    public static partial void DeclarationIgnored(ILogger logger, string service, string version);
+
+    [LoggerMessage(
+        EventId = 53,
+        Level = LogLevel.Warning,
+        Message = "the program declares the service {Service}, but the cluster has a service with this name that no program declared. "
+            + "So the declaration has no effect. Rename one of them, or remove the service from the cluster and start this program again"
+    )]
+    public static partial void ServiceForeign(ILogger logger, string service);
+
+    [LoggerMessage(
+        EventId = 54,
+        Level = LogLevel.Error,
+        Message = "the manager could not write the declared services ({Reason}). It tries again in {Wait}"
+    )]
+    public static partial void NotDeclared(ILogger logger, string reason, string wait);
+
+    [LoggerMessage(EventId = 55, Level = LogLevel.Error, Message = "the task {Task} has failed")]
+    public static partial void WorkFailed(ILogger logger, string task, Exception error);
+}

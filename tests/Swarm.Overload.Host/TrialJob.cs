@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+using Swarm.Hosting;
+
+namespace Swarm.Overload.Host;
+
+/// <summary>A request that the recorder does not follow. It fills a queue, or ends its process.</summary>
+internal sealed record TrialJob(int Milliseconds, bool Crashes, string Text);
+
+internal sealed class TrialHandler : IJobHandler<TrialJob>
+{
+    private const int Batch = 200;
+
+    public static void MapEndpoints(WebApplication app)
+    {
+        app.MapPost("/trial", EnqueueAsync);
+        app.MapPost("/trial/rewrite", RewriteAsync);
+        app.MapGet("/trial", async (JobState state, JobQueues queues) =>
+            (await queues.GetQueue<TrialJob>().ListAsync(new() { State = state, Limit = int.MaxValue })).Count
+        );
+    }
+
+    public async Task HandleAsync(TrialJob job, JobAttempt attempt, CancellationToken cancellationToken)
+    {
+        await Task.Delay(TimeSpan.FromMilliseconds(job.Milliseconds), TimeProvider.System, cancellationToken);
+        if (job.Crashes)
+        {
+            // The first process of a container ignores its own SIGKILL.
+            Environment.Exit(1);
+        }
+    }
+
+    // Responds with the error that has ended the calls.
+    private static async Task<string> EnqueueAsync(
+        IJobClient jobs,
+        int count,
+        int bytes = 0,
+        int milliseconds = 0,
+        bool crashes = false,
+        TimeSpan? delay = null
+    )
+    {
+        var job = new TrialJob(milliseconds, crashes, new string('x', bytes));
+        try
+        {
+            foreach (int[] batch in Enumerable.Range(0, count).Chunk(Batch))
+            {
+                await Task.WhenAll(
+                    batch.Select(i => jobs.EnqueueAsync(job, new() { Id = $"{crashes}-{i}", Delay = delay ?? default }))
+                );
+            }
+
+            return "";
+        }
+        catch (SwarmException e)
+        {
+            return e.Message;
+        }
+    }
+
+    // Writes each waiting job again, so the log gets as large as the queue.
+    private static async Task RewriteAsync(JobQueues queues)
+    {
+        await queues.GetQueue<TrialJob>().PauseAsync();
+        foreach (JobInfo[] batch in (await queues.GetQueue<TrialJob>().ListAsync(new() { State = JobState.Waiting, Limit = int.MaxValue })).Chunk(Batch))
+        {
+            await Task.WhenAll(batch.Select(job => queues.GetQueue<TrialJob>().RetryAsync(job.Id)));
+        }
+    }
+}
