@@ -9,7 +9,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Agents;

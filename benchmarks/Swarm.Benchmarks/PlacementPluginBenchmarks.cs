@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using BenchmarkDotNet.Attributes;
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Scheduler;
 
 namespace Swarm.Benchmarks;

@@ -2,7 +2,7 @@
 using BenchmarkDotNet.Attributes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Benchmarks;
@@ -28,11 +28,13 @@ public class StoreBenchmarks : IDisposable
         _writer = new(new(), _log, [], _mailbox, seed: 1);
         _writer.Start();
         _mailbox.RunAll();
-        var ids = new SeededIdGenerator(new SeededRandom(1));
+        var random = new SeededRandom(1);
+        byte[] bytes = new byte[SwarmId.RandomBytes];
         for (int i = 0; i < Tasks; i++)
         {
             int n = i;
-            _ids[i] = ids.NewId();
+            random.NextBytes(bytes);
+            _ids[i] = SwarmId.Format(bytes);
             _ = _writer.SubmitAsync("fill", tx => tx.Create(
                     new ClusterTask
                     {

@@ -36,11 +36,14 @@ internal sealed class Member : IRaftObserver, IAsyncDisposable
         Node = new RaftNode(
             settings,
             initial,
-            new RaftDiskStorage(disk, workQueues.Snapshots, workQueues.Writing),
-            State,
-            Transport,
-            this,
-            workQueues
+            new RaftNodeParts
+            {
+                Storage = new RaftDiskStorage(disk, workQueues.Snapshots, workQueues.Writing),
+                StateMachine = State,
+                Transport = Transport,
+                Observer = this,
+                WorkQueues = workQueues,
+            }
         );
     }
 

@@ -2,6 +2,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.Netlink;
 using Swarm.Networking.Overlays;

@@ -66,7 +66,12 @@ internal sealed class StoppedManager : IDisposable
             string path = Path.Combine(full, "lock");
             directoryLock = File.Exists(path) ? SystemBlockFileSystem.Instance.Lock(path) : null;
             ManagerKeys? keys = ManagerKeys.Inspect(full, unlockKey);
-            return new StoppedManager(full, directoryLock, keys, RaftDisk.Inspect(raft, keys?.Cipher));
+            return new StoppedManager(
+                full,
+                directoryLock,
+                keys,
+                RaftDisk.Inspect(new RaftDiskOptions { Directory = raft, Cipher = keys?.Cipher })
+            );
         }
         catch (LogIOException e) when (e.Operation == DiskOperation.Lock)
         {
@@ -114,7 +119,8 @@ internal sealed class StoppedManager : IDisposable
 
     /// <summary>Opens the content of the snapshot. There must be a snapshot.</summary>
     /// <returns>The content.</returns>
-    public SnapshotReadStream OpenSnapshot() => RaftDisk.OpenSnapshot(RaftDirectory, Recovery.State.Snapshot, Keys?.Cipher);
+    public SnapshotReadStream OpenSnapshot() =>
+        RaftDisk.OpenSnapshot(new RaftDiskOptions { Directory = RaftDirectory, Cipher = Keys?.Cipher }, Recovery.State.Snapshot);
 
     /// <summary>Creates the store from the snapshot and all committed entries.</summary>
     /// <param name="rejected">Receives the index of each entry without effect, and the reason.</param>

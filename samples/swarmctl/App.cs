@@ -3,6 +3,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 

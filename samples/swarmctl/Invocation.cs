@@ -5,6 +5,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Manager;
 using Swarmd.DockerApi;

@@ -52,7 +52,7 @@ internal static class Creation
         );
         if (await node.Client.Clusters.GetUnlockKeyAsync(stop) is { } key)
         {
-            Console.WriteLine($"The managers are locked. Each start needs this unlock key: {key.Text}");
+            Console.WriteLine($"The managers are locked. Each start needs this unlock key: {key}");
         }
     }
 }

@@ -7,7 +7,6 @@ using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Networking.Dns;
 using Swarm.Networking.Overlays;

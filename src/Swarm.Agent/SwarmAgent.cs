@@ -15,6 +15,7 @@ using Swarm.Agent.Threading;
 using Swarm.Agent.Volumes;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Runtime.Internal;

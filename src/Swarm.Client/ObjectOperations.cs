@@ -4,6 +4,7 @@ using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Rpc;
 
@@ -26,21 +27,35 @@ public partial class SwarmClient
     {
         ClientFile file = ClientFile.Load(path);
         ThrowIfExpired(file.Credentials, time ?? TimeProvider.System, $"the client file {path}");
-        return Connect(file.Managers, file.Credentials, time, callTimeout);
+        return Connect(file, time, callTimeout);
+    }
+
+    /// <summary>
+    /// Creates a client from the content of a client file. If a manager does not respond, the client uses another one. The first call opens
+    /// the connection.
+    /// </summary>
+    /// <param name="file">The content, for example from <see cref="ClientFile.Parse"/>.</param>
+    /// <param name="time">The clock. Default: the system clock.</param>
+    /// <param name="callTimeout">The timeout for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
+    /// <returns>The client.</returns>
+    public static SwarmClient Connect(ClientFile file, TimeProvider? time = null, TimeSpan? callTimeout = null)
+    {
+        ArgumentNullException.ThrowIfNull(file);
+        return Connect(file.Managers, file, time, callTimeout);
     }
 
     /// <summary>Creates a client for one manager. The first call opens the connection.</summary>
     /// <param name="manager">The address of the manager: https://HOST:PORT.</param>
-    /// <param name="credentials">The certificates and the key of the client, for example from <see cref="ClientFile.Credentials"/>.</param>
+    /// <param name="file">The certificates and the key of the client. The addresses in the file are not used.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
     /// <param name="callTimeout">The timeout for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
     /// <returns>The client.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the address has another form.</exception>
-    public static SwarmClient Connect(Uri manager, ClientCredentials credentials, TimeProvider? time = null, TimeSpan? callTimeout = null)
+    public static SwarmClient Connect(Uri manager, ClientFile file, TimeProvider? time = null, TimeSpan? callTimeout = null)
     {
         ArgumentNullException.ThrowIfNull(manager);
         return manager.IsAbsoluteUri && manager.Scheme == Uri.UriSchemeHttps && manager.PathAndQuery == "/"
-            ? Connect([$"{manager.Host}:{manager.Port}"], credentials, time, callTimeout)
+            ? Connect([$"{manager.Host}:{manager.Port}"], file, time, callTimeout)
             : throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 $"'{manager}' is not the address of a manager. Use https://HOST:PORT, for example https://192.168.0.10:4242."
@@ -52,20 +67,21 @@ public partial class SwarmClient
     /// opens the connection.
     /// </summary>
     /// <param name="managers">The addresses of the managers, as HOST:PORT. At least one.</param>
-    /// <param name="credentials">The certificates and the key of the client, for example from <see cref="ClientFile.Credentials"/>.</param>
+    /// <param name="file">The certificates and the key of the client. The addresses in the file are not used.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
     /// <param name="callTimeout">The timeout for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
     /// <returns>The client.</returns>
     /// <exception cref="SwarmException">InvalidArgument: there is no address, or an address is not valid.</exception>
     public static SwarmClient Connect(
         IEnumerable<string> managers,
-        ClientCredentials credentials,
+        ClientFile file,
         TimeProvider? time = null,
         TimeSpan? callTimeout = null
     )
     {
         ArgumentNullException.ThrowIfNull(managers);
-        ArgumentNullException.ThrowIfNull(credentials);
+        ArgumentNullException.ThrowIfNull(file);
+        ClientCredentials credentials = file.Credentials;
         IReadOnlyList<string> addresses = ManagerAddresses.Check(managers);
         TimeProvider clock = time ?? TimeProvider.System;
         var options = new RpcClientOptions { Time = clock };

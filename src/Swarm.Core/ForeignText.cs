@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core;
+using System.ComponentModel;
+
+namespace Swarm.Core.Internal;
 
 /// <summary>Makes text from other machines safe for logs and terminals. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ForeignText
 {
     /// <summary>

@@ -3,14 +3,13 @@ using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Gets the names with which people refer to stored objects. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ObjectNaming
 {
     /// <summary>The label with the name of the stack that an object belongs to. <c>docker stack</c> uses the same label.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string StackLabel = "com.docker.stack.namespace";
 
     /// <summary>Gets the name of an object.</summary>

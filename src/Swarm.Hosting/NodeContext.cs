@@ -2,6 +2,7 @@
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 

@@ -411,8 +411,9 @@ public sealed class SwarmManager : IAsyncDisposable
         var admission = new ServiceAdmission(options.EnabledFeatures, ManagerStatuses);
         Func<IController>[] controllers = GetControllers(options, new OrchestrationOptions { Admission = admission });
         ILogger logger = loggers.CreateLogger<StoreWriter>();
-        var writer = new StoreWriter(options.Store, Consensus.Proposer, controllers, store, random.NextUInt64(), logger)
+        var writer = new StoreWriter(options.Store, Consensus.Proposer, controllers, store, random.NextUInt64())
         {
+            Logger = logger,
             Clock = _clock.Time,
         };
         return new ManagerContext(

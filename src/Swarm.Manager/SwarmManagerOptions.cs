@@ -2,9 +2,8 @@
 using System.ComponentModel;
 using Grpc.Core;
 using Swarm.Core;
-using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Rpc.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
 

@@ -43,7 +43,6 @@ internal sealed record DirectoryRecord(ulong Directory)
         First.TryGetValue(configuredId, out FirstMember member) && member.Directory == directory;
 
     /// <summary>Opens the directory of a member. If it is damaged and the group has other members, its files are moved aside first.</summary>
-    /// <param name="files">The file system.</param>
     /// <param name="options">The options of the log.</param>
     /// <param name="identity">The group, and the id in the options of the member.</param>
     /// <param name="hasOthers">Whether the options name other members.</param>
@@ -51,7 +50,6 @@ internal sealed record DirectoryRecord(ulong Directory)
     /// <returns>The log, its content, and the identity of the directory. This is null if the member must start as if it was empty.</returns>
     /// <exception cref="LogCorruptedException">The directory is damaged, and no other member can repair it.</exception>
     internal static (RaftDisk Disk, RaftRecovery Found, DirectoryRecord? Record) Open(
-        IBlockFileSystem files,
         RaftDiskOptions options,
         LogIdentity identity,
         bool hasOthers,
@@ -60,26 +58,21 @@ internal sealed record DirectoryRecord(ulong Directory)
     {
         try
         {
-            return Open(files, options, identity, hasOthers);
+            return Open(options, identity, hasOthers);
         }
         catch (LogCorruptedException damage) when (damage.CanRepair && hasOthers)
         {
-            onDamage(damage, MoveAside(files, options, identity, damage));
-            return Open(files, options, identity, hasOthers);
+            onDamage(damage, MoveAside(options, identity, damage));
+            return Open(options, identity, hasOthers);
         }
     }
 
-    private static (RaftDisk, RaftRecovery, DirectoryRecord?) Open(
-        IBlockFileSystem files,
-        RaftDiskOptions options,
-        LogIdentity identity,
-        bool hasOthers
-    )
+    private static (RaftDisk, RaftRecovery, DirectoryRecord?) Open(RaftDiskOptions options, LogIdentity identity, bool hasOthers)
     {
-        RaftDisk disk = RaftDisk.Open(options, identity, out RaftRecovery found, null, files);
+        RaftDisk disk = RaftDisk.Open(options, identity, out RaftRecovery found);
         try
         {
-            return (disk, found, Find(files, options.Directory, found, identity.Member, hasOthers));
+            return (disk, found, Find(options.FileSystem, options.Directory, found, identity.Member, hasOthers));
         }
         catch (IOException)
         {
@@ -88,15 +81,16 @@ internal sealed record DirectoryRecord(ulong Directory)
         }
     }
 
-    private static string MoveAside(IBlockFileSystem files, RaftDiskOptions options, LogIdentity identity, LogCorruptedException damage)
+    private static string MoveAside(RaftDiskOptions options, LogIdentity identity, LogCorruptedException damage)
     {
+        IBlockFileSystem files = options.FileSystem;
         string path = Path.Combine(options.Directory, FileName);
         string reason = $"{damage.File}: {damage.Finding}";
         var old = new OldLog(files, options.Directory, subdirectory: "");
         old.Copy(path);
         if (damage.File != path && KnowsItsId(files, options.Directory))
         {
-            old.Replace(options, identity, reason, cipher: null);
+            old.Replace(options, identity, reason);
             return old.Path;
         }
 
@@ -171,6 +165,7 @@ internal sealed record DirectoryRecord(ulong Directory)
                 directory,
                 0,
                 $"it contains the log of another member than {Id}",
+                LogProblem.OtherMember,
                 "Delete the directory, then start this program again."
             );
         }

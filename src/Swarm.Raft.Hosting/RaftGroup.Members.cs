@@ -17,12 +17,13 @@ public partial class RaftGroup
     /// <param name="address">Its address, such as <c>10.0.0.4:7001</c> or <c>host:7001</c>.</param>
     /// <param name="cancellationToken">Ends the wait. Without it, this call waits until the new member has the state.</param>
     /// <returns>A task that ends when the member can vote.</returns>
-    /// <exception cref="RaftException">There is no leader, or the outcome is unknown. Call this method again with the same
-    /// values.</exception>
+    /// <exception cref="RaftException">
+    /// <see cref="RaftErrorCode.InvalidChange"/>: the host at this address does not wait to join with this id, or another call removed the
+    /// new member. Other codes: there is no leader, or the outcome is unknown. Then call this method again with the same values.
+    /// </exception>
     /// <exception cref="ArgumentException">The id is 0, or belonged to a removed member.</exception>
     /// <exception cref="FormatException">The address is not valid.</exception>
-    /// <exception cref="InvalidOperationException">This member has no address, so other members cannot connect to it. Or another call
-    /// removed the new member.</exception>
+    /// <exception cref="InvalidOperationException">This member has no address, so other members cannot connect to it.</exception>
     public virtual async Task AddMemberAsync(ulong id, string address, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfZero(id);
@@ -73,11 +74,12 @@ public partial class RaftGroup
     /// <param name="id">The id of the member.</param>
     /// <param name="cancellationToken">Ends the wait. The member can still be removed.</param>
     /// <returns>A task that ends when the member is removed.</returns>
-    /// <exception cref="RaftException">There is no leader, the outcome is unknown, or too few of the other members are reachable. Call this
-    /// method again.</exception>
+    /// <exception cref="RaftException">
+    /// <see cref="RaftErrorCode.InvalidChange"/>: it is the last member that can vote. Other codes: there is no leader, the outcome is
+    /// unknown, or too few of the other members are reachable. Then call this method again.
+    /// </exception>
     /// <exception cref="ArgumentException">The group never had this member. Or the member lost its directory, and its program returned with
     /// another id: the message contains it.</exception>
-    /// <exception cref="InvalidOperationException">It is the last member that can vote.</exception>
     public virtual async Task RemoveMemberAsync(ulong id, CancellationToken cancellationToken = default)
     {
         await ReadBarrierAsync(cancellationToken);
@@ -128,8 +130,9 @@ public partial class RaftGroup
         {
             if (MembershipRules.IsLastVoter(status, node.Id))
             {
-                throw new InvalidOperationException(
-                    $"Member {node.Id} is the last member that can vote, so it cannot be removed. Add another member first."
+                throw new RaftException(
+                    $"Member {node.Id} is the last member that can vote, so it cannot be removed. Add another member first.",
+                    RaftErrorCode.InvalidChange
                 );
             }
 
@@ -154,8 +157,9 @@ public partial class RaftGroup
         {
             // Another call removed this member while it was being added. Without this check, the member could return, or AddMemberAsync
             // would try forever.
-            throw new InvalidOperationException(
-                $"Member {change.NodeId} was removed from the Raft group '{Name}', and its id must not be used again. Use a new id and an empty directory."
+            throw new RaftException(
+                $"Member {change.NodeId} was removed from the Raft group '{Name}', and its id must not be used again. Use a new id and an empty directory.",
+                RaftErrorCode.InvalidChange
             );
         }
 

@@ -37,7 +37,7 @@ public partial class RaftGroup
     private DirectoryRecord ForceNewGroup(string directory, DirectoryRecord record)
     {
         ulong last = _disk!.LastIndex;
-        _initial = _initial.ForceNewCluster(record.Id);
+        _initial = _initial.ForceNewGroup(record.Id);
         _disk.Write(_initial.Entries.Span[^(int)(_initial.HardState.Commit - last)..], _initial.HardState);
         _disk.Sync();
         var forced = new DirectoryRecord(record.Directory) { Id = record.Id, History = NextRandom() };
@@ -65,11 +65,14 @@ public partial class RaftGroup
         _node = new RaftNode(
             _options.Node,
             _initial,
-            new RaftDiskStorage(_disk!, workQueues.Snapshots, workQueues.Writing),
-            _machine,
-            _transport,
-            new Observer(this),
-            workQueues
+            new RaftNodeParts
+            {
+                Storage = new RaftDiskStorage(_disk!, workQueues.Snapshots, workQueues.Writing),
+                StateMachine = _machine,
+                Transport = _transport,
+                Observer = new Observer(this),
+                WorkQueues = workQueues,
+            }
         );
         _transport.Start(_node);
         _node.Start();
@@ -284,10 +287,11 @@ public partial class RaftGroup
 
         if (report.Record.Id != id || report.Record.History != _start.Record.History)
         {
-            throw new InvalidOperationException(
+            throw new RaftException(
                 $"The program at {address} cannot join the Raft group '{Name}' as member {id}: its id is {report.ConfiguredId}, "
                     + $"and it {(report.Record.Id == 0 ? "does not wait for a group" : "is already a member of a group")}. "
-                    + $"Start it with {nameof(RaftGroupOptions.Id)} = {id}, {nameof(RaftGroupOptions.Join)} = true and an empty directory."
+                    + $"Start it with {nameof(RaftGroupOptions.Id)} = {id}, {nameof(RaftGroupOptions.Join)} = true and an empty directory.",
+                RaftErrorCode.InvalidChange
             );
         }
     }

@@ -92,7 +92,6 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
 
         string directory = Path.GetFullPath(_options.Directory);
         (_disk, RaftRecovery found, DirectoryRecord? record) = DirectoryRecord.Open(
-            SystemBlockFileSystem.Instance,
             RaftDiskOptions.Embedded(directory),
             new LogIdentity(Name, _options.Id),
             hasOthers: _options.Members.Count > 1 || _options.Join,

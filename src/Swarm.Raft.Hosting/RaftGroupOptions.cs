@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Options;
 using Swarm.Unix.Internal;
 
@@ -9,9 +8,6 @@ namespace Swarm.Raft.Hosting;
 /// <summary>Options for this member of a <see cref="RaftGroup"/>. They are read once, when the group is created.</summary>
 public sealed class RaftGroupOptions
 {
-    private X509Certificate2? _loadedCertificate;
-    private X509Certificate2? _loadedAuthority;
-
     /// <summary>
     /// Gets or sets the id of this member: 1 by default, never 0. Each member needs its own id, and the id of a removed member must not be
     /// used again.
@@ -58,39 +54,8 @@ public sealed class RaftGroupOptions
     /// </summary>
     public string? Listen { get; set; }
 
-    /// <summary>
-    /// Gets or sets the certificate of this member, with its private key. Null by default: no TLS. Then everyone who can connect to the
-    /// port can read and change the replicated state.
-    /// </summary>
-    public X509Certificate2? Certificate { get; set; }
-
-    /// <summary>
-    /// Gets or sets the certificate of the authority that issued the certificates of all members. Required with <see cref="Certificate"/>.
-    /// Every program with a certificate of this authority can connect as any member. So use a separate authority for each group.
-    /// </summary>
-    public X509Certificate2? Authority { get; set; }
-
-    /// <summary>
-    /// Gets or sets the path of a PEM or PFX file with the certificate of this member. Null by default. Use it instead of
-    /// <see cref="Certificate"/> in a configuration.
-    /// </summary>
-    public string? CertificatePath { get; set; }
-
-    /// <summary>
-    /// Gets or sets the path of the private key for a PEM certificate. Null by default: the key is in <see cref="CertificatePath"/>.
-    /// </summary>
-    public string? CertificateKeyPath { get; set; }
-
-    /// <summary>
-    /// Gets or sets the password of the PFX file or of the PEM key. Null by default: the key is not encrypted.
-    /// </summary>
-    public string? CertificatePassword { get; set; }
-
-    /// <summary>
-    /// Gets or sets the path of a PEM or DER file with the certificate of the authority. Null by default. Use it instead of
-    /// <see cref="Authority"/> in a configuration.
-    /// </summary>
-    public string? AuthorityPath { get; set; }
+    /// <summary>Gets the certificates for mutual TLS (mTLS) between the members. By default, there are none, and no TLS.</summary>
+    public RaftTlsOptions Tls { get; } = new();
 
     /// <summary>
     /// Gets or sets the time for which a call waits for a leader: 10 s by default, 0 to 1 h. A call that already reached the leader can
@@ -144,14 +109,14 @@ public sealed class RaftGroupOptions
             Try(errors, $"{nameof(Members)}[{id}]", () => RaftAddresses.CreateChange(ConfChangeType.AddNode, id, address));
         }
 
-        LoadFiles(errors);
+        Tls.LoadFiles(errors);
 
         // A different seed for each member prevents repeated split votes.
         Node.Core.Id = Node.Core.Seed = Id;
         if (errors.Count == 0)
         {
             Try(errors, nameof(Node), Node.Validate);
-            Try(errors, $"{nameof(Listen)}, {nameof(Certificate)} or {nameof(Authority)}", CreateTransport("group").Validate);
+            Try(errors, $"{nameof(Listen)} or {nameof(Tls)}", CreateTransport("group").Validate);
         }
 
         return errors;
@@ -164,58 +129,11 @@ public sealed class RaftGroupOptions
             Id = Id,
             Listen = Listen ?? Members.GetValueOrDefault(Id),
             Address = Members.GetValueOrDefault(Id),
-            Certificate = Certificate ?? _loadedCertificate,
-            Authority = Authority ?? _loadedAuthority,
+            Certificate = Tls.UsedCertificate,
+            Authority = Tls.UsedAuthority,
         };
 
-    private void LoadFiles(List<string> errors)
-    {
-        _loadedCertificate = null;
-        _loadedAuthority = null;
-
-        // An empty environment variable is an error, because it must not switch TLS off.
-        if (CertificatePath is { } certificate)
-        {
-            Check(errors, Certificate is null, nameof(CertificatePath), "and Certificate are both set. Remove one of them");
-            Try(errors, $"{nameof(CertificatePath)} '{certificate}'", () => _loadedCertificate = LoadCertificate(certificate));
-        }
-        else
-        {
-            Check(
-                errors,
-                CertificateKeyPath is null && CertificatePassword is null,
-                nameof(CertificatePath),
-                "is required with CertificateKeyPath or CertificatePassword"
-            );
-        }
-
-        if (AuthorityPath is { } authority)
-        {
-            Check(errors, Authority is null, nameof(AuthorityPath), "and Authority are both set. Remove one of them");
-            Try(errors, $"{nameof(AuthorityPath)} '{authority}'", () =>
-                _loadedAuthority = X509CertificateLoader.LoadCertificate(File.ReadAllBytes(ApplicationFolders.Resolve(authority)))
-            );
-        }
-    }
-
-    private X509Certificate2 LoadCertificate(string path)
-    {
-        string file = ApplicationFolders.Resolve(path);
-        string? key = CertificateKeyPath is null ? null : ApplicationFolders.Resolve(CertificateKeyPath);
-        byte[] content = File.ReadAllBytes(file);
-        if (!PemEncoding.TryFindUtf8(content, out _))
-        {
-            return TlsKeys.Adopt(TlsKeys.LoadPkcs12(content, CertificatePassword));
-        }
-
-        return TlsKeys.Adopt(
-            string.IsNullOrEmpty(CertificatePassword)
-                ? X509Certificate2.CreateFromPemFile(file, key)
-                : X509Certificate2.CreateFromEncryptedPemFile(file, CertificatePassword, key)
-        );
-    }
-
-    private static void Check(List<string> errors, bool fine, string name, string rule)
+    internal static void Check(List<string> errors, bool fine, string name, string rule)
     {
         if (!fine)
         {
@@ -223,7 +141,7 @@ public sealed class RaftGroupOptions
         }
     }
 
-    private static void Try(List<string> errors, string name, Action check)
+    internal static void Try(List<string> errors, string name, Action check)
     {
         try
         {

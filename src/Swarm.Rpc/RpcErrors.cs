@@ -3,6 +3,7 @@ using System.ComponentModel;
 using System.Globalization;
 using Grpc.Core;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Rpc;
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
@@ -91,9 +92,11 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     internal TimeSpan InfoTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <inheritdoc/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public override INodeImages Images { get; }
 
     /// <inheritdoc/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public override void UseNetworks(ITaskNetworks networks)
     {
         ArgumentNullException.ThrowIfNull(networks);

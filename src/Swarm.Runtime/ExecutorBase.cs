@@ -59,6 +59,7 @@ public abstract class ExecutorBase : IExecutor
     }
 
     /// <inheritdoc/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual Task SetNetworkBootstrapKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default) =>
         Task.CompletedTask;
 

@@ -38,7 +38,7 @@ public interface IExecutor
 
     /// <summary>
     /// Describes what this executor adds to the node: its plugin, and what it knows about platform and resources. Unknown fields stay
-    /// unset. The agent merges the descriptions of all executors with <see cref="NodeDescriptions.Merge"/>.
+    /// unset. The agent merges the descriptions of all executors.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A new description object.</returns>
@@ -72,7 +72,10 @@ public interface IExecutor
     /// <param name="keys">All valid keys, newest first. Never log them.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when the keys are in use.</returns>
-    Task SetNetworkBootstrapKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    Task SetNetworkBootstrapKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default) =>
+        Task.CompletedTask;
 
     /// <summary>
     /// Stops and removes the work of tasks that the node no longer has. The agent calls this method once, after a manager has sent the tasks

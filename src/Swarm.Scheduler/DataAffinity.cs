@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
@@ -187,5 +186,16 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
         };
 
     private static PlacementFailure Wait(string text, PlacementReason reason = PlacementReason.DataNotAvailable) =>
-        new([new FailureCount(Name, reason, 1, text)], NodeChangeKinds.All);
+        new(
+            [
+                new FailureCount
+                {
+                    Plugin = Name,
+                    Reason = reason,
+                    Nodes = 1,
+                    Text = text,
+                },
+            ],
+            NodeChangeKinds.All
+        );
 }

@@ -2,7 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
@@ -12,14 +12,14 @@ public sealed class PlacementDecision
     private PlacementDecision(
         ClusterTask task,
         string nodeId,
-        IReadOnlyList<GenericResource> claims,
+        IReadOnlyList<GenericResource> reservations,
         IReadOnlyList<VolumeAttachment> volumes,
         PlacementFailure? failure
     )
     {
         Task = task;
         NodeId = nodeId;
-        Claims = claims;
+        Reservations = reservations;
         Volumes = volumes;
         Failure = failure;
     }
@@ -30,8 +30,8 @@ public sealed class PlacementDecision
     /// <summary>Gets the id of the node. Empty if no node is suitable (see <see cref="Failure"/>).</summary>
     public string NodeId { get; }
 
-    /// <summary>Gets the claims of the task: its generic resources, and the things that other plugins selected for it.</summary>
-    public IReadOnlyList<GenericResource> Claims { get; }
+    /// <summary>Gets the reservations of the task: its generic resources, and the things that other plugins selected for it.</summary>
+    public IReadOnlyList<GenericResource> Reservations { get; }
 
     /// <summary>Gets the cluster volumes that the task uses on the node.</summary>
     public IReadOnlyList<VolumeAttachment> Volumes { get; }
@@ -67,7 +67,7 @@ public sealed class PlacementDecision
             task.NodeId.Length > 0 ? "scheduler confirmed task can run on preassigned node" : "scheduler assigned task to node";
         task = PendingReason.With(task, "");
         task = Volumes.Count > 0 ? task.WithSelectedVolumes(Volumes) : task;
-        ClusterTask placed = Claims.Count > 0 ? task.WithAssignedGenericResources(Claims) : task.ShallowCopy();
+        ClusterTask placed = Reservations.Count > 0 ? task.WithAssignedGenericResources(Reservations) : task.ShallowCopy();
         placed.Status = status;
         placed.NodeId = NodeId;
         return placed;
@@ -76,9 +76,9 @@ public sealed class PlacementDecision
     internal static PlacementDecision On(
         ClusterTask task,
         NodeInfo node,
-        IReadOnlyList<GenericResource> claims,
+        IReadOnlyList<GenericResource> reservations,
         IReadOnlyList<VolumeAttachment> volumes
-    ) => new(task, node.Id, claims, volumes, null);
+    ) => new(task, node.Id, reservations, volumes, null);
 
     internal static PlacementDecision None(ClusterTask task, PlacementFailure failure) => new(task, "", [], [], failure);
 }

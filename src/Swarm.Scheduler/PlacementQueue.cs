@@ -3,7 +3,6 @@ using System.ComponentModel;
 using System.Runtime.ExceptionServices;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Scheduler.Internal;
 
@@ -86,7 +85,14 @@ public sealed class PlacementQueue
     {
         if (Nodes.RemoveNode(nodeId))
         {
-            AddChange(new NodeChange(nodeId, NodeChangeKinds.None, ""));
+            AddChange(
+                new NodeChange
+                {
+                    NodeId = nodeId,
+                    Kinds = NodeChangeKinds.None,
+                    ServiceId = "",
+                }
+            );
             _pending.Waiting.NodeChanged();
         }
     }

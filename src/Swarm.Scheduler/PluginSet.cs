@@ -65,16 +65,16 @@ internal sealed class PluginSet
 
     public IReadOnlyList<GenericResource> Reserve(PlacementContext context, NodeInfo node)
     {
-        List<GenericResource>? claims = null;
+        List<GenericResource>? reservations = null;
         foreach (IReservePlugin plugin in _reserves)
         {
             if (plugin.Reserve(context, node) is { Count: > 0 } more)
             {
-                (claims ??= []).AddRange(more);
+                (reservations ??= []).AddRange(more);
             }
         }
 
-        return claims ?? (IReadOnlyList<GenericResource>)[];
+        return reservations ?? (IReadOnlyList<GenericResource>)[];
     }
 
     /// <summary>Explains why no node is suitable for a task.</summary>
@@ -85,7 +85,15 @@ internal sealed class PluginSet
         foreach ((int number, string reason, int nodes) in rejections.Counts)
         {
             IFilterPlugin filter = _filters[number];
-            counts.Add(new FailureCount(filter.Name, ReasonOf(filter), nodes, filter.Explain(context, reason, nodes)));
+            counts.Add(
+                new FailureCount
+                {
+                    Plugin = filter.Name,
+                    Reason = ReasonOf(filter),
+                    Nodes = nodes,
+                    Text = filter.Explain(context, reason, nodes),
+                }
+            );
             foreach (QueueingHint hint in filter.QueueingHints)
             {
                 remedies |= hint.NodeChanges;

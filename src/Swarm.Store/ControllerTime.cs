@@ -2,11 +2,17 @@
 namespace Swarm.Store;
 
 /// <summary>The time of a turn, and the start of waits that began at a stored time.</summary>
-/// <param name="Now">The time of the turn.</param>
-/// <param name="Since">The time when the controller was initialized: at the start of the term, or after the last step of the clock.</param>
-/// <param name="Step">How far the clock was set forward at <paramref name="Since"/>. Negative if it was set back, otherwise zero.</param>
-public readonly record struct ControllerTime(DateTimeOffset Now, DateTimeOffset Since, TimeSpan Step = default)
+public readonly record struct ControllerTime
 {
+    /// <summary>Gets the time of the turn.</summary>
+    public DateTimeOffset Now { get; init; }
+
+    /// <summary>Gets the time when the controller was initialized: at the start of the term, or after the last step of the clock.</summary>
+    public DateTimeOffset Since { get; init; }
+
+    /// <summary>Gets how far the clock was set forward at <see cref="Since"/>. Negative if it was set back, otherwise zero.</summary>
+    public TimeSpan Step { get; init; }
+
     /// <summary>Gets the time of a past event on the present clock. Use it to compute the end of a delay or a timeout.</summary>
     /// <param name="stamp">The stored time of the event. It can be from a clock that was wrong.</param>
     /// <returns>A time that is not later than <see cref="Now"/>.</returns>

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Store;
 
@@ -20,6 +22,8 @@ public interface IControllerContext
     IReadOnlyList<string> DueTimers { get; }
 
     /// <summary>Gets the random number stream of this call of <see cref="IController.Reconcile"/>.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     SeededRandom Random { get; }
 
     /// <summary>

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Store;
 
@@ -30,6 +32,8 @@ public interface IStoreTransaction : IStoreReader
     /// <summary>
     /// Gets the random number stream of this transaction. If the transaction runs again, the stream has the same numbers.
     /// </summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     SeededRandom Random { get; }
 
     /// <summary>

@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-
-namespace Swarm.Store.Internal;
+namespace Swarm.Store;
 
 /// <summary>The data of the event that this manager started or stopped leading.</summary>
 /// <param name="term">The number of the leadership term.</param>
 /// <param name="isLeading">True if the manager started leading. False if it stopped.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeadershipChangedEventArgs(ulong term, bool isLeading) : EventArgs
 {
     /// <summary>Gets the number of the leadership term.</summary>

@@ -28,7 +28,6 @@ public sealed class StoreWriter : IAsyncDisposable
     private readonly IProposer _proposer;
     private readonly Mailbox _mailbox;
 
-    private readonly ILogger _logger;
     private readonly MailboxTimer _timer;
     private readonly ITimer _clockCheck;
     private readonly List<TaskCompletionSource> _drains = [];
@@ -51,17 +50,23 @@ public sealed class StoreWriter : IAsyncDisposable
     /// </param>
     /// <param name="mailbox">The mailbox in which the writer runs. The writer also uses its clock.</param>
     /// <param name="seed">The seed of all random number streams. The same seed and the same inputs have the same result.</param>
-    /// <param name="logger">The logger for errors and leadership changes. By default, nothing is logged.</param>
-    /// <param name="start">The initial state, from a snapshot. By default, the store is empty.</param>
     /// <exception cref="ArgumentException">An option is out of its range.</exception>
     public StoreWriter(
         StoreWriterOptions options,
         IProposer proposer,
         IReadOnlyList<Func<IController>> controllers,
         Mailbox mailbox,
+        ulong seed
+    )
+        : this(options, proposer, controllers, mailbox, seed, start: null) { }
+
+    internal StoreWriter(
+        StoreWriterOptions options,
+        IProposer proposer,
+        IReadOnlyList<Func<IController>> controllers,
+        Mailbox mailbox,
         ulong seed,
-        ILogger? logger = null,
-        StoreView? start = null
+        StoreView? start
     )
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -73,7 +78,6 @@ public sealed class StoreWriter : IAsyncDisposable
         _mailbox = mailbox;
         _time = mailbox.Time;
         _clock = new MonotonicClock(_time);
-        _logger = logger ?? NullLogger.Instance;
         _committed = start ?? StoreView.Empty;
         _machine = new(options.Copy(), [.. controllers], seed, _committed, new ControllerMeter(mailbox.Time));
         _counters = _machine.Counters;
@@ -88,9 +92,11 @@ public sealed class StoreWriter : IAsyncDisposable
     }
 
     /// <summary>Occurs when this manager started or stopped leading. At the start, Head and the controllers are ready.</summary>
-    /// <remarks>Handlers run in the writer's mailbox. They must return immediately and must not throw. Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
+    /// <remarks>Handlers run in the writer's mailbox. They must return immediately and must not throw.</remarks>
     public event EventHandler<LeadershipChangedEventArgs>? LeadershipChanged;
+
+    /// <summary>Gets the logger for errors and leadership changes. By default, nothing is logged.</summary>
+    public ILogger Logger { get; init; } = NullLogger.Instance;
 
     /// <summary>Gets the source of the time that commands and controllers see. Default: the clock of the mailbox.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -191,6 +197,8 @@ public sealed class StoreWriter : IAsyncDisposable
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The index of the entry, after the entry is committed.</returns>
     /// <exception cref="SwarmException">The same errors as for <c>SubmitAsync</c>.</exception>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<ulong> AppendAsync(string name, object payload, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(payload);
@@ -216,6 +224,8 @@ public sealed class StoreWriter : IAsyncDisposable
     }
 
     /// <summary>Runs all controllers in the next turn, even if nothing changed.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public void Wake() =>
         _mailbox.Post(() =>
         {
@@ -318,7 +328,7 @@ public sealed class StoreWriter : IAsyncDisposable
             _clockOffset = TimeSpan.Zero;
             _timer.Set(null);
             StoreLog.ClockStepped(
-                _logger,
+                Logger,
                 step > TimeSpan.Zero ? "forward" : "back",
                 GoDuration.Format(TimeSpan.FromSeconds(Math.Round(step.Duration().TotalSeconds)))
             );
@@ -355,7 +365,7 @@ public sealed class StoreWriter : IAsyncDisposable
                 case WriterOutput.LeadershipChanged changed:
                     Volatile.Write(ref _term, changed.IsLeading ? changed.LeadingTerm : 0);
                     ArmClockCheck();
-                    StoreLog.LeadershipChanged(_logger, changed.LeadingTerm, changed.IsLeading ? "started" : "stopped");
+                    StoreLog.LeadershipChanged(Logger, changed.LeadingTerm, changed.IsLeading ? "started" : "stopped");
                     LeadershipChanged?.Invoke(this, new(changed.LeadingTerm, changed.IsLeading));
                     break;
                 case WriterOutput.StepDown down:
@@ -363,10 +373,10 @@ public sealed class StoreWriter : IAsyncDisposable
                     break;
                 case WriterOutput.ControllerError error:
                     StoreMeter.Errors.Measure(1);
-                    StoreLog.ControllerError(_logger, error.Message, error.Cause);
+                    StoreLog.ControllerError(Logger, error.Message, error.Cause);
                     break;
                 case WriterOutput.ControllerWarning warning:
-                    StoreLog.ControllerWarning(_logger, warning.Message);
+                    StoreLog.ControllerWarning(Logger, warning.Message);
                     break;
                 case WriterOutput.Drained:
                     _drains.ForEach(d => d.TrySetResult());

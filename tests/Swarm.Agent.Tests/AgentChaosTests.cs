@@ -3,7 +3,7 @@ using Grpc.Core;
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Agent.Tests;
 

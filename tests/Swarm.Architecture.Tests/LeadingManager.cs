@@ -2,10 +2,12 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Testing;
 
 namespace Swarm.Architecture.Tests;
 

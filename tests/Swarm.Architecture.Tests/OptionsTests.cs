@@ -52,9 +52,8 @@ public sealed class OptionsTests : IDisposable
 
         Assert.Equal(
             [
-                "InProcessExecutorOptions:ApplicationStarted", // The host sets it.
-                "RaftGroupOptions:Authority", // AuthorityPath
-                "RaftGroupOptions:Certificate", // CertificatePath
+                "RaftGroupOptions:Tls:Authority", // AuthorityPath
+                "RaftGroupOptions:Tls:Certificate", // CertificatePath
                 "SwarmAgentOptions:GenericResources", // SwarmNodeOptions.GenericResources
                 "SwarmManagerOptions:Services", // gRPC services are code.
             ],
@@ -95,10 +94,10 @@ public sealed class OptionsTests : IDisposable
     [InlineData("TrustedProxies:0=10.0.0.5/8")]
     [InlineData("Uplinks=wrong")]
     [InlineData("DnsServers:0=wrong")]
-    [InlineData("CertificatePath=missing.pem")]
-    [InlineData("CertificatePath=")]
-    [InlineData("CertificateKeyPath=key.pem")]
-    [InlineData("AuthorityPath=missing.pem")]
+    [InlineData("Tls:CertificatePath=missing.pem")]
+    [InlineData("Tls:CertificatePath=")]
+    [InlineData("Tls:CertificateKeyPath=key.pem")]
+    [InlineData("Tls:AuthorityPath=missing.pem")]
     public async Task Option_WithAWrongText_StopsTheStart(string setting)
     {
         using IHost host = Build(
@@ -113,7 +112,7 @@ public sealed class OptionsTests : IDisposable
 
         Exception error = await Assert.ThrowsAnyAsync<Exception>(() => host.StartAsync());
 
-        Assert.Contains(setting.Split(':', '=')[0], error.Message, StringComparison.Ordinal);
+        Assert.Contains(setting.Replace("Tls:", "", StringComparison.Ordinal).Split(':', '=')[0], error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -134,13 +133,13 @@ public sealed class OptionsTests : IDisposable
         List<string> settings =
         [
             "Members:1=127.0.0.1:7001",
-            $"CertificatePath={At(file)}",
-            $"CertificatePassword={password}",
-            $"AuthorityPath={At("ca.pem")}",
+            $"Tls:CertificatePath={At(file)}",
+            $"Tls:CertificatePassword={password}",
+            $"Tls:AuthorityPath={At("ca.pem")}",
         ];
         if (keyFile is not null)
         {
-            settings.Add($"CertificateKeyPath={At(keyFile)}");
+            settings.Add($"Tls:CertificateKeyPath={At(keyFile)}");
         }
 
         using IHost host = Build(static node => node.Services.AddRaftGroup("group"), settings);

@@ -9,6 +9,7 @@ using Swarm.Api;
 using Swarm.Aspire.Tests.Support;
 using Swarm.Compose;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Aspire.Tests;

@@ -4,7 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
 using Engines = Docker.DotNet.Models;

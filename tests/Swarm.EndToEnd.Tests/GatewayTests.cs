@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.EndToEnd.Tests;
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Node = Swarm.Api.Objects.Node;
 
 namespace Swarm.EndToEnd.Tests;
@@ -139,7 +140,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
     [Fact]
     public async Task LocalPort_ShowsTheAddressOfTheClient_AndUsesOnlyTasksOfTheHost()
     {
-        await cluster.CreateWebAsync(ServiceBuilder.Global("local").Publish(30082, 8080, new PublishOptions(IsLocal: true)));
+        await cluster.CreateWebAsync(ServiceBuilder.Global("local").Publish(30082, 8080, new PublishOptions { IsLocal = true }));
         var tasks = new HashSet<string>();
         for (int host = 1; host <= NetworkCluster.Hosts; host++)
         {
@@ -185,7 +186,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
     [Fact]
     public async Task PortOnOneAddress_IsClosedAtTheOthers()
     {
-        var options = new PublishOptions(HostAddress: IPAddress.Parse("192.168.77.2"));
+        var options = new PublishOptions { HostAddress = IPAddress.Parse("192.168.77.2") };
         await cluster.CreateWebAsync(ServiceBuilder.Replicated("single").Publish(30084, 8080, options));
 
         await UntilPageAsync(2, 30084, "service single");

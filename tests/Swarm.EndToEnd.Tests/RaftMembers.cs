@@ -19,12 +19,9 @@ internal sealed class RaftMembers : IAsyncDisposable
     {
         foreach (ulong id in (ulong[])[.. first, .. added])
         {
-            RaftDisk disk = RaftDisk.Open(
-                RaftDiskOptions.Embedded("raft"),
-                new LogIdentity("members", id),
-                out RaftRecovery found,
-                files: new SimulatedDisk(id)
-            );
+            RaftDiskOptions files = RaftDiskOptions.Embedded("raft");
+            files.FileSystem = new SimulatedDisk(id);
+            RaftDisk disk = RaftDisk.Open(files, new LogIdentity("members", id), out RaftRecovery found);
             RaftInitialState initial = found.State;
             if (first.Contains(id))
             {
@@ -50,7 +47,23 @@ internal sealed class RaftMembers : IAsyncDisposable
                 },
             };
             var storage = new RaftDiskStorage(disk, queues.Snapshots, queues.Writing);
-            _members.Add(id, (new RaftNode(options, initial, storage, new Nothing(), new Network(this), workQueues: queues), disk));
+            _members.Add(
+                id,
+                (
+                    new RaftNode(
+                        options,
+                        initial,
+                        new RaftNodeParts
+                        {
+                            Storage = storage,
+                            StateMachine = new Nothing(),
+                            Transport = new Network(this),
+                            WorkQueues = queues,
+                        }
+                    ),
+                    disk
+                )
+            );
         }
 
         foreach ((RaftNode node, _) in _members.Values)

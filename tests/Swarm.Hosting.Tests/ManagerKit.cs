@@ -5,6 +5,7 @@ using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;

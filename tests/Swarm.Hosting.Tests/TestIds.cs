@@ -3,7 +3,9 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Hosting;
+using Swarm.Testing;
 using Xunit.Sdk;
 
 namespace Swarm.Tests;

@@ -3,8 +3,10 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 using Swarm.Store.Internal;
+using Swarm.Testing;
 
 namespace Swarm.Manager.Tests;
 

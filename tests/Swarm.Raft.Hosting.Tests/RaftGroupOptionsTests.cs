@@ -26,7 +26,8 @@ public sealed class RaftGroupOptionsTests : IDisposable
             );
             Assert.Contains("Members[1]", error.Message, StringComparison.Ordinal);
             await Assert.ThrowsAsync<ArgumentException>(() => group.ProposeAsync(ReadOnlyMemory<byte>.Empty));
-            await Assert.ThrowsAsync<InvalidOperationException>(() => group.RemoveMemberAsync(1).WaitAsync(TestLimits.Hang));
+            RaftException last = await Assert.ThrowsAsync<RaftException>(() => group.RemoveMemberAsync(1).WaitAsync(TestLimits.Hang));
+            Assert.Equal(RaftErrorCode.InvalidChange, last.Code);
         }
     }
 

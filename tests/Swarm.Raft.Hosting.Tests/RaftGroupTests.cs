@@ -122,7 +122,8 @@ public sealed class RaftGroupTests
         await killed.Task.WaitAsync(TestLimits.Hang);
         await hosts[1].RemoveMemberAsync(2).WaitAsync(TestLimits.Hang);
 
-        InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() => adding.WaitAsync(TestLimits.Hang));
+        RaftException error = await Assert.ThrowsAsync<RaftException>(() => adding.WaitAsync(TestLimits.Hang));
+        Assert.Equal(RaftErrorCode.InvalidChange, error.Code);
         Assert.Contains("Member 2 was removed", error.Message, StringComparison.Ordinal);
         Assert.Equal([1UL], hosts[1].Members.Keys);
     }

@@ -227,7 +227,7 @@ public sealed class ExecTests : IAsyncDisposable
         File.WriteAllText(Path.Combine(cgroup, "memory.current"), "10000\n");
         File.WriteAllText(Path.Combine(cgroup, "memory.stat"), "anon 6000\nfile 4000\ninactive_file 3000\n");
 
-        Assert.Equal(new TaskMeasurement(TimeSpan.FromSeconds(2.5), 7000), new TaskCgroup(cgroup).Measure());
+        Assert.Equal(new TaskMeasurement { CpuTime = TimeSpan.FromSeconds(2.5), MemoryBytes = 7000 }, new TaskCgroup(cgroup).Measure());
     }
 
     private static Task<ITaskExec> StartAsync(ITaskController task, string script, bool terminal = false) =>

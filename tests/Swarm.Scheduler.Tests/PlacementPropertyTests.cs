@@ -268,5 +268,5 @@ public sealed class PlacementPropertyTests
     private static string Write(PlacementDecision decision) =>
         decision.Failure is { } why
             ? $"{decision.Task.Id}: {why.Text.WithoutAmounts()}"
-            : $"{decision.Task.Id} {decision.NodeId} {string.Join(",", decision.Claims)}";
+            : $"{decision.Task.Id} {decision.NodeId} {string.Join(",", decision.Reservations)}";
 }

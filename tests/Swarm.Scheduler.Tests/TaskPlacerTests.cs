@@ -8,7 +8,7 @@ namespace Swarm.Scheduler.Tests;
 public sealed class TaskPlacerTests
 {
     [Fact]
-    public void Place_CountAndNameOfOneKind_ClaimsThisNameAndAnotherOne()
+    public void Place_CountAndNameOfOneKind_ReservesThisNameAndAnotherOne()
     {
         NodeSet nodes = Make.Nodes(
             Make.Node("a", with: n =>
@@ -23,7 +23,7 @@ public sealed class TaskPlacerTests
 
         IReadOnlyList<PlacementDecision> decisions = new TaskPlacer(nodes).Place(tasks, Make.Now);
 
-        Assert.Equal([Make.Named("gpu", "test"), Make.Named("gpu", "u1")], decisions[0].Claims);
+        Assert.Equal([Make.Named("gpu", "test"), Make.Named("gpu", "u1")], decisions[0].Reservations);
         Assert.Equal("no suitable node (insufficient resources on 1 node: gpu=test (1 needed, none free))", decisions[1].Failure?.Text);
     }
 
@@ -128,7 +128,7 @@ public sealed class TaskPlacerTests
     }
 
     [Fact]
-    public void Place_NamedResources_AreClaimedByName()
+    public void Place_NamedResources_AreReservedByName()
     {
         NodeSet nodes = Make.Nodes(
             Make.Node("a", with: n =>
@@ -149,9 +149,9 @@ public sealed class TaskPlacerTests
 
         IReadOnlyList<PlacementDecision> decisions = new TaskPlacer(nodes).Place(tasks, Make.Now);
 
-        Assert.Equal([Make.Named("gpu", "u1"), Make.Named("gpu", "u2"), Make.Discrete("ssd", 1)], decisions[0].Claims);
+        Assert.Equal([Make.Named("gpu", "u1"), Make.Named("gpu", "u2"), Make.Discrete("ssd", 1)], decisions[0].Reservations);
         Assert.Equal("no suitable node (insufficient resources on 1 node: gpu (2 needed, at most 1 free))", decisions[1].Failure?.Text);
-        Assert.Equal(decisions[0].Claims, decisions[0].Apply(new Timestamp()).AssignedGenericResources);
+        Assert.Equal(decisions[0].Reservations, decisions[0].Apply(new Timestamp()).AssignedGenericResources);
     }
 
     [Fact]
@@ -223,7 +223,18 @@ public sealed class TaskPlacerTests
         PlacementFailure failure = placer.Place([Make.Pending("v")], Make.Now)[0].Failure!;
         Assert.Equal("no suitable node (odd on 1 node)", failure.Text);
         Assert.Equal("odd-filter=1", failure.Code);
-        Assert.Equal([new FailureCount("odd-filter", PlacementReason.Other, 1, "odd on 1 node")], failure.Counts);
+        Assert.Equal(
+            [
+                new FailureCount
+                {
+                    Plugin = "odd-filter",
+                    Reason = PlacementReason.Other,
+                    Nodes = 1,
+                    Text = "odd on 1 node",
+                },
+            ],
+            failure.Counts
+        );
     }
 
     [Theory]

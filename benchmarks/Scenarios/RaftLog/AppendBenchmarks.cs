@@ -39,10 +39,9 @@ public class AppendBenchmarks : IDisposable
         string root = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
         _directory = Path.Combine(root, $"raft-log-{Environment.ProcessId}");
         _disk = RaftDisk.Open(
-            new RaftDiskOptions { Directory = _directory },
+            new RaftDiskOptions { Directory = _directory, Cipher = LatencyTable.Cipher(Encrypted) },
             new LogIdentity("bench", 1),
-            out _,
-            LatencyTable.Cipher(Encrypted)
+            out _
         );
         while (_disk.Maintain()) { }
 

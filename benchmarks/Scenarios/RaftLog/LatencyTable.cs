@@ -94,10 +94,9 @@ internal static class LatencyTable
 
     private static RaftDisk Open(string directory, string name, bool encrypted) =>
         RaftDisk.Open(
-            new RaftDiskOptions { Directory = Path.Combine(directory, name) },
+            new RaftDiskOptions { Directory = Path.Combine(directory, name), Cipher = Cipher(encrypted) },
             new LogIdentity("bench", 1),
-            out _,
-            Cipher(encrypted)
+            out _
         );
 
     private static void Compact(RaftDisk disk, ulong last)

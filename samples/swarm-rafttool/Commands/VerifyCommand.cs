@@ -26,7 +26,7 @@ internal static class VerifyCommand
         RaftInitialState state = manager.Recovery.State;
         LogEntry[] entries = state.Entries.ToArray();
         output.WriteLine($"Directory : {manager.Directory}");
-        output.WriteLine($"Member    : {manager.Recovery.Identity.Member:x} of {manager.Recovery.Identity.Cluster}");
+        output.WriteLine($"Member    : {manager.Recovery.Identity.Member:x} of {manager.Recovery.Identity.Group}");
         output.WriteLine($"Keys      : {Keys(manager)}");
         output.WriteLine($"State     : term {state.HardState.Term}, vote {state.HardState.Vote:x}, committed {manager.Committed}");
         output.WriteLine(entries.Length == 0 ? "Entries   : none" : $"Entries   : {entries[0].Index} to {entries[^1].Index}");

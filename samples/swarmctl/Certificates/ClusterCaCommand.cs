@@ -4,7 +4,8 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Client;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Samples.Swarmctl;

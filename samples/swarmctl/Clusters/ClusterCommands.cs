@@ -5,6 +5,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Samples.Swarmctl;
@@ -150,8 +151,8 @@ internal static class ClusterCommands
         return cli.CreateCommand("unlock-key", "Get the unlock key for a cluster", [name], async run =>
         {
             _ = await run.Client.Clusters.ResolveAsync(run.Get(name), run.Cancellation);
-            UnlockKey? key = await run.Client.Clusters.GetUnlockKeyAsync(run.Cancellation);
-            run.Output.WriteLine(key is null ? "Managers not auto-locked" : $"Managers auto-locked.  Unlock key: {key.Text}");
+            string? key = await run.Client.Clusters.GetUnlockKeyAsync(run.Cancellation);
+            run.Output.WriteLine(key is null ? "Managers not auto-locked" : $"Managers auto-locked.  Unlock key: {key}");
         });
     }
 
@@ -264,7 +265,7 @@ internal static class ClusterCommands
                     && await run.Client.Clusters.GetUnlockKeyAsync(run.Cancellation) is { } key
                 )
                 {
-                    run.Output.WriteLine($"Unlock key: {key.Text}");
+                    run.Output.WriteLine($"Unlock key: {key}");
                     run.Output.WriteLine("Store this key outside the cluster. Each start of a manager needs it.");
                 }
             }

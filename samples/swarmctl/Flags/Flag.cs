@@ -2,6 +2,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using ProtoDuration = Google.Protobuf.WellKnownTypes.Duration;
 
 namespace Swarm.Samples.Swarmctl;

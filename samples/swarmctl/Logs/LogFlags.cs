@@ -2,7 +2,7 @@
 using System.CommandLine;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Option = System.CommandLine.Option;
 
 namespace Swarm.Samples.Swarmctl;

@@ -4,7 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 

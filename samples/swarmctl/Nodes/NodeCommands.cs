@@ -3,7 +3,6 @@ using System.CommandLine;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;

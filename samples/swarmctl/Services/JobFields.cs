@@ -4,7 +4,8 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using GoDuration = Swarm.Core.GoDuration;
+using Swarm.Core.Internal;
+using GoDuration = Swarm.Core.Internal.GoDuration;
 
 namespace Swarm.Samples.Swarmctl;
 

@@ -4,7 +4,8 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using GoDuration = Swarm.Core.GoDuration;
+using Swarm.Core.Internal;
+using GoDuration = Swarm.Core.Internal.GoDuration;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 

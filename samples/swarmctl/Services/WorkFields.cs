@@ -3,7 +3,7 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Client.Internal;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 

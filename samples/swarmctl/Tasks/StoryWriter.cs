@@ -4,6 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 

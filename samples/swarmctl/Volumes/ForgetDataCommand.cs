@@ -3,7 +3,6 @@ using System.CommandLine;
 using System.Globalization;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using DataLocation = Swarm.Api.Ext.DataLocation;
 

@@ -2,7 +2,7 @@
 using System.Globalization;
 using System.Net;
 using Swarm.Api.Ext;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Networking.Overlays;
 
 namespace Swarm.Agent.Networking;

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Networking;

@@ -4,7 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Networking.Dns;
 using Swarm.Networking.Internal;
 using Swarm.Networking.Overlays;
@@ -108,17 +108,17 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     {
         // The name is also the name of a namespace, and the end of DNS names.
         string name = IsDnsName(Name) && Name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-') ? Name : Id;
-        var claims = new AddressClaims(Subnets);
-        IReadOnlyList<IPAddress> balancer = claims.Claim("balancer", Balancer);
-        AddTasks(claims);
-        IReadOnlyList<OverlayService> services = CreateServices(claims);
+        var reservations = new AddressReservations(Subnets);
+        IReadOnlyList<IPAddress> balancer = reservations.Reserve("balancer", Balancer);
+        AddTasks(reservations);
+        IReadOnlyList<OverlayService> services = CreateServices(reservations);
         int taskPeers = _peers.Count;
         foreach ((NetworkHost host, NetworkAddresses at) in OtherBalancers)
         {
-            AddPeer(host.Id, claims.Claim($"node {host.Id}", Parse(at.Addresses)));
+            AddPeer(host.Id, reservations.Reserve($"node {host.Id}", Parse(at.Addresses)));
         }
 
-        IReadOnlyList<OverlayEndpoint> endpoints = CreateEndpoints(claims);
+        IReadOnlyList<OverlayEndpoint> endpoints = CreateEndpoints(reservations);
         return new OverlayNetwork(name, Network.GetVxlanId(), Subnets, balancer)
         {
             Mtu = GetMtu(),
@@ -139,7 +139,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         };
     }
 
-    private void AddTasks(AddressClaims claims)
+    private void AddTasks(AddressReservations reservations)
     {
         _readyServices.UnionWith(Tasks.Where(t => IsReady(t.Task)).Select(static t => t.Task.ServiceId));
 
@@ -157,7 +157,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
                 continue;
             }
 
-            IReadOnlyList<IPAddress> addresses = claims.Claim(isLocal ? Local : $"task {task.Id}", Parse(at.Addresses));
+            IReadOnlyList<IPAddress> addresses = reservations.Reserve(isLocal ? Local : $"task {task.Id}", Parse(at.Addresses));
             if (addresses.Count == 0)
             {
                 continue;
@@ -190,7 +190,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         }
     }
 
-    private List<OverlayService> CreateServices(AddressClaims claims)
+    private List<OverlayService> CreateServices(AddressReservations reservations)
     {
         var services = new List<OverlayService>();
         var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
@@ -207,7 +207,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             services.Add(
                 new OverlayService(
                     name,
-                    claims.Claim($"service {service.Id}", Parse(at.Addresses)),
+                    reservations.Reserve($"service {service.Id}", Parse(at.Addresses)),
                     _backends.GetValueOrDefault(service.Id) ?? (IReadOnlyList<OverlayBackend>)[]
                 )
                 {
@@ -222,21 +222,21 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
 
         foreach (LocalTask task in TasksWithPorts)
         {
-            IReadOnlyList<IPAddress> addresses = claims.Claim(Local, AddressesOf(task));
+            IReadOnlyList<IPAddress> addresses = reservations.Reserve(Local, AddressesOf(task));
             services.Add(new OverlayService(task.Id, [], addresses.Count > 0 ? [new OverlayBackend(task.Id, addresses)] : []));
         }
 
         return services;
     }
 
-    private List<OverlayEndpoint> CreateEndpoints(AddressClaims claims)
+    private List<OverlayEndpoint> CreateEndpoints(AddressReservations reservations)
     {
         var endpoints = new List<OverlayEndpoint>();
         var connected = new HashSet<IPAddress>();
         foreach (OverlayEndpoint endpoint in Endpoints)
         {
             // If a task has ended but its link still exists, its address can already belong to another task.
-            IPAddress[] addresses = [.. claims.Claim(Local, endpoint.Addresses).Where(connected.Add)];
+            IPAddress[] addresses = [.. reservations.Reserve(Local, endpoint.Addresses).Where(connected.Add)];
             if (addresses.Length > 0)
             {
                 string service = _localTasks.GetValueOrDefault(endpoint.Name, "");

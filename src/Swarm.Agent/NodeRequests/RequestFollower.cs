@@ -5,6 +5,7 @@ using Swarm.Agent.Internal;
 using Swarm.Agent.Sessions;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Agent.Requests;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 using Csi = Swarm.Api.Csi;
 using RpcType = Swarm.Api.Csi.NodeServiceCapability.Types.RPC.Types.Type;
 

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Aspire.Composing;
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Text;
 using Swarm.Core;
 using Swarm.Rpc;
@@ -23,7 +24,7 @@ public sealed class ClientFile
     /// <param name="managers">The addresses of the managers, as HOST:PORT. At least one.</param>
     /// <param name="credentials">The certificates and the key of the client.</param>
     /// <exception cref="SwarmException">InvalidArgument: there is no address, or an address is not valid.</exception>
-    public ClientFile(string name, IEnumerable<string> managers, ClientCredentials credentials)
+    internal ClientFile(string name, IEnumerable<string> managers, ClientCredentials credentials)
     {
         ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(managers);
@@ -40,6 +41,8 @@ public sealed class ClientFile
     public IReadOnlyList<string> Managers { get; }
 
     /// <summary>Gets the certificates and the key of the client.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public ClientCredentials Credentials { get; }
 
     /// <summary>Reads a file.</summary>

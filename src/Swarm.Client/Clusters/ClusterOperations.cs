@@ -144,14 +144,14 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
 
     /// <summary>Gets the key that unlocks locked managers when they start.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The key. Null if managers are not locked.</returns>
+    /// <returns>The key, as <c>SWMKEY-1-…</c>. It is a secret. Null if managers are not locked.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The call failed.</exception>
-    public virtual async Task<UnlockKey?> GetUnlockKeyAsync(CancellationToken cancellationToken = default)
+    public virtual async Task<string?> GetUnlockKeyAsync(CancellationToken cancellationToken = default)
     {
         GetUnlockKeyResponse answer = await CallAsync(
             Calls.Ca.GetUnlockKeyAsync(new GetUnlockKeyRequest(), cancellationToken: cancellationToken)
         );
-        return answer.UnlockKey.IsEmpty ? null : UnlockKey.FromBytes(answer.UnlockKey.Span);
+        return answer.UnlockKey.IsEmpty ? null : UnlockKey.FromBytes(answer.UnlockKey.Span).Text;
     }
 
     /// <summary>

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Swarm.Core;
 using Swarm.Rpc;
 
-namespace Swarm.Client;
+namespace Swarm.Client.Internal;
 
 /// <summary>
 /// A connection to any manager of a cluster. It uses the same manager as long as that manager responds. Otherwise it uses the next manager
@@ -13,6 +14,7 @@ namespace Swarm.Client;
 /// A call is repeated on the next manager if the previous manager did not execute it, or if it only reads. A stream from a manager moves to
 /// the next manager until its first message arrives. A stream to a manager does not move.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterConnection : IRpcConnection
 {
     // A search can wait for each manager that does not respond. So most reads of an earlier state do without it.

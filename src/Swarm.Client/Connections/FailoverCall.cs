@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
+using Swarm.Client.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Client;

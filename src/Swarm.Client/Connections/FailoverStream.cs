@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.ExceptionServices;
 using Grpc.Core;
+using Swarm.Client.Internal;
 
 namespace Swarm.Client;
 

@@ -3,7 +3,8 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using GoDuration = Swarm.Core.GoDuration;
+using Swarm.Core.Internal;
+using GoDuration = Swarm.Core.Internal.GoDuration;
 
 namespace Swarm.Client;
 

@@ -6,7 +6,6 @@ using System.Net.Http.Headers;
 using System.Text.Json;
 using Swarm.Api;
 using Swarm.Client.Images;
-using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Client.Internal;

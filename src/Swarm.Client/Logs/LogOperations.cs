@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 

@@ -5,6 +5,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using static Swarm.Client.Internal.ApiCalls;
 using Filters = Swarm.Api.ListTasksRequest.Types.Filters;
 

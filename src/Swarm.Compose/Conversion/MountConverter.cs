@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using MountType = Swarm.Api.Mount.Types.Type;
 using Propagation = Swarm.Api.Mount.Types.BindOptions.Types.Propagation;
 

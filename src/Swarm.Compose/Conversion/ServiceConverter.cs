@@ -2,6 +2,7 @@
 using System.Net;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 

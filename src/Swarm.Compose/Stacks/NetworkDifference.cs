@@ -2,7 +2,7 @@
 using System.Net;
 using Google.Protobuf.Collections;
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 

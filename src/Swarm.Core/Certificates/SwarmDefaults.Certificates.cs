@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 // How long the certificates of nodes are valid.
 public static partial class SwarmDefaults
@@ -10,7 +8,5 @@ public static partial class SwarmDefaults
     public static readonly TimeSpan NodeCertificateExpiry = TimeSpan.FromDays(90);
 
     /// <summary>The minimum validity period of a node certificate.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static readonly TimeSpan MinNodeCertificateExpiry = TimeSpan.FromHours(1);
 }

@@ -2,19 +2,17 @@
 using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// The labels of a service that publish it through a gateway. A service needs <see cref="Host"/> or <see cref="Path"/>. All other labels
 /// are optional. A change takes effect immediately. It replaces containers only if their nodes must open another port for the gateways.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class GatewayLabels
 {
     /// <summary>The first part of all labels. Other labels with this prefix are errors, so the gateway finds misspelled names.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Prefix = "swarm.gateway.";
 
     /// <summary>
@@ -76,13 +74,9 @@ public static class GatewayLabels
     internal const string OpenPort = Prefix + "open-port";
 
     /// <summary>The value of <see cref="Certificate"/> that switches HTTPS off.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string NoCertificate = "none";
 
     /// <summary>The label of a worker that may run a gateway. Only operators set the labels in the spec of a node.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string NodeLabel = "swarm.gateway";
 
     /// <summary>Finds a label of a service that is valid, but cannot have its effect. Thread-safe.</summary>
@@ -99,7 +93,5 @@ public static class GatewayLabels
     }
 
     /// <summary>Gets whether an operator has allowed a gateway on a node.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsAllowedOn(Node? node) => LabelValues.Find(node?.Spec?.Annotations, NodeLabel) == "true";
 }

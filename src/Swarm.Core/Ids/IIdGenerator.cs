@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
+
 namespace Swarm.Core;
 
 /// <summary>Creates ids of objects, nodes and sessions. Do not use the ids as secrets.</summary>

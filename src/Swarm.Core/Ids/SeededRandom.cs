@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Numerics;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Generates random numbers from a seed. The same seed has the same numbers on all machines.</summary>
 /// <remarks>
 /// The algorithm is xoshiro256** (Blackman and Vigna, "Scrambled linear pseudorandom number generators", 2018), seeded by splitmix64. Do
 /// not use it for keys, tokens or nonces. Not thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SeededRandom
 {
     private ulong _s0,

@@ -1,23 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
 using System.ComponentModel;
-using Swarm.Core.Internal;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Creates and checks the text of ids.</summary>
 /// <remarks>
 /// An id is made from 17 random bytes. The top bit is set, and the bytes are written as a number with 27 digits in base 36. The id has the
 /// digits 2 to 26. The first digit is left out, because the top bit makes it nearly always the same.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SwarmId
 {
     /// <summary>The number of characters in an id.</summary>
     public const int Length = 25;
 
     /// <summary>The number of random bytes for an id.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const int RandomBytes = 17;
 
     /// <summary>The number of characters at the end of an id that can contain an ascending number.</summary>

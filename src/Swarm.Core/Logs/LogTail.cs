@@ -2,10 +2,11 @@
 using System.ComponentModel;
 using Swarm.Api;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Converts numbers of lines for <see cref="LogSubscriptionOptions.Tail"/>. There, 0 means all lines, and -N-1 the last N lines.</summary>
 /// <remarks><c>SwarmClient.Logs</c> converts a positive number itself. Your own gRPC client needs this class.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LogTail
 {
     /// <summary>Gets the value that selects the last lines of each task.</summary>
@@ -14,7 +15,5 @@ public static class LogTail
     public static long Last(long lines) => lines < 0 ? 0 : -lines - 1;
 
     /// <summary>Gets the number of last lines that a value selects. Null for all lines.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static int? GetLines(long tail) => tail >= 0 ? null : (int)Math.Min(int.MaxValue, -(tail + 1));
 }

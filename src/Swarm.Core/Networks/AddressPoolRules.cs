@@ -2,11 +2,11 @@
 using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
-using Swarm.Core.Internal;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>The ranges from which a cluster takes the subnets of networks that do not request a subnet. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class AddressPoolRules
 {
     /// <summary>The pool of a cluster that sets none.</summary>
@@ -16,8 +16,6 @@ public static class AddressPoolRules
     public const int DefaultSubnetSize = 24;
 
     /// <summary>The longest prefix of IPv4 subnets. Such a subnet has 8 addresses, and some of them are not for tasks.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const int MaxSubnetSize = 29;
 
     /// <summary>The maximum number of pools.</summary>
@@ -36,8 +34,6 @@ public static class AddressPoolRules
     /// <summary>Gets whether the subnet of a new network only requests a size. Then the network gets a free subnet of this size.</summary>
     /// <param name="subnet">The requested subnet.</param>
     /// <returns>True if the subnet starts with the address 0, for example <c>0.0.0.0/26</c>.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsSizeOnly(IPNetwork subnet) =>
         subnet.BaseAddress.Equals(IPAddress.Any) || subnet.BaseAddress.Equals(IPAddress.IPv6Any);
 
@@ -52,8 +48,6 @@ public static class AddressPoolRules
     /// <exception cref="SwarmException">
     /// <see cref="SwarmErrorCode.InvalidArgument"/>: a pool is not an IPv4 range, is too small, or overlaps with another pool.
     /// </exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static void Validate(IReadOnlyList<string> pools, int subnetSize)
     {
         Require(pools.Count is > 0 and <= MaxPools, $"a cluster needs 1 to {MaxPools} address pools, but {pools.Count} were set");

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Names the containers that users have attached to networks of the cluster. Each of them has a task without a service, which holds its
 /// addresses. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class AttachedContainer
 {
     // As in "docker ps". All commands of Docker accept this form.

@@ -5,50 +5,37 @@ using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Reads the settings of network objects. SwarmKit and Docker Engines use the same names and formats. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class NetworkObjects
 {
     /// <summary>The driver of networks that span several nodes. It is the default.</summary>
     public const string Overlay = "overlay";
 
     /// <summary>The driver of the predefined network <c>host</c>: tasks use the network of their node.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Host = "host";
 
     /// <summary>The driver of the predefined network <c>bridge</c>: tasks use the default network of their node's engine.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Bridge = "bridge";
 
     /// <summary>The name of the network for published ports.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Ingress = "ingress";
 
     /// <summary>The label of the networks <c>host</c> and <c>bridge</c>. Its value is <c>true</c>.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string PredefinedLabel = "com.docker.swarm.predefined";
 
     /// <summary>
     /// The label of a network in a Docker Engine through which containers join a network of the cluster. Its value is the id of the network
     /// of the cluster.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string EngineNetworkLabel = "swarm.ext.v1.network.id";
 
     /// <summary>The driver option with the VXLAN numbers of an allocated network, separated by commas: one for each IPv4 range.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string VxlanIdsOption = "com.docker.network.driver.overlay.vxlanid_list";
 
     /// <summary>The highest VXLAN number. The number has 24 bits, and 0 is not valid.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const uint MaxVxlanId = (1 << 24) - 1;
 
     /// <summary>
@@ -58,18 +45,12 @@ public static class NetworkObjects
     public const string DefaultAddressDriver = "default";
 
     /// <summary>The driver option with the MTU in bytes.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string MtuOption = "com.docker.network.driver.mtu";
 
     /// <summary>The driver option that encrypts traffic between nodes. Docker only checks whether it exists.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string EncryptedOption = "encrypted";
 
     /// <summary>The driver option for direct server return. Docker only checks whether it exists.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string DirectReturnOption = "dsr";
 
     /// <summary>Gets the name of the driver.</summary>
@@ -108,16 +89,12 @@ public static class NetworkObjects
     /// <summary>Gets whether the network exists on each node separately, so that managers allocate no addresses for it.</summary>
     /// <param name="network">The network.</param>
     /// <returns>True for each driver except <see cref="Overlay"/>.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsNodeLocal(this Network network) => network.GetDriver() != Overlay;
 
     /// <summary>Gets whether two services cannot publish these ports at the same time.</summary>
     /// <param name="port">The port of one service. A published port of 0 has no conflicts.</param>
     /// <param name="other">The port of the other service.</param>
     /// <returns>False if both use host mode, because their tasks can run on different nodes.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool ConflictsWith(this PortConfig port, PortConfig other) =>
         port.PublishedPort != 0
         && port.PublishedPort == other.PublishedPort
@@ -138,8 +115,6 @@ public static class NetworkObjects
     /// <summary>Gets the address ranges that were allocated.</summary>
     /// <param name="network">The network.</param>
     /// <returns>The ranges, in the order of the object. Empty if the network is not allocated.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static IReadOnlyList<IPNetwork> GetSubnets(this Network network)
     {
         return
@@ -155,8 +130,6 @@ public static class NetworkObjects
     /// <param name="network">The network.</param>
     /// <param name="name">The name of the option.</param>
     /// <returns>The value. Null if the network does not have the option.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string? GetOption(this Network network, string name)
     {
         if (network.Spec?.DriverConfig is { } spec && spec.Options.TryGetValue(name, out string? requested))

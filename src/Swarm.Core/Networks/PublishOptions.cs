@@ -9,14 +9,11 @@ namespace Swarm.Core;
 /// More options of a published port. SwarmKit's API has no fields for them, so a label of the service contains them. Managers that do not
 /// know the label keep it. Immutable and thread-safe.
 /// </summary>
-/// <param name="IsLocal">
-/// Whether a node forwards connections only to its own tasks. Default: false.
-/// </param>
-/// <param name="HostAddress">
-/// The address of the host on which the port is published. Default: null, which means all addresses. 0.0.0.0 and :: become null.
-/// </param>
-public sealed record PublishOptions(bool IsLocal = false, IPAddress? HostAddress = null)
+public sealed record PublishOptions
 {
+    /// <summary>Gets whether a node forwards connections only to its own tasks. Default: false.</summary>
+    public bool IsLocal { get; init; }
+
     /// <summary>The first part of the labels. The target port and the protocol follow, for example <c>80-tcp</c>.</summary>
     internal const string LabelPrefix = "swarm.ext.v1.publish.";
 
@@ -24,12 +21,14 @@ public sealed record PublishOptions(bool IsLocal = false, IPAddress? HostAddress
     private const string Address = "address=";
     private const string Translated = "keep-address=false";
 
-    /// <summary>Gets the address of the host on which the port is published. Null for all addresses.</summary>
+    /// <summary>
+    /// Gets the address of the host on which the port is published. Default: null, which means all addresses. 0.0.0.0 and :: become null.
+    /// </summary>
     public IPAddress? HostAddress
     {
         get;
         init => field = WithoutAny(value);
-    } = WithoutAny(HostAddress);
+    }
 
     /// <summary>
     /// Gets whether tasks see the addresses of the clients, where the nodes support this. If it is false, tasks see an address of the network

@@ -3,7 +3,7 @@ using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Defines which host names the constraint <c>node.hostname</c> accepts. A node reports its host name itself. So a node that reports the name
@@ -13,11 +13,10 @@ namespace Swarm.Core;
 /// The managers write the <see cref="OwnerLabel"/>. An operator can confirm the name with the <see cref="ConfirmedLabel"/>, which nodes cannot
 /// change.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeHostnames
 {
     /// <summary>The engine label of a node whose host name belongs to another node. It starts with the id of the other node.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string OwnerLabel = "swarm.ext.v1.hostname-owner";
 
     /// <summary>The node label with which an operator confirms a host name. Its value is the host name.</summary>
@@ -26,15 +25,11 @@ public static class NodeHostnames
     /// <summary>Gets the host name that placement constraints use.</summary>
     /// <param name="node">The node.</param>
     /// <returns>The name. Empty if the node has none, or if the name belongs to another node.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string GetConfirmedHostname(this Node node) => GetOwner(node).Length == 0 ? node.Description?.Hostname ?? "" : "";
 
     /// <summary>Gets why the constraint <c>node.hostname</c> does not accept the host name of a node.</summary>
     /// <param name="node">The node.</param>
     /// <returns>The reason as a text for people. Empty if the constraint accepts the name.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string GetHostnameProblem(this Node node) =>
         GetOwner(node) is { Length: > 0 } owner
             ? $"its host name belongs to node {owner}, so node.hostname does not match it. If this machine replaces that node, "

@@ -2,9 +2,8 @@
 using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Defines how a node reports what does not work on it, for example because its disk is full.</summary>
 /// <remarks>
@@ -12,21 +11,16 @@ namespace Swarm.Core;
 /// the problem is solved. The scheduler prefers nodes without <see cref="Label"/>. A problem of the networks has the label
 /// <see cref="NetworkDrivers.ProblemLabel"/>. It does not change where tasks run, because many tasks do not need the broken network.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeProblems
 {
     /// <summary>The engine label with the reason why the node cannot run new tasks now.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Label = "swarm.ext.v1.problem";
 
     /// <summary>The engine label of a node whose container engine has a full disk. It gets no containers.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string EngineFullLabel = "swarm.ext.v1.engine-full";
 
     /// <summary>The first word of a task's error while its node cannot continue with it. The reason follows.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string WaitingPrefix = "waiting: ";
 
     /// <summary>Gets what does not work on a node.</summary>

@@ -3,19 +3,16 @@ using System.ComponentModel;
 using System.Reflection;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Defines how a node reports the version of its software. So users see which nodes they have not upgraded yet.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeVersions
 {
     /// <summary>The engine label with the version. All managers keep these labels.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Label = "swarm.ext.v1.node-version";
 
     /// <summary>The version of this package, for example <c>1.2.0</c>.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string Current { get; } =
         typeof(NodeVersions).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "";
 

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 // How often nodes report, and when they count as down.
 public static partial class SwarmDefaults
@@ -10,7 +8,5 @@ public static partial class SwarmDefaults
     public static readonly TimeSpan HeartbeatPeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>The number of missed heartbeats after which a node counts as down.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const int HeartbeatGraceMultiplier = 3;
 }

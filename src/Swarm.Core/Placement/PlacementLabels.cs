@@ -3,14 +3,14 @@ using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>The labels of a service that control its placement. Thread-safe.</summary>
 /// <remarks>
 /// SwarmKit's API has no fields for these settings. Managers that do not know the labels keep them. A change applies to new tasks.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class PlacementLabels
 {
     /// <summary>
@@ -50,15 +50,11 @@ public static class PlacementLabels
     /// <summary>Gets whether the service of a task uses the strategy <see cref="BinPack"/>.</summary>
     /// <param name="task">The task.</param>
     /// <returns>False also for an unknown strategy. It is possible if a manager that does not know the labels created the service.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsBinPacked(ClusterTask task) => LabelValues.Find(task.ServiceAnnotations, Strategy) == BinPack;
 
     /// <summary>Gets the priority of the service of a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The priority; 0 if the label is missing or invalid.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static int GetPriority(ClusterTask task) =>
         LabelValues.Find(task.ServiceAnnotations, Priority) is { } text ? ReadPriority(text) ?? 0 : 0;
 

@@ -2,20 +2,18 @@
 using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>The labels for moves of running tasks to other nodes. Thread-safe.</summary>
 /// <remarks>SwarmKit's API has no fields for them. Managers that do not know the labels keep them.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RebalanceLabels
 {
     /// <summary>
     /// The label of a service that decides whether its tasks may move: <see cref="Never"/> or <see cref="Always"/>. Without the label, they
     /// move only if they use no files of their nodes.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Service = "swarm.ext.v1.rebalance";
 
     /// <summary>The tasks never move. Use it if two tasks of a slot must not run at the same time.</summary>
@@ -25,18 +23,12 @@ public static class RebalanceLabels
     public const string Always = "always";
 
     /// <summary>The label of a task that replaces a running task on another node. Its value is the id of the other task.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Replaces = "swarm.ext.v1.replaces";
 
     /// <summary>The engine label of a node whose work does not move by itself. Its value is <see cref="Never"/>.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Engine = "swarm.ext.v1.rebalance";
 
     /// <summary>Gets whether work can move to and from a node without a request.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool AllowsAutomaticMoves(Api.Objects.Node node) =>
         (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active
         && node.Description?.Engine?.Labels.ContainsKey(Engine) != true;
@@ -44,15 +36,11 @@ public static class RebalanceLabels
     /// <summary>Gets the value of the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <returns>The value. Null if the service does not have the label.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string? Get(Annotations? annotations) => LabelValues.Find(annotations, Service);
 
     /// <summary>Gets the id of the running task that a task replaces.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The id. Empty for an ordinary task.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string GetReplaced(ClusterTask task) =>
         task.Annotations is { Labels.Count: > 0 } annotations && annotations.Labels.TryGetValue(Replaces, out string? id) ? id : "";
 

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core;
+using System.ComponentModel;
+
+namespace Swarm.Core.Internal;
 
 /// <summary>Security settings of containers that SwarmKit's messages have no field for.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ContainerSecurity
 {
     /// <summary>

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core;
+using System.ComponentModel;
+
+namespace Swarm.Core.Internal;
 
 /// <summary>The ways in which a running task leaves a node that is drained.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum DrainOrder
 {
     /// <summary>The replacement starts on another node. The task stops when the replacement is ready.</summary>

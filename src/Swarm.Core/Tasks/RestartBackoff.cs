@@ -3,9 +3,8 @@ using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// The delay before a task that ended is started again. With a maximum delay in the label <see cref="MaxDelayLabel"/>, the delay doubles
@@ -21,6 +20,7 @@ namespace Swarm.Core;
 /// together again and again. The random part follows from the id of the task.
 /// </para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RestartBackoff
 {
     /// <summary>
@@ -29,16 +29,12 @@ public static class RestartBackoff
     public const string MaxDelayLabel = "swarm.ext.v1.restart-max-delay";
 
     /// <summary>The label of a task with the number of restarts in a row before it. The first task of a slot does not have it.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string RestartsLabel = "swarm.ext.v1.restarts";
 
     /// <summary>The number of restarts in a row from which a task is in a crash loop.</summary>
     internal const int CrashLoopRestarts = 3;
 
     /// <summary>The time that a task must run to end the row of restarts: 10 minutes.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static readonly TimeSpan HealthyTime = TimeSpan.FromMinutes(10);
 
     /// <summary>The longest maximum delay: 1 day.</summary>
@@ -136,8 +132,6 @@ public static class RestartBackoff
     /// <summary>Creates the value of the label <see cref="RestartsLabel"/>.</summary>
     /// <param name="restarts">The number of restarts in a row.</param>
     /// <returns>The number as text.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string Format(int restarts) => restarts.ToString(CultureInfo.InvariantCulture);
 
     // FNV-1a. The hash codes of .NET are different in each process.

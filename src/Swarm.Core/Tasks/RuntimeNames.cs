@@ -2,14 +2,13 @@
 using System.ComponentModel;
 using Swarm.Api;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>The names of the runtimes of this project. A generic task has this name as its kind.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RuntimeNames
 {
     /// <summary>The type of the plugins with which nodes list their runtimes. The name of the plugin is the name of the runtime.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string PluginType = "Runtime";
 
     /// <summary>The runtime of container tasks. A container task is not a generic task, so it has no kind.</summary>
@@ -25,8 +24,6 @@ public static class RuntimeNames
     /// The runtime that checks the networks of a node. The arguments of its work are the texts of <see cref="NetworkCheck"/>
     /// objects.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string NetworkCheck = "network-check";
 
     /// <summary>Gets the runtime that a task needs.</summary>
@@ -43,8 +40,6 @@ public static class RuntimeNames
     /// <summary>Gets the name of a runtime in the filters of services and tasks.</summary>
     /// <param name="spec">The spec of the tasks, or null.</param>
     /// <returns>"container", "attachment", or the kind of a generic task in lower case. Empty if there is no runtime.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string GetFilterName(TaskSpec? spec) =>
         spec?.RuntimeCase switch
         {

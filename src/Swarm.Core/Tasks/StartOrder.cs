@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using Swarm.Api;
-using Swarm.Core.Internal;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// The services that must be ready before the tasks of another service start. Example: <c>web</c> starts after <c>database</c>.
@@ -15,6 +14,7 @@ namespace Swarm.Core;
 /// <para>With <see cref="CompletionSuffix"/>, another service is ready when the work of all its tasks has ended without an error. Then updates
 /// also wait: the tasks with the old spec continue.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class StartOrder
 {
     /// <summary>
@@ -23,8 +23,6 @@ public static class StartOrder
     public const string Label = "swarm.ext.v1.start-after";
 
     /// <summary>Follows the name of a service that must have completed, for example <c>migration:completed</c>.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string CompletionSuffix = ":completed";
 
     /// <summary>The maximum number of names.</summary>
@@ -40,8 +38,6 @@ public static class StartOrder
     /// <param name="annotations">The annotations of a service, or null.</param>
     /// <param name="service">A name from <see cref="GetServices"/>.</param>
     /// <returns>True if the label has the name with <see cref="CompletionSuffix"/>.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool MustComplete(Annotations? annotations, string service) =>
         LabelValues.Find(annotations, Label) is { } text
         && Split(text).Contains(service + CompletionSuffix, StringComparer.OrdinalIgnoreCase);
@@ -70,8 +66,6 @@ public static class StartOrder
     /// <summary>Creates the value of the label.</summary>
     /// <param name="services">The names of the services.</param>
     /// <returns>The names, separated by commas.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string Format(IEnumerable<string> services) => string.Join(',', services);
 
     private static string GetName(string entry) =>

@@ -2,9 +2,8 @@
 using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// The time from the decision to stop a running task until its node stops it. In this time, clients and gateways learn that the task will
@@ -14,11 +13,10 @@ namespace Swarm.Core;
 /// SwarmKit's API has no field for this setting. Managers that do not know the label keep it. Docker Engines ignore it. A change applies to
 /// new tasks.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class StopDelay
 {
     /// <summary>The name of the label. Its value is a number of seconds from 0 to 300, for example <c>2</c> or <c>0.5</c>.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Label = "swarm.ext.v1.stop-delay";
 
     /// <summary>The maximum: 5 minutes.</summary>
@@ -27,8 +25,6 @@ public static class StopDelay
     /// <summary>Gets the delay of a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The delay. Zero if the service does not have the label, or if its value is invalid.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static TimeSpan Get(ClusterTask task) =>
         Find(task.ServiceAnnotations) is { } text ? TryParse(text) ?? TimeSpan.Zero : TimeSpan.Zero;
 
@@ -50,8 +46,6 @@ public static class StopDelay
     /// <param name="delay">The delay, from zero to <see cref="Max"/>.</param>
     /// <returns>The number of seconds.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The delay is out of range.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string Format(TimeSpan delay)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Creates the names of tasks that operators see.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TaskNaming
 {
     /// <summary>

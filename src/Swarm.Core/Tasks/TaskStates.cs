@@ -2,11 +2,11 @@
 using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Evaluates the states of tasks. All packages use these definitions, for example the definition of "active".</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TaskStates
 {
     /// <summary>Gets whether the work of a task has ended: it completed, stopped, failed, was rejected or was lost.</summary>
@@ -27,15 +27,11 @@ public static class TaskStates
     /// </summary>
     /// <param name="task">The task.</param>
     /// <returns>True for an active task.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsActive(this ClusterTask task) => task.MustRun() && !task.IsBeingReplaced();
 
     /// <summary>Gets whether a task must run now or later, and has not ended.</summary>
     /// <param name="task">The task.</param>
     /// <returns>True for an active task, and for a task that runs until its replacement is ready.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool MustRun(this ClusterTask task) => task.DesiredState <= TaskState.Complete && !task.ObservedState().IsTerminal();
 
     /// <summary>Gets the observed state of a task. Returns <see cref="TaskState.New"/> if no state was set.</summary>

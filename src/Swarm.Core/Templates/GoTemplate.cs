@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Parses and runs a part of Go's template language: {{if}}, {{else if}}, {{range}}, {{else}} and {{end}}, calls, pipes, parentheses,
 /// comments, and trimming with {{- and -}}. A derived class provides the values and the functions. Not thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract partial class GoTemplate
 {
     private const int MaxDepth = 16;

@@ -5,12 +5,13 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Expands secrets and configs that are templates. In addition to the expressions of <see cref="TaskTemplate"/>, supports {{secret
 /// "target"}}, {{config "target"}} and {{env "NAME"}} of the same task.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PayloadTemplate
 {
     /// <summary>The name of the supported template language in <see cref="SecretSpec.Templating"/> and
@@ -68,8 +69,6 @@ public sealed class PayloadTemplate
     /// <param name="getSecret">Gets a secret of the task by id.</param>
     /// <param name="getConfig">Gets a config of the task by id.</param>
     /// <returns>The template context.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static TaskTemplate ForVariables(
         ClusterTask task,
         NodeDescription? node,
@@ -95,8 +94,6 @@ public sealed class PayloadTemplate
     /// <param name="data">The data. Binary data outside of {{…}} does not change.</param>
     /// <returns>The expanded data.</returns>
     /// <exception cref="FormatException">The template is invalid. The message contains the expression and its position.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public ByteString Expand(ByteString data)
     {
         // Each byte becomes one character. So binary data does not change.

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Expands {{…}} in the values of a task. Managers use it to check a spec, and executors use it to run the task. Supports this part of Go's
@@ -18,6 +19,7 @@ namespace Swarm.Core;
 /// </list>
 /// Other expressions are rejected with an error that contains them. Not thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TaskTemplate : GoTemplate
 {
     private readonly ClusterTask? _task;

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf.WellKnownTypes;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Converts between .NET times and the times in messages.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Timestamps
 {
     /// <summary>Converts the time in a message. Never throws, because a received message can contain an invalid time.</summary>

@@ -3,7 +3,7 @@ using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>A version of a secret or config. Each version is an object of its own, because the data of an object never changes.</summary>
 /// <remarks>
@@ -12,23 +12,18 @@ namespace Swarm.Core;
 /// </remarks>
 /// <param name="Name">The name of the first version. All versions share it.</param>
 /// <param name="Number">The number of the version, from 1.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct DataVersion(string Name, int Number)
 {
     /// <summary>The label with the name of the first version.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string NameLabel = "swarm.ext.v1.version-of";
 
     /// <summary>The label with the number of the version: 2 or higher.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string NumberLabel = "swarm.ext.v1.version";
 
     private const string Separator = ".v";
 
     /// <summary>Gets the name of the object that contains this version.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public string ObjectName => Number <= 1 ? Name : Name + Separator + Number.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Gets the version that an object contains.</summary>
@@ -43,11 +38,10 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <remarks>
     /// The numbers decide, with one exception. A client that does not know versions can remove only the first version, and create a new
     /// object with this name. The new object has the number 1 again, but it is newer than the versions that are left.
-    ///  Only for other Swarm packages.</remarks>
+    /// </remarks>
     /// <typeparam name="T">Secret or config.</typeparam>
     /// <param name="versions">The versions of one secret or config, as stored, in any order.</param>
     /// <returns>The versions, the oldest first.</returns>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static IReadOnlyList<T> Sort<T>(IEnumerable<T> versions)
         where T : class, IStoreObject
     {
@@ -66,8 +60,6 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <typeparam name="T">Secret or config.</typeparam>
     /// <param name="versions">The versions of one secret or config, in any order. At least one.</param>
     /// <returns>The next version.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static DataVersion GetNext<T>(IEnumerable<T> versions)
         where T : class, IStoreObject
     {
@@ -79,8 +71,6 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <param name="annotations">The annotations of a secret or config, or null.</param>
     /// <param name="name">The name, in any case.</param>
     /// <returns>True if the name belongs to the object.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsNamed(Annotations? annotations, string name) =>
         string.Equals(annotations?.Name, name, StringComparison.OrdinalIgnoreCase)
         || string.Equals(Of(annotations).Name, name, StringComparison.OrdinalIgnoreCase);
@@ -103,15 +93,11 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <summary>Gets the prefix of the names of all versions except the first.</summary>
     /// <param name="name">The name of the first version.</param>
     /// <returns>The prefix.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string GetNamePrefix(string name) => name + Separator;
 
     /// <summary>Checks whether the labels of a version match the name of its object.</summary>
     /// <param name="annotations">The annotations of a secret or config, or null.</param>
     /// <returns>True also for an object without the labels.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsValid(Annotations? annotations) =>
         annotations is null
         || (!annotations.Labels.ContainsKey(NameLabel) && !annotations.Labels.ContainsKey(NumberLabel))

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
-using Swarm.Core.Internal;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// The labels of a service that follows the latest version of secrets and configs. After a new version was created, the managers update the
 /// service. Without a label, the service keeps its version. Thread-safe.
 /// </summary>
 /// <remarks>SwarmKit's API has no field for this setting. Managers that do not know the labels keep them.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LatestVersions
 {
     /// <summary>The start of the label for a secret. The name of its first version follows. The value is <see cref="Value"/>.</summary>

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core;
+using System.ComponentModel;
+
+namespace Swarm.Core.Internal;
 
 /// <summary>Marks the configs that applications can use as a source of their configuration.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SharedConfigs
 {
     /// <summary>

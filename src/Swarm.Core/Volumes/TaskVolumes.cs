@@ -3,7 +3,7 @@ using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Reads and writes the cluster volumes of tasks. Thread-safe.</summary>
 /// <remarks>
@@ -11,6 +11,7 @@ namespace Swarm.Core;
 /// request volumes with resource references, and a label has the result. SwarmKit's managers fail if a task without a container has
 /// <c>volumes</c>. They keep the label.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TaskVolumes
 {
     /// <summary>The label with the volumes of a task that is not a container: <c>ID=SOURCE</c>, separated by commas.</summary>
@@ -43,8 +44,6 @@ public static class TaskVolumes
     /// <summary>Gets the volumes that the scheduler selected for a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The volumes. Empty if the task needs none or has no node yet.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static IReadOnlyList<VolumeAttachment> GetVolumes(this ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -65,8 +64,6 @@ public static class TaskVolumes
     /// <param name="task">The task. It does not change.</param>
     /// <param name="volumes">The volumes, in the order of <see cref="GetRequests"/>.</param>
     /// <returns>The copy.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static ClusterTask WithSelectedVolumes(this ClusterTask task, IReadOnlyList<VolumeAttachment> volumes)
     {
         if (task.Spec?.RuntimeCase == TaskSpec.RuntimeOneofCase.Container)

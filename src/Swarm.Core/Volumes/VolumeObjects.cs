@@ -3,9 +3,10 @@ using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Reads and changes the stored objects of cluster volumes. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class VolumeObjects
 {
     /// <summary>
@@ -36,8 +37,6 @@ public static class VolumeObjects
     /// <param name="volume">The volume. It does not change.</param>
     /// <param name="problem">The reason. Empty removes the label.</param>
     /// <returns>A copy, or the volume itself if nothing changes.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static Volume WithProblem(this Volume volume, string problem)
     {
         if (volume.GetProblem() == problem)
@@ -60,8 +59,6 @@ public static class VolumeObjects
     /// <param name="volume">The volume.</param>
     /// <param name="nodeId">The id of the node.</param>
     /// <returns>The status. Null if the node does not use the volume.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static VolumePublishStatus? FindStatus(this Volume volume, string nodeId)
     {
         foreach (VolumePublishStatus status in volume.PublishStatus)
@@ -80,8 +77,6 @@ public static class VolumeObjects
     /// <param name="nodeId">The id of the node.</param>
     /// <param name="status">The new status. Null removes it.</param>
     /// <returns>The copy.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static Volume WithStatus(this Volume volume, string nodeId, VolumePublishStatus? status)
     {
         List<VolumePublishStatus> statuses = [.. volume.PublishStatus];
@@ -106,8 +101,6 @@ public static class VolumeObjects
     /// <param name="accessible">The parts in which the volume is available. Empty means everywhere.</param>
     /// <param name="node">The position of the node. Null if the plugin on the node did not report it.</param>
     /// <returns>True if one of the parts contains the node.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsAccessible(IReadOnlyList<Topology> accessible, Topology? node) =>
         node is null
         || accessible.Count == 0

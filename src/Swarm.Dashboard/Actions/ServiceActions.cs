@@ -11,7 +11,7 @@ using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Details;
 using Swarm.Dashboard.Rows;
-using SpecValidator = Swarm.Core.SpecValidator;
+using SpecValidator = Swarm.Core.Internal.SpecValidator;
 
 namespace Swarm.Dashboard.Actions;
 

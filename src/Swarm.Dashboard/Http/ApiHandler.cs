@@ -3,6 +3,7 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Dashboard.Http;
 

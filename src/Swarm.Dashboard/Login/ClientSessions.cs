@@ -3,6 +3,7 @@ using System.Security.Claims;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Dashboard.Login;
 

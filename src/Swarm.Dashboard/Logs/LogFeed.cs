@@ -7,6 +7,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Live;
 using Swarm.Dashboard.Rows;

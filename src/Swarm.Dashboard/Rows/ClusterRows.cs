@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Rows;

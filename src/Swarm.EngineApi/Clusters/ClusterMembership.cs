@@ -5,6 +5,7 @@ using Microsoft.Extensions.Options;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.Hosting;
 using Swarm.Manager;

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
-using Swarm.Rpc;
 
 namespace Swarm.EngineApi.Clusters;
 
@@ -28,8 +27,8 @@ internal sealed class ClusterRoutes(ClusterAccess cluster, ClusterMembership mem
 
     private async Task GetUnlockKeyAsync(EngineRequest request)
     {
-        UnlockKey? key = await cluster.GetClient(request).Clusters.GetUnlockKeyAsync(request.Aborted);
-        await request.WriteAsync(new DockerUnlockKey { UnlockKey = key?.Text ?? "" });
+        string? key = await cluster.GetClient(request).Clusters.GetUnlockKeyAsync(request.Aborted);
+        await request.WriteAsync(new DockerUnlockKey { UnlockKey = key ?? "" });
     }
 
     private async Task JoinAsync(EngineRequest request)

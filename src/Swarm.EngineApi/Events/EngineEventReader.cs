@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;

@@ -2,9 +2,8 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Json;
-using Swarm.Manager;
 using Swarm.Store;
 
 namespace Swarm.EngineApi.Events;

@@ -7,7 +7,7 @@ using Google.Protobuf.WellKnownTypes;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.Manager;

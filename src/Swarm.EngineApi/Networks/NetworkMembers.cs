@@ -2,8 +2,7 @@
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.EngineApi.Json;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Objects;
 using Swarm.Manager;
 using Swarm.Store;

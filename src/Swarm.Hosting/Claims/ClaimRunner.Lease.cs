@@ -2,6 +2,7 @@
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 

@@ -2,6 +2,7 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Rpc;

@@ -2,6 +2,7 @@
 using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Runtime;

@@ -37,7 +37,7 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"{State.Path} contains the log of a manager of cluster {left.Identity.Cluster}, but not its certificate. "
+                    $"{State.Path} contains the log of a manager of cluster {left.Identity.Group}, but not its certificate. "
                         + "The node does not overwrite it with a new cluster. "
                         + "Restore the certificates, or use an empty state directory."
                 );

@@ -8,6 +8,7 @@ using System.Text.Json.Serialization.Metadata;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 
 namespace Swarm.Hosting.Secrets;

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Google.Protobuf;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 

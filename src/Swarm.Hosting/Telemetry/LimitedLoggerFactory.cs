@@ -2,6 +2,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 

@@ -7,7 +7,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Store;
-using GoDuration = Swarm.Core.GoDuration;
+using GoDuration = Swarm.Core.Internal.GoDuration;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Hosting;
@@ -104,7 +104,7 @@ internal sealed class ServiceDeclarer(
         {
             try
             {
-                Swarm.Core.SpecValidator.Validate(declaration.CreateSpec(_start), acceptNames: true);
+                Swarm.Core.Internal.SpecValidator.Validate(declaration.CreateSpec(_start), acceptNames: true);
             }
             catch (SwarmException e)
             {
@@ -252,7 +252,7 @@ internal sealed class ServiceDeclarer(
     }
 
     private static SwarmException Explain(ServiceDeclaration declaration, SwarmException error) =>
-        new(error.Code, $"cannot create the declared service '{declaration.Name}': {Swarm.Core.SpecErrors.Explain(error)}", error)
+        new(error.Code, $"cannot create the declared service '{declaration.Name}': {Swarm.Core.Internal.SpecErrors.Explain(error)}", error)
         {
             Reason = error.Reason,
             Arguments = error.Arguments,

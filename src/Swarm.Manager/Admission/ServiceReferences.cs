@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 using SpecRule = Swarm.Core.SpecRule;
-using SpecValidator = Swarm.Core.SpecValidator;
+using SpecValidator = Swarm.Core.Internal.SpecValidator;
 
 namespace Swarm.Manager;
 

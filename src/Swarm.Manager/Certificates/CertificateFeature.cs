@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
-using Swarm.Rpc.Internal;
+using Swarm.Manager.Internal;
 
 namespace Swarm.Manager;
 

@@ -4,8 +4,8 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
-using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager.Internal;

@@ -10,7 +10,6 @@ using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
-using Swarm.Store;
 
 namespace Swarm.Manager;
 
@@ -75,12 +74,15 @@ public sealed class ManagerConsensus : IAsyncDisposable
         Node = new RaftNode(
             node,
             disk.Initial,
-            _storage,
-            Proposer,
-            Transport,
-            Proposer,
-            workQueues,
-            mailboxes.CreateVital("raft-clock").Time
+            new RaftNodeParts
+            {
+                Storage = _storage,
+                StateMachine = Proposer,
+                Transport = Transport,
+                Observer = Proposer,
+                WorkQueues = workQueues,
+                Time = mailboxes.CreateVital("raft-clock").Time,
+            }
         );
         ConnectParts();
     }

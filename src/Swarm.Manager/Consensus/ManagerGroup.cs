@@ -2,7 +2,6 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
-using Swarm.Core;
 using Swarm.Manager.Internal;
 using Swarm.Store;
 

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;

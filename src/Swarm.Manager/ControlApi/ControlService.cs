@@ -12,7 +12,7 @@ using Swarm.Store;
 using static Swarm.Manager.RequestedObjects;
 using Extension = Swarm.Api.Objects.Extension;
 using SpecRules = Swarm.Core.SpecRules;
-using SpecValidator = Swarm.Core.SpecValidator;
+using SpecValidator = Swarm.Core.Internal.SpecValidator;
 using StringValue = Google.Protobuf.WellKnownTypes.StringValue;
 
 namespace Swarm.Manager;

@@ -85,7 +85,7 @@ internal static class NodeCommands
 
         // A controller handles the tasks of the removed node later, because all of them may not fit into one log entry.
         tx.Remove<Node>(node.Id);
-        HostnameClaims.Release(tx, node.Id);
+        HostnameReservations.Release(tx, node.Id);
     }
 
     private static void Blacklist(IStoreTransaction tx, Node node, CertificateIssuer issuer)

@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
-using SpecValidator = Swarm.Core.SpecValidator;
+using SpecValidator = Swarm.Core.Internal.SpecValidator;
 
 namespace Swarm.Manager;
 

@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
@@ -74,7 +73,7 @@ internal abstract record DispatcherCommand(string Name)
                     transaction.Update(changed);
                     if ((write.State == NodeStatus.Types.State.Down && node.Status?.State != write.State) || IsRenamed(node, changed))
                     {
-                        HostnameClaims.Release(transaction, node.Id);
+                        HostnameReservations.Release(transaction, node.Id);
                     }
                 }
             }
@@ -88,7 +87,7 @@ internal abstract record DispatcherCommand(string Name)
         {
             NodeDescription? description = write.Description is null
                 ? null
-                : HostnameClaims.Complete(
+                : HostnameReservations.Complete(
                     state,
                     node,
                     KnownCertificates.Complete(node, NodeInstances.Complete(node, KeepLast(node, write.Description)))

@@ -9,7 +9,6 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 

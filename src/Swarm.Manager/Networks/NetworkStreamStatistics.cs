@@ -4,7 +4,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
-using Swarm.Core;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 

@@ -2,8 +2,8 @@
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
-using Swarm.Store.Internal;
 
 namespace Swarm.Manager;
 

@@ -2,7 +2,6 @@
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 using NodeState = Swarm.Api.NodeStatus.Types.State;

@@ -2,6 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
 namespace Swarm.Manager;

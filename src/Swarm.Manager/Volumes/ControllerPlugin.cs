@@ -2,7 +2,7 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 using ControllerType = Swarm.Api.Csi.ControllerServiceCapability.Types.RPC.Types.Type;
 using Csi = Swarm.Api.Csi;
 using ServiceType = Swarm.Api.Csi.PluginCapability.Types.Service.Types.Type;

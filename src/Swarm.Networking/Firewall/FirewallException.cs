@@ -9,4 +9,7 @@ public sealed class FirewallException : IOException
     /// <param name="innerException">The reason why the tool could not start. Null if it started.</param>
     public FirewallException(string message, Exception? innerException = null)
         : base(message, innerException) { }
+
+    /// <summary>Gets whether the tool could not start, usually because it is not installed. False if it has rejected the rules.</summary>
+    public bool IsToolMissing { get; init; }
 }

@@ -43,7 +43,10 @@ internal static class FirewallTool
             throw new FirewallException(
                 $"{program} could not start ({e.Message}): install it, on Debian with \"apt-get install {PackageOf(program)}\"",
                 e
-            );
+            )
+            {
+                IsToolMissing = true,
+            };
         }
 
         using (process)

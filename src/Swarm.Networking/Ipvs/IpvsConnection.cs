@@ -5,21 +5,26 @@ using System.Net;
 namespace Swarm.Networking.Ipvs;
 
 /// <summary>A connection that IPVS tracks.</summary>
-/// <param name="Protocol">The protocol.</param>
-/// <param name="Client">The address and port of the client.</param>
-/// <param name="Service">The virtual address and port.</param>
-/// <param name="Destination">The address and port of the destination.</param>
-/// <param name="State">The state, for example ESTABLISHED, FIN_WAIT or UDP.</param>
-/// <param name="Expires">The time until the connection is deleted if it has no more packets.</param>
-public sealed record IpvsConnection(
-    IpvsProtocol Protocol,
-    IPEndPoint Client,
-    IPEndPoint Service,
-    IPEndPoint Destination,
-    string State,
-    TimeSpan Expires
-)
+public sealed record IpvsConnection
 {
+    /// <summary>Gets the protocol.</summary>
+    public IpvsProtocol Protocol { get; init; }
+
+    /// <summary>Gets the address and port of the client.</summary>
+    public required IPEndPoint Client { get; init; }
+
+    /// <summary>Gets the virtual address and port.</summary>
+    public required IPEndPoint Service { get; init; }
+
+    /// <summary>Gets the address and port of the destination.</summary>
+    public required IPEndPoint Destination { get; init; }
+
+    /// <summary>Gets the state, for example ESTABLISHED, FIN_WAIT or UDP.</summary>
+    public required string State { get; init; }
+
+    /// <summary>Gets the time until the connection is deleted if it has no more packets.</summary>
+    public TimeSpan Expires { get; init; }
+
     // Example: "TCP C0A83202 9C40 0A000003 0050 0A000004 0050 ESTABLISHED 899". IPv6 addresses are in brackets in some kernel versions.
     internal static IpvsConnection? Parse(string line)
     {
@@ -31,7 +36,15 @@ public sealed record IpvsConnection(
             && EndPoint(part[3], part[4]) is { } service
             && EndPoint(part[5], part[6]) is { } destination
             && int.TryParse(part[8], CultureInfo.InvariantCulture, out int seconds)
-            ? new IpvsConnection(protocol, client, service, destination, part[7], TimeSpan.FromSeconds(seconds))
+            ? new IpvsConnection
+            {
+                Protocol = protocol,
+                Client = client,
+                Service = service,
+                Destination = destination,
+                State = part[7],
+                Expires = TimeSpan.FromSeconds(seconds),
+            }
             : null;
     }
 

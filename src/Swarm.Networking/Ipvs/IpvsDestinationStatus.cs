@@ -2,15 +2,20 @@
 namespace Swarm.Networking.Ipvs;
 
 /// <summary>A destination in the kernel and its current state.</summary>
-/// <param name="Destination">The settings.</param>
-/// <param name="ActiveConnections">The number of established connections.</param>
-/// <param name="InactiveConnections">The number of connections in other states.</param>
-/// <param name="PersistentConnections">The number of clients that stay with this destination because of persistence.</param>
-/// <param name="Statistics">The counters.</param>
-public readonly record struct IpvsDestinationStatus(
-    IpvsDestination Destination,
-    uint ActiveConnections,
-    uint InactiveConnections,
-    uint PersistentConnections,
-    IpvsStatistics Statistics
-);
+public readonly record struct IpvsDestinationStatus
+{
+    /// <summary>Gets the settings.</summary>
+    public required IpvsDestination Destination { get; init; }
+
+    /// <summary>Gets the number of established connections.</summary>
+    public uint ActiveConnections { get; init; }
+
+    /// <summary>Gets the number of connections in other states.</summary>
+    public uint InactiveConnections { get; init; }
+
+    /// <summary>Gets the number of clients that stay with this destination because of persistence.</summary>
+    public uint PersistentConnections { get; init; }
+
+    /// <summary>Gets the counters.</summary>
+    public IpvsStatistics Statistics { get; init; }
+}

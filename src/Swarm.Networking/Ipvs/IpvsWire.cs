@@ -304,19 +304,20 @@ internal static class IpvsWire
 
         return ReadAddress(address, family) is not { } at
             ? null
-            : new IpvsDestinationStatus(
-                new IpvsDestination(at, port)
+            : new IpvsDestinationStatus
+            {
+                Destination = new IpvsDestination(at, port)
                 {
                     Forwarding = (IpvsForwarding)(forwarding & ForwardingMask),
                     Weight = weight,
                     UpperThreshold = upper,
                     LowerThreshold = lower,
                 },
-                active,
-                inactive,
-                persistent,
-                statistics
-            );
+                ActiveConnections = active,
+                InactiveConnections = inactive,
+                PersistentConnections = persistent,
+                Statistics = statistics,
+            };
     }
 
     // The attribute types of the counters start at 1 and have the same order as the fields of IpvsStatistics.

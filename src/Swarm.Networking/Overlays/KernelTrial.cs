@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
-using Swarm.Networking.Internal;
 using Swarm.Networking.Ipsec;
 using Swarm.Networking.Links;
 
-namespace Swarm.Networking.Overlays;
+namespace Swarm.Networking.Internal;
 
 /// <summary>
 /// Tries the parts of the kernel that overlay networks need, in a temporary network namespace. Changes nothing on the machine, but can load
 /// kernel modules. If a part is missing, its method throws a <see cref="Netlink.NetlinkException"/> with the reason. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KernelTrial : IDisposable
 {
     private readonly NetworkNamespace _namespace = NetworkNamespace.Create();

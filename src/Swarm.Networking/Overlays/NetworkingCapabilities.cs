@@ -5,11 +5,17 @@ using Swarm.Networking.Ipvs;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>The networking features of the kernel and the installed tools.</summary>
-/// <param name="Ipvs">Whether IPVS can be used.</param>
-/// <param name="HasNftables">Whether nftables can be used.</param>
-/// <param name="Iptables">The iptables backend. Null if iptables cannot be used.</param>
-public sealed record NetworkingCapabilities(IpvsSupport Ipvs, bool HasNftables, IptablesBackend? Iptables)
+public sealed record NetworkingCapabilities
 {
+    /// <summary>Gets whether IPVS can be used.</summary>
+    public IpvsSupport Ipvs { get; init; }
+
+    /// <summary>Gets whether nftables can be used.</summary>
+    public bool HasNftables { get; init; }
+
+    /// <summary>Gets the iptables backend. Null if iptables cannot be used.</summary>
+    public IptablesBackend? Iptables { get; init; }
+
     /// <summary>The best available balancer. Null if neither nftables nor iptables can be used.</summary>
     public BalancerKind? Balancer =>
         (Ipvs, HasNftables, Iptables) switch
@@ -38,6 +44,11 @@ public sealed record NetworkingCapabilities(IpvsSupport Ipvs, bool HasNftables, 
     public static NetworkingCapabilities Probe()
     {
         using NetworkNamespace here = NetworkNamespace.OpenCurrent();
-        return new NetworkingCapabilities(IpvsClient.Probe(), new NftClient(here).IsAvailable(), IptablesClient.Detect(here));
+        return new NetworkingCapabilities
+        {
+            Ipvs = IpvsClient.Probe(),
+            HasNftables = new NftClient(here).IsAvailable(),
+            Iptables = IptablesClient.Detect(here),
+        };
     }
 }

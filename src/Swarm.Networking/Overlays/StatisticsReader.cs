@@ -17,7 +17,15 @@ internal static class StatisticsReader
                 b.Addresses.Select(a =>
                 {
                     (long active, long all) = counts.GetValueOrDefault(a);
-                    return new BackendStatistics(network.Name, s.Name, b.Name, a, active, all);
+                    return new BackendStatistics
+                    {
+                        Network = network.Name,
+                        Service = s.Name,
+                        Backend = b.Name,
+                        Address = a,
+                        ActiveConnections = active,
+                        Connections = all,
+                    };
                 })
             )
         );

@@ -54,7 +54,7 @@ public sealed class RaftInitialState
     /// <exception cref="InvalidOperationException">The member cannot vote after its last entry: it was removed, it never received the
     /// log, or it is repairing it.</exception>
     /// <exception cref="ArgumentException">The state contradicts itself.</exception>
-    public RaftInitialState ForceNewCluster(ulong member, ReadOnlyMemory<byte> context = default)
+    public RaftInitialState ForceNewGroup(ulong member, ReadOnlyMemory<byte> context = default)
     {
         if (HardState.IsRepairing)
         {

@@ -24,4 +24,10 @@ public enum RaftErrorCode
 
     /// <summary>The member has stopped. Requests in progress may have been executed.</summary>
     Stopped,
+
+    /// <summary>
+    /// A retry of this membership change cannot succeed, for example because it removes the last voter. Nothing was executed. Only
+    /// <c>RaftGroup</c> reports this.
+    /// </summary>
+    InvalidChange,
 }

@@ -42,6 +42,7 @@ public sealed class RaftException : Exception
             RaftErrorCode.Busy => "Too many requests are waiting on this member. Try again later.",
             RaftErrorCode.ChangeNotAllowed => "The members cannot be changed in this way now. Another membership change may be in "
                 + "progress. Try again later.",
+            RaftErrorCode.InvalidChange => "The members cannot be changed in this way. Check the ids of the members.",
             _ => "The member has stopped. Requests in progress may have been executed. Start the member again.",
         };
 }

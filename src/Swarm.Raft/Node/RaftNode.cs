@@ -26,42 +26,29 @@ public sealed class RaftNode : IAsyncDisposable
     /// <summary>Creates a member. Call <see cref="Start"/> to start it.</summary>
     /// <param name="options">The options. Do not change them after this call.</param>
     /// <param name="initial">The state that was read from the storage.</param>
-    /// <param name="storage">Stores the log and the snapshots. The caller disposes it, after the member.</param>
-    /// <param name="machine">The state machine of the program.</param>
-    /// <param name="transport">Sends messages to the other members.</param>
-    /// <param name="observer">Receives changes of the leadership, and errors. Null: no observer.</param>
-    /// <param name="workQueues">The work queues. Null: new queues with their own threads (<see cref="RaftWorkQueues.OfThreads"/>).</param>
-    /// <param name="time">The clock. Null: the clock of the system.</param>
+    /// <param name="parts">The storage, the state machine, the transport, and the optional parts.</param>
     /// <exception cref="ArgumentException">An option is out of range, or the stored state contradicts itself.</exception>
-    public RaftNode(
-        RaftNodeOptions options,
-        RaftInitialState initial,
-        IRaftStorage storage,
-        IRaftStateMachine machine,
-        IRaftTransport transport,
-        IRaftObserver? observer = null,
-        RaftWorkQueues? workQueues = null,
-        TimeProvider? time = null
-    )
+    public RaftNode(RaftNodeOptions options, RaftInitialState initial, RaftNodeParts parts)
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(initial);
-        ArgumentNullException.ThrowIfNull(storage);
-        ArgumentNullException.ThrowIfNull(machine);
-        ArgumentNullException.ThrowIfNull(transport);
+        ArgumentNullException.ThrowIfNull(parts);
+        ArgumentNullException.ThrowIfNull(parts.Storage);
+        ArgumentNullException.ThrowIfNull(parts.StateMachine);
+        ArgumentNullException.ThrowIfNull(parts.Transport);
         options.Validate();
         Options = options;
-        Time = time ?? TimeProvider.System;
-        _storage = storage;
-        _transport = transport;
+        Time = parts.Time ?? TimeProvider.System;
+        _storage = parts.Storage;
+        _transport = parts.Transport;
         _start = initial.Snapshot;
         _core = new RawNode(options.Core, initial);
         Inbox = new RaftInbox(this);
         Deciding = new DecideQueue(this, _core);
-        Writing = new WriteQueue(this, _core, storage);
-        Applying = new ApplyQueue(this, _core, storage, machine, observer, _start);
-        Snapshots = new SnapshotSchedule(this, _core, storage, machine, _start.Index);
-        WorkQueues = workQueues ?? RaftWorkQueues.OfThreads(options.Core.Id);
+        Writing = new WriteQueue(this, _core, _storage);
+        Applying = new ApplyQueue(this, _core, _storage, parts.StateMachine, parts.Observer, _start);
+        Snapshots = new SnapshotSchedule(this, _core, _storage, parts.StateMachine, _start.Index);
+        WorkQueues = parts.WorkQueues ?? RaftWorkQueues.OfThreads(options.Core.Id);
         WorkQueues.ReportUnhandledTo(Stop);
     }
 
@@ -122,7 +109,7 @@ public sealed class RaftNode : IAsyncDisposable
 
     /// <summary>The labels of all metrics of this member.</summary>
     internal KeyValuePair<string, object?>[] Labels =>
-        field ??= [new("swarm.raft.group", Options.Group), new("swarm.raft.member", Id.ToString(CultureInfo.InvariantCulture))];
+        field ??= [new("swarm.raft.group", Options.Group ?? ""), new("swarm.raft.member", Id.ToString(CultureInfo.InvariantCulture))];
 
     /// <summary>Starts the member.</summary>
     /// <exception cref="InvalidOperationException">The member was already started.</exception>

@@ -9,8 +9,8 @@ public sealed class RaftNodeOptions
     /// <summary>Gets or sets the options of the Raft algorithm.</summary>
     public RaftOptions Core { get; set; } = new();
 
-    /// <summary>Gets or sets the name of the group, which is a label of all metrics. Empty by default.</summary>
-    public string Group { get; set; } = "";
+    /// <summary>Gets or sets the name of the group, which is a label of all metrics. Null by default: the label is empty.</summary>
+    public string? Group { get; set; }
 
     /// <summary>
     /// Gets or sets the time between two ticks: 1 ms to 1 min, 100 ms by default. <see cref="RaftNode.SetTickInterval"/> can change it

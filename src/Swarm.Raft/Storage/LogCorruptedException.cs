@@ -7,25 +7,43 @@ namespace Swarm.Raft.Storage;
 /// </summary>
 public sealed class LogCorruptedException : IOException
 {
-    /// <summary>The default remedy.</summary>
-    internal const string RestoreOrRejoin =
+    private const string RestoreOrRejoin =
         "Do not change the files. If the other members are a healthy majority, remove this member from the group, delete its directory, "
         + "and add it again. No data is lost then. Otherwise restore a backup into a new group.";
 
-    /// <summary>Creates the exception.</summary>
+    /// <summary>Creates the exception for <see cref="LogProblem.Damaged"/>.</summary>
     /// <param name="file">The file.</param>
     /// <param name="offset">The position in the file, in bytes.</param>
     /// <param name="finding">The damage at this position.</param>
-    /// <param name="remedy">What the operator must do. Null: the default text.</param>
     /// <param name="innerException">The cause.</param>
-    public LogCorruptedException(string file, long offset, string finding, string? remedy = null, Exception? innerException = null)
-        : base($"{file} is damaged at offset {offset}: {finding}. {remedy ?? RestoreOrRejoin}", innerException)
+    public LogCorruptedException(string file, long offset, string finding, Exception? innerException = null)
+        : this(file, offset, finding, LogProblem.Damaged, RestoreOrRejoin, innerException) { }
+
+    /// <summary>Creates the exception for any problem.</summary>
+    /// <param name="file">The file.</param>
+    /// <param name="offset">The position in the file, in bytes.</param>
+    /// <param name="finding">What is wrong at this position.</param>
+    /// <param name="problem">The kind of problem.</param>
+    /// <param name="remedy">What the operator must do.</param>
+    /// <param name="innerException">The cause.</param>
+    public LogCorruptedException(
+        string file,
+        long offset,
+        string finding,
+        LogProblem problem,
+        string remedy,
+        Exception? innerException = null
+    )
+        : base($"{file} is damaged at offset {offset}: {finding}. {remedy}", innerException)
     {
         File = file;
         Offset = offset;
         Finding = finding;
-        Remedy = remedy ?? RestoreOrRejoin;
+        Problem = problem;
     }
+
+    /// <summary>Gets the kind of problem.</summary>
+    public LogProblem Problem { get; }
 
     /// <summary>Gets the file.</summary>
     public string File { get; }
@@ -40,8 +58,5 @@ public sealed class LogCorruptedException : IOException
     /// Gets whether <see cref="RaftDisk.BeginRepair"/> is the cure. False if the files are intact, but belong to another member or to a
     /// newer version.
     /// </summary>
-    public bool CanRepair => Remedy == RestoreOrRejoin;
-
-    /// <summary>Gets the text that says what the operator must do.</summary>
-    internal string Remedy { get; }
+    public bool CanRepair => Problem == LogProblem.Damaged;
 }

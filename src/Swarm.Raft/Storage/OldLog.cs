@@ -113,7 +113,7 @@ public sealed class OldLog
 
     /// <summary>Calls <see cref="Move"/>, and writes an empty log with <see cref="HardState.Repair"/>.</summary>
     /// <exception cref="LogIOException">The disk failed, or the log is in use.</exception>
-    public void Replace(RaftDiskOptions options, LogIdentity identity, string reason, ILogCipher? cipher)
+    public void Replace(RaftDiskOptions options, LogIdentity identity, string reason)
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(identity);
@@ -121,7 +121,7 @@ public sealed class OldLog
         _files.CreateDirectory(options.Directory);
         using IDisposable directoryLock = _files.Lock(System.IO.Path.Combine(options.Directory, FileNames.Lock));
         Move(options.Directory, reason);
-        new WriteAheadLog(_files, options, cipher ?? NoCipher.Instance, identity, HardState.Repair).Dispose();
+        new WriteAheadLog(_files, options, options.Cipher ?? NoCipher.Instance, identity, HardState.Repair).Dispose();
     }
 
     private static string GetPath(string parent, int number) =>

@@ -16,21 +16,13 @@ public sealed partial class RaftDisk
     /// <param name="options">The options, as for <see cref="Open"/>.</param>
     /// <param name="identity">The owner of the log.</param>
     /// <param name="reason">The damage. It is stored beside the old files.</param>
-    /// <param name="cipher">Encrypts the new log. Null: no encryption.</param>
-    /// <param name="files">The file system. Null: the files of this machine.</param>
     /// <returns>The directory with the old files.</returns>
     /// <exception cref="LogIOException">The disk failed, or the directory is in use.</exception>
-    public static string BeginRepair(
-        RaftDiskOptions options,
-        LogIdentity identity,
-        string reason,
-        ILogCipher? cipher = null,
-        IBlockFileSystem? files = null
-    )
+    public static string BeginRepair(RaftDiskOptions options, LogIdentity identity, string reason)
     {
         ArgumentNullException.ThrowIfNull(options);
-        var old = new OldLog(files ?? SystemBlockFileSystem.Instance, options.Directory, subdirectory: "");
-        old.Replace(options, identity, reason, cipher);
+        var old = new OldLog(options.FileSystem, options.Directory, subdirectory: "");
+        old.Replace(options, identity, reason);
         return old.Path;
     }
 }

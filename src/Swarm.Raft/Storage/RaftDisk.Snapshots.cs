@@ -5,27 +5,20 @@ namespace Swarm.Raft.Storage;
 public sealed partial class RaftDisk
 {
     /// <summary>Opens a snapshot of a stopped member. This method is for tools.</summary>
-    /// <param name="directory">The directory of the member.</param>
+    /// <param name="options">The options, as for <see cref="Open"/>.</param>
     /// <param name="snapshot">The snapshot. <see cref="Inspect"/> returns it.</param>
-    /// <param name="cipher">Decrypts the data. Null: the data is not encrypted.</param>
-    /// <param name="files">The file system. Null: the files of this machine.</param>
     /// <returns>The snapshot.</returns>
-    public static SnapshotReadStream OpenSnapshot(
-        string directory,
-        SnapshotMetadata snapshot,
-        ILogCipher? cipher = null,
-        IBlockFileSystem? files = null
-    )
+    public static SnapshotReadStream OpenSnapshot(RaftDiskOptions options, SnapshotMetadata snapshot)
     {
-        ArgumentException.ThrowIfNullOrEmpty(directory);
+        ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(snapshot);
-        string path = Path.Combine(directory, FileNames.Snapshot(snapshot.Index, snapshot.Term));
-        return new SnapshotReadStream((files ?? SystemBlockFileSystem.Instance).Open(path, writable: false), cipher ?? NoCipher.Instance);
+        options.Validate();
+        return ReadSnapshotFile(options.Directory, snapshot, options.Cipher ?? NoCipher.Instance, options.FileSystem);
     }
 
     /// <summary>
     /// Returns whether the program should create a snapshot now. This is the case if enough entries were applied since the last one
-    /// (<see cref="RaftDiskOptions.SnapshotInterval"/>, <see cref="RaftDiskOptions.SnapshotBytes"/>), or during a key rotation. It is never
+    /// (<see cref="RaftDiskOptions.SnapshotEntries"/>, <see cref="RaftDiskOptions.SnapshotBytes"/>), or during a key rotation. It is never
     /// the case while another snapshot is being written.
     /// </summary>
     /// <param name="applied">The last applied entry.</param>
@@ -39,7 +32,7 @@ public sealed partial class RaftDisk
         }
 
         return applied >= Volatile.Read(ref _rotateAt)
-            || (applied > since && applied - since >= (ulong)_options.SnapshotInterval)
+            || (applied > since && applied - since >= (ulong)_options.SnapshotEntries)
             || (applied > since && _sizes.Bytes(since, applied) >= _options.SnapshotBytes);
     }
 
@@ -60,8 +53,8 @@ public sealed partial class RaftDisk
 
     /// <summary>
     /// Makes a snapshot of the program's own state the new start of the log. Older snapshots and entries are deleted, except some entries
-    /// for members that are slightly behind (<see cref="RaftDiskOptions.LogEntriesForSlowFollowers"/>,
-    /// <see cref="RaftDiskOptions.LogBytesForSlowFollowers"/>). If the leader has sent a newer snapshot in the meantime, this snapshot is
+    /// for members that are slightly behind (<see cref="RaftDiskOptions.KeepEntries"/>,
+    /// <see cref="RaftDiskOptions.KeepBytes"/>). If the leader has sent a newer snapshot in the meantime, this snapshot is
     /// deleted instead.
     /// </summary>
     /// <param name="metadata">The description of a complete snapshot.</param>
@@ -71,7 +64,7 @@ public sealed partial class RaftDisk
     public ulong UseSnapshot(SnapshotMetadata metadata)
     {
         ArgumentNullException.ThrowIfNull(metadata);
-        ulong tail = _sizes.KeepFrom(metadata.Index, _options.LogEntriesForSlowFollowers, _options.LogBytesForSlowFollowers);
+        ulong tail = _sizes.KeepFrom(metadata.Index, _options.KeepEntries, _options.KeepBytes);
         return UseSnapshot(metadata, tail);
     }
 
@@ -176,7 +169,7 @@ public sealed partial class RaftDisk
         ArgumentNullException.ThrowIfNull(metadata);
         try
         {
-            return OpenSnapshot(_options.Directory, metadata, _cipher, _files);
+            return ReadSnapshotFile(_options.Directory, metadata, _cipher, _files);
         }
         catch (LogIOException e) when (e.IsMissing)
         {
@@ -264,4 +257,11 @@ public sealed partial class RaftDisk
         _hasUnused = true;
         _dropOld = true;
     }
+
+    private static SnapshotReadStream ReadSnapshotFile(
+        string directory,
+        SnapshotMetadata snapshot,
+        ILogCipher cipher,
+        IBlockFileSystem files
+    ) => new(files.Open(Path.Combine(directory, FileNames.Snapshot(snapshot.Index, snapshot.Term)), writable: false), cipher);
 }

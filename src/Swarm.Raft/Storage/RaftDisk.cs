@@ -56,6 +56,7 @@ public sealed partial class RaftDisk : IDisposable
                 options.Directory,
                 0,
                 $"it is the directory of {recovered.Identity}, not of {identity}",
+                LogProblem.OtherMember,
                 "Use a separate directory for each member."
             );
         }
@@ -127,39 +128,31 @@ public sealed partial class RaftDisk : IDisposable
     /// <param name="options">The options. Do not change them after this call.</param>
     /// <param name="identity">The expected owner of the log. A new log gets this owner.</param>
     /// <param name="recovered">The content of the directory. The disk keeps no reference to it.</param>
-    /// <param name="cipher">Encrypts and decrypts the data. Null: no encryption.</param>
-    /// <param name="files">The file system. Null: the files of this machine.</param>
     /// <returns>The disk. Dispose it after use.</returns>
     /// <exception cref="ArgumentException">An option or the identity is out of range.</exception>
     /// <exception cref="LogCorruptedException">The data is damaged. The message contains the file, the offset and what to do. Nothing was
     /// changed.</exception>
     /// <exception cref="LogKeyException">The data is encrypted with a key that the cipher does not have. Nothing was changed.</exception>
     /// <exception cref="LogIOException">The disk failed, or the directory is in use.</exception>
-    public static RaftDisk Open(
-        RaftDiskOptions options,
-        LogIdentity identity,
-        out RaftRecovery recovered,
-        ILogCipher? cipher = null,
-        IBlockFileSystem? files = null
-    )
+    public static RaftDisk Open(RaftDiskOptions options, LogIdentity identity, out RaftRecovery recovered)
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(identity);
         options.Validate();
-        if (identity.Member == 0 || identity.Cluster.Length > 256)
+        if (identity.Member == 0 || identity.Group.Length > 256)
         {
             throw new ArgumentException(
-                $"{identity} is not valid: the member must not be 0, and the cluster can have at most 256 characters.",
+                $"{identity} is not valid: the member must not be 0, and the group can have at most 256 characters.",
                 nameof(identity)
             );
         }
 
-        files ??= SystemBlockFileSystem.Instance;
+        IBlockFileSystem files = options.FileSystem;
         files.CreateDirectory(options.Directory);
         IDisposable directoryLock = files.Lock(Path.Combine(options.Directory, FileNames.Lock));
         try
         {
-            return new RaftDisk(options, cipher ?? NoCipher.Instance, files, directoryLock, identity, out recovered);
+            return new RaftDisk(options, options.Cipher ?? NoCipher.Instance, files, directoryLock, identity, out recovered);
         }
         catch
         {
@@ -169,31 +162,26 @@ public sealed partial class RaftDisk : IDisposable
     }
 
     /// <summary>Reads and checks the directory of a stopped member. It changes nothing. This method is for tools.</summary>
-    /// <param name="directory">The directory.</param>
-    /// <param name="cipher">Decrypts the data. Null: the data is not encrypted.</param>
-    /// <param name="files">The file system. Null: the files of this machine.</param>
-    /// <param name="acceptsLostEnd">See <see cref="RaftDiskOptions.AcceptsLostEnd"/>.</param>
+    /// <param name="options">The options, as for <see cref="Open"/>.</param>
     /// <returns>The state with which the member would start.</returns>
     /// <exception cref="LogCorruptedException">The data is damaged, or there is no log.</exception>
     /// <exception cref="LogKeyException">The data is encrypted with a key that the cipher does not have.</exception>
     /// <exception cref="LogIOException">The disk failed, or the directory is in use.</exception>
-    public static RaftRecovery Inspect(
-        string directory,
-        ILogCipher? cipher = null,
-        IBlockFileSystem? files = null,
-        bool acceptsLostEnd = false
-    )
+    public static RaftRecovery Inspect(RaftDiskOptions options)
     {
-        ArgumentException.ThrowIfNullOrEmpty(directory);
-        files ??= SystemBlockFileSystem.Instance;
+        ArgumentNullException.ThrowIfNull(options);
+        options.Validate();
+        string directory = options.Directory;
+        IBlockFileSystem files = options.FileSystem;
         string path = Path.Combine(directory, FileNames.Lock);
         using IDisposable? directoryLock = files.Exists(path) ? files.Lock(path) : null;
-        DiskContents contents = DiskContents.Read(files, directory, cipher ?? NoCipher.Instance, acceptsLostEnd);
+        DiskContents contents = DiskContents.Read(files, directory, options.Cipher ?? NoCipher.Instance, options.AcceptsLostEnd);
         return contents.Log is null
             ? throw new LogCorruptedException(
                 directory,
                 0,
                 "there is no log",
+                LogProblem.NoLog,
                 "Use the directory that contains the *.log files of a member."
             )
             : contents.Recovery(contents.Log.Replay.Identity);

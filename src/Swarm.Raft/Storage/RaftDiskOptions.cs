@@ -22,6 +22,12 @@ public sealed class RaftDiskOptions
     /// <summary>Gets or sets the directory of the member. It is created if it does not exist. It must contain no other files.</summary>
     public string Directory { get; set; } = "";
 
+    /// <summary>Gets or sets the cipher that encrypts and decrypts the data. Null by default: no encryption. The caller disposes it.</summary>
+    public ILogCipher? Cipher { get; set; }
+
+    /// <summary>Gets or sets the file system that contains <see cref="Directory"/>. Default: the files of this machine.</summary>
+    public IBlockFileSystem FileSystem { get; set; } = SystemBlockFileSystem.Instance;
+
     /// <summary>
     /// Gets or sets the size of a log segment in bytes: 64 KiB to 1 GiB, 64 MiB by default. At least two segments are on the disk: one in
     /// use and one prepared. A segment is larger if it contains a single larger record.
@@ -36,7 +42,7 @@ public sealed class RaftDiskOptions
     public int SegmentBytesWhenBusy { get; set; }
 
     /// <summary>Gets or sets the number of applied entries after which a snapshot is due: 10,000 by default, at least 1.</summary>
-    public int SnapshotInterval { get; set; } = 10_000;
+    public int SnapshotEntries { get; set; } = 10_000;
 
     /// <summary>
     /// Gets or sets the size of the applied entries after which a snapshot is due, in bytes, if this limit is reached first: 64 MiB by
@@ -48,12 +54,12 @@ public sealed class RaftDiskOptions
     /// Gets or sets the maximum number of entries that are kept before a snapshot, for members that are slightly behind: 500 by default, at
     /// least 0.
     /// </summary>
-    public int LogEntriesForSlowFollowers { get; set; } = 500;
+    public int KeepEntries { get; set; } = 500;
 
     /// <summary>
     /// Gets or sets the maximum size of the entries that are kept before a snapshot, in bytes: 32 MiB by default, at least 0.
     /// </summary>
-    public long LogBytesForSlowFollowers { get; set; } = 32 * 1024 * 1024;
+    public long KeepBytes { get; set; } = 32 * 1024 * 1024;
 
     /// <summary>
     /// Gets or sets the number of old snapshots to keep, in addition to the latest one: 0 by default, up to 100. The log since the oldest
@@ -63,7 +69,8 @@ public sealed class RaftDiskOptions
 
     /// <summary>
     /// Gets or sets whether a log is opened although its entries after the last snapshot end in a damaged or missing part of the last segment.
-    /// False by default. <b>Acknowledged writes and votes can be lost.</b> So use it only before <see cref="RaftInitialState.ForceNewCluster"/>, if no other member has the log.
+    /// False by default. <b>Acknowledged writes and votes can be lost.</b> So use it only before
+    /// <see cref="RaftInitialState.ForceNewGroup"/>, if no other member has the log.
     /// </summary>
     public bool AcceptsLostEnd { get; set; }
 
@@ -80,7 +87,7 @@ public sealed class RaftDiskOptions
             SegmentBytes = 512 * 1024,
             SegmentBytesWhenBusy = 16 * 1024 * 1024,
             SnapshotBytes = 1024 * 1024,
-            LogBytesForSlowFollowers = 256 * 1024,
+            KeepBytes = 256 * 1024,
         };
 
     /// <summary>Checks the options.</summary>
@@ -92,12 +99,13 @@ public sealed class RaftDiskOptions
             throw new ArgumentException("Directory is not set.");
         }
 
+        ArgumentNullException.ThrowIfNull(FileSystem);
         Check(nameof(SegmentBytes), SegmentBytes, MinSegmentBytes, MaxSegmentBytes);
         Check(nameof(SegmentBytesWhenBusy), SegmentBytesWhenBusy, 0, MaxSegmentBytes);
-        Check(nameof(SnapshotInterval), SnapshotInterval, 1, int.MaxValue);
+        Check(nameof(SnapshotEntries), SnapshotEntries, 1, int.MaxValue);
         Check(nameof(SnapshotBytes), SnapshotBytes, 1, long.MaxValue);
-        Check(nameof(LogEntriesForSlowFollowers), LogEntriesForSlowFollowers, 0, int.MaxValue);
-        Check(nameof(LogBytesForSlowFollowers), LogBytesForSlowFollowers, 0, long.MaxValue);
+        Check(nameof(KeepEntries), KeepEntries, 0, int.MaxValue);
+        Check(nameof(KeepBytes), KeepBytes, 0, long.MaxValue);
         Check(nameof(KeepOldSnapshots), KeepOldSnapshots, 0, MaxKeepOldSnapshots);
     }
 

@@ -2,8 +2,6 @@
 using System.ComponentModel;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using Swarm.Core;
-using Swarm.Rpc.InMemory;
 
 namespace Swarm.Rpc.Internal;
 

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
-using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Rpc;
 

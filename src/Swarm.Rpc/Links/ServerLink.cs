@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Links;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 
 namespace Swarm.Rpc;
@@ -26,7 +27,9 @@ public static class SwarmRoleNames
     /// <summary>Gets the organizational unit of a node's role.</summary>
     /// <param name="role">The role.</param>
     /// <returns><see cref="Manager"/> or <see cref="Worker"/>.</returns>
-    internal static string OrganizationalUnit(NodeRole role) => role == NodeRole.Manager ? Manager : Worker;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string OrganizationalUnit(NodeRole role) => role == NodeRole.Manager ? Manager : Worker;
 
     /// <summary>Gets the node role of an organizational unit.</summary>
     /// <param name="organizationalUnit">The organizational unit of the certificate.</param>

@@ -53,7 +53,8 @@ public sealed class TlsMaterial
     /// <summary>Gets the TLS objects for these credentials.</summary>
     public static TlsMaterial Of(IPeerCredentials credentials) => Opened.GetValue(credentials, static c => new TlsMaterial(c));
 
-    internal static IReadOnlyList<X509Certificate2> OpenRoots(ByteString pem) => OpenedRoots.GetValue(pem, static p =>
+    /// <summary>Gets the root certificates in a PEM text. Callers share them, and must not dispose them.</summary>
+    public static IReadOnlyList<X509Certificate2> OpenRoots(ByteString pem) => OpenedRoots.GetValue(pem, static p =>
         {
             IReadOnlyList<X509Certificate2> roots = PemCertificates.Read(p, "root certificate");
             foreach (X509Certificate2 root in roots)

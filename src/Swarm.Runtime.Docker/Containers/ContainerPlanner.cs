@@ -5,7 +5,6 @@ using Docker.DotNet.Models;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Secrets;
 using Swarm.Runtime.Internal;
@@ -143,7 +142,7 @@ internal static partial class ContainerPlanner
     {
         TaskTemplate template = new TemplatedDependencies(context.Dependencies, task, spec.Env, context.Node).CreateVariableTemplate();
         List<string> variables = [.. spec.Env.Select(template.ExpandVariable)];
-        variables.AddRange(ClaimedResources.ToVariables(task));
+        variables.AddRange(ReservedResources.ToVariables(task));
         return OrNull(variables);
     }
 

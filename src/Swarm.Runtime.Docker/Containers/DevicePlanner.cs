@@ -23,7 +23,7 @@ internal static partial class DevicePlanner
     /// <summary>Adds the devices of a task to the request for its container.</summary>
     public static void Put(ClusterTask task, IEnumerable<DeviceMapping> volumes, HostConfig host)
     {
-        string[] names = [.. ClaimedResources.GetNames(task).Distinct(StringComparer.Ordinal)];
+        string[] names = [.. ReservedResources.GetNames(task).Distinct(StringComparer.Ordinal)];
         DeviceMapping[] files =
         [
             .. volumes,
@@ -76,7 +76,7 @@ internal static partial class DevicePlanner
 
     /// <summary>Checks whether a task needs devices that only newer engines can provide.</summary>
     public static bool NeedsRequests(ClusterTask task) =>
-        ClaimedResources.GetNames(task).Any(static name => InterfaceDevice().IsMatch(name) || Gpu().IsMatch(name));
+        ReservedResources.GetNames(task).Any(static name => InterfaceDevice().IsMatch(name) || Gpu().IsMatch(name));
 
     [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9.-]*/[A-Za-z0-9_-]+=[A-Za-z0-9_.:-]+\z")]
     private static partial Regex InterfaceDevice();

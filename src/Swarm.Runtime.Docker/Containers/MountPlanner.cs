@@ -3,7 +3,8 @@
 using System.Globalization;
 using System.Text.Json;
 using Docker.DotNet.Models;
-using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime.Internal;
 using EngineBindOptions = Docker.DotNet.Models.BindOptions;
 using EngineDriver = Docker.DotNet.Models.Driver;
 using EngineMount = Docker.DotNet.Models.Mount;

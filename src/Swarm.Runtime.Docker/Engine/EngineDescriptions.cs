@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Internal;

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using Docker.DotNet.Models;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Internal;
 

@@ -2,7 +2,7 @@
 #nullable disable warnings // The client's models have no nullable annotations, but almost all fields can be null.
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
 using Network = Swarm.Api.Objects.Network;
 using NetworkSpec = Swarm.Api.NetworkSpec;

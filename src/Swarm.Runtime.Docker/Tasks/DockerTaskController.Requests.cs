@@ -60,10 +60,11 @@ internal sealed partial class DockerTaskController
 
         const int nanosPerTick = 100;
         ulong removable = _removableFiles.Select(name => details.Stats?.TryGetValue(name, out ulong bytes) == true ? bytes : 0).Max();
-        return new TaskMeasurement(
-            TimeSpan.FromTicks((long)(processors.TotalUsage / nanosPerTick)),
-            (long)(removable < memory ? memory - removable : memory)
-        );
+        return new TaskMeasurement
+        {
+            CpuTime = TimeSpan.FromTicks((long)(processors.TotalUsage / nanosPerTick)),
+            MemoryBytes = (long)(removable < memory ? memory - removable : memory),
+        };
     }
 
     private sealed class LastValue : IProgress<ContainerStatsResponse>

@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Process;

@@ -37,9 +37,10 @@ internal sealed partial class ProcessRun
 
         var tree = new ProcessTree(_directory.Work, null, _services.Scanner);
         List<ProcessEntry> processes = tree.Find(await _services.Measurements.GetAsync(), record.SupervisorPid);
-        return new TaskMeasurement(
-            TimeSpan.FromTicks(processes.Sum(static entry => entry.CpuTime.Ticks)),
-            processes.Sum(static entry => entry.MemoryBytes)
-        );
+        return new TaskMeasurement
+        {
+            CpuTime = TimeSpan.FromTicks(processes.Sum(static entry => entry.CpuTime.Ticks)),
+            MemoryBytes = processes.Sum(static entry => entry.MemoryBytes),
+        };
     }
 }

@@ -95,10 +95,11 @@ internal sealed class TaskCgroup(string path)
     /// <summary>Measures the processes in the cgroup. Returns null if the kernel does not measure both values for this cgroup.</summary>
     public TaskMeasurement? Measure() =>
         _cgroup.GetNumber("cpu.stat", "usage_usec") is { } microseconds && _cgroup.GetNumber("memory.current") is { } memory
-            ? new TaskMeasurement(
-                TimeSpan.FromMicroseconds(microseconds),
-                Math.Max(0, memory - (_cgroup.GetNumber("memory.stat", "inactive_file") ?? 0))
-            )
+            ? new TaskMeasurement
+            {
+                CpuTime = TimeSpan.FromMicroseconds(microseconds),
+                MemoryBytes = Math.Max(0, memory - (_cgroup.GetNumber("memory.stat", "inactive_file") ?? 0)),
+            }
             : null;
 
     /// <summary>

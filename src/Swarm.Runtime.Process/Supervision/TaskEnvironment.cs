@@ -2,7 +2,7 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Process;
@@ -42,7 +42,7 @@ internal static class TaskEnvironment
         variables["SWARM_PORTS_FILE"] = hasRelativePaths ? Path.GetRelativePath(directory.Work, directory.Ports) : directory.Ports;
         variables["SWARM_SECRETS_DIR"] = DependencyFiles.Secrets(dependencyDirectory);
         variables["SWARM_CONFIGS_DIR"] = DependencyFiles.Configs(dependencyDirectory);
-        foreach (string entry in plan.Environment.Concat(ClaimedResources.ToVariables(task)))
+        foreach (string entry in plan.Environment.Concat(ReservedResources.ToVariables(task)))
         {
             int equals = entry.IndexOf('=');
             variables[entry[..equals]] = entry[(equals + 1)..];

@@ -7,6 +7,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime;

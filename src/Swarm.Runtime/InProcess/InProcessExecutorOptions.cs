@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Runtime;
 
 /// <summary>Options for <see cref="InProcessExecutor"/>.</summary>
 public sealed class InProcessExecutorOptions
 {
     /// <summary>The maximum time for work to end after a stop request. Default: 10 s. Must not be negative.</summary>
-    public TimeSpan StopGracePeriod { get; set; } = Core.SwarmDefaults.StopGracePeriod;
+    public TimeSpan StopGracePeriod { get; set; } = Core.Internal.SwarmDefaults.StopGracePeriod;
 
     /// <summary>The maximum number of stored output lines for each task. Default: 1,000. Range: 1 to 1,000,000.</summary>
     public int MaxLogLines { get; set; } = 1000;
@@ -37,6 +39,8 @@ public sealed class InProcessExecutorOptions
     /// Tasks start after this token is cancelled. <c>AddSwarmNode</c> sets it to the token of the host with this name. Default: a cancelled
     /// token.
     /// </summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public CancellationToken ApplicationStarted { get; set; } = new(canceled: true);
 
     /// <summary>Validates the options.</summary>

@@ -11,7 +11,7 @@ namespace Swarm.Runtime;
 /// <para><c>UseInProcessExecutor</c> registers this provider. The logging rules of the program select levels and categories.
 /// Thread-safe.</para>
 /// </summary>
-public sealed class InProcessTaskLoggerProvider : ILoggerProvider
+internal sealed class InProcessTaskLoggerProvider : ILoggerProvider
 {
     private static readonly AsyncLocal<InProcessTaskContext?> Flow = new();
 

@@ -2,7 +2,7 @@
 using System.ComponentModel;
 using System.Net;
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Runtime.Internal;
 

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core;
+using System.ComponentModel;
+using Swarm.Core.Internal;
 
-namespace Swarm.Runtime;
+namespace Swarm.Runtime.Internal;
 
 /// <summary>Expands templates for controllers.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TaskTemplateExtensions
 {
     /// <summary>Expands a text. A template with an error ends the task.</summary>

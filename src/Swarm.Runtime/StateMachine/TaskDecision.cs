@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using Swarm.Api;
-using Swarm.Core;
 
 namespace Swarm.Runtime.Internal;
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using Swarm.Core;
 
 namespace Swarm.Runtime.Internal;
 

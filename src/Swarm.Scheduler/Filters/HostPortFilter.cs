@@ -5,7 +5,7 @@ using Swarm.Api;
 namespace Swarm.Scheduler.Internal;
 
 /// <summary>Accepts nodes on which the host ports of the task are free.</summary>
-/// <remarks>The ports are part of the task's endpoint, so this filter does not claim them.</remarks>
+/// <remarks>The ports are part of the task's endpoint, so this filter does not reserve them.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HostPortFilter : IFilterPlugin
 {

@@ -3,7 +3,6 @@ using System.ComponentModel;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler.Internal;

@@ -7,7 +7,7 @@ using Swarm.Api.Objects;
 namespace Swarm.Scheduler.Internal;
 
 /// <summary>
-/// Accepts nodes with enough free CPU, memory and generic resources for the reservations of the task. Ignores limits. Claims the generic
+/// Accepts nodes with enough free CPU, memory and generic resources for the reservations of the task. Ignores limits. Reserves the generic
 /// resources.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -22,7 +22,7 @@ public sealed class ResourceFilter : IFilterPlugin, IReservePlugin
     /// <summary>Checks whether a node has the generic resource with this name, and no task uses it.</summary>
     public static bool IsFree(NodeInfo node, NamedGenericResource resource) =>
         node.Node.Description?.Resources?.Generic.Any(r => resource.Equals(r.NamedResourceSpec)) == true
-        && !node.IsClaimed(resource.Kind, resource.Value);
+        && !node.IsReserved(resource.Kind, resource.Value);
 
     /// <inheritdoc/>
     public string? Filter(PlacementContext context, NodeInfo node)

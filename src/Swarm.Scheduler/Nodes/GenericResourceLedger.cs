@@ -28,7 +28,7 @@ internal sealed class GenericResourceLedger
     }
 
     /// <summary>Whether a task uses the resource with this name.</summary>
-    public bool IsClaimed(string kind, string name) => _names.ContainsKey((kind, name));
+    public bool IsReserved(string kind, string name) => _names.ContainsKey((kind, name));
 
     /// <summary>Gets the free amount of a kind. Negative if the tasks use more than the node has.</summary>
     public Int128 Free(Resources? capacity, string kind)

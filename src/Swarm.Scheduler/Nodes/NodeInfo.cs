@@ -2,7 +2,6 @@
 using System.Numerics;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
@@ -104,11 +103,11 @@ public sealed class NodeInfo
     /// <returns>The amount. Negative if tasks use more than the node has.</returns>
     public long FreeGenericResource(string kind) => Clamp(_generic.Free(Node.Description?.Resources, kind));
 
-    /// <summary>Gets whether a task on the node claims a thing with a name. A claim ends when the work of the task has ended.</summary>
+    /// <summary>Gets whether a task has reserved a named thing of the node. The reservation ends with the work of the task.</summary>
     /// <param name="kind">The kind, for example "gpu".</param>
     /// <param name="name">The name.</param>
     /// <returns>True if a task uses it.</returns>
-    public bool IsClaimed(string kind, string name) => _generic.IsClaimed(kind, name);
+    public bool IsReserved(string kind, string name) => _generic.IsReserved(kind, name);
 
     /// <summary>Gets the number of tasks of one service that still run, but are not in <see cref="ActiveTasksOf"/> because they end soon.</summary>
     internal int EndingTasksOf(string serviceId) => _endingByService?.GetValueOrDefault(serviceId) ?? 0;

@@ -4,7 +4,6 @@ using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
@@ -105,7 +104,14 @@ public sealed class NodeSet
             _services.SetReady(info, info.IsReady);
         }
 
-        return kinds == NodeChangeKinds.None ? NodeChange.None : new NodeChange(node.Id, kinds, "");
+        return kinds == NodeChangeKinds.None
+            ? NodeChange.None
+            : new NodeChange
+            {
+                NodeId = node.Id,
+                Kinds = kinds,
+                ServiceId = "",
+            };
     }
 
     /// <summary>Removes a node. The set keeps the data of its tasks until they end, because the node can return.</summary>
@@ -188,7 +194,12 @@ public sealed class NodeSet
         DropIfEmpty(placed.Node);
         NodeChangeKinds tasks = placed.IsActive ? NodeChangeKinds.ServiceTasks : NodeChangeKinds.None;
         NodeChangeKinds freed = NodeChangeKinds.Capacity | NodeChangeKinds.HostPorts | tasks;
-        return new NodeChange(placed.Node.Id, freed, placed.Task.ServiceId);
+        return new NodeChange
+        {
+            NodeId = placed.Node.Id,
+            Kinds = freed,
+            ServiceId = placed.Task.ServiceId,
+        };
     }
 
     /// <summary>Adds or updates a cluster volume. Tasks that need a volume are placed only if the set contains it.</summary>
@@ -272,7 +283,14 @@ public sealed class NodeSet
         CountTask(placed, -1);
         placed.IsActive = isActive;
         CountTask(placed, 1);
-        return isActive ? NodeChange.None : new NodeChange(placed.Node.Id, NodeChangeKinds.ServiceTasks, placed.Task.ServiceId);
+        return isActive
+            ? NodeChange.None
+            : new NodeChange
+            {
+                NodeId = placed.Node.Id,
+                Kinds = NodeChangeKinds.ServiceTasks,
+                ServiceId = placed.Task.ServiceId,
+            };
     }
 
     private void CountTask(Placed placed, int sign)

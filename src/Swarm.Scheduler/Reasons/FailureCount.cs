@@ -2,8 +2,17 @@
 namespace Swarm.Scheduler;
 
 /// <summary>The number of nodes that were rejected for one reason.</summary>
-/// <param name="Plugin">The name of the plugin that rejected the nodes.</param>
-/// <param name="Reason">The reason, for programs. <see cref="PlacementReason.Other"/> for plugins of the application.</param>
-/// <param name="Nodes">The number of nodes, at least 1.</param>
-/// <param name="Text">The reason and the number, as a text for people.</param>
-public readonly record struct FailureCount(string Plugin, PlacementReason Reason, int Nodes, string Text);
+public readonly record struct FailureCount
+{
+    /// <summary>Gets the name of the plugin that rejected the nodes.</summary>
+    public required string Plugin { get; init; }
+
+    /// <summary>Gets the reason, for programs. <see cref="PlacementReason.Other"/> for plugins of the application.</summary>
+    public PlacementReason Reason { get; init; }
+
+    /// <summary>Gets the number of nodes, at least 1.</summary>
+    public int Nodes { get; init; }
+
+    /// <summary>Gets the reason and the number, as a text for people.</summary>
+    public required string Text { get; init; }
+}

@@ -3,7 +3,7 @@ using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 

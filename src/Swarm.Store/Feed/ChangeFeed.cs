@@ -21,7 +21,7 @@ public sealed class ChangeFeed
     internal ChangeFeed(StoreView start) => _last = start;
 
     /// <summary>Gets the number of readers.</summary>
-    public int ReaderCount
+    internal int ReaderCount
     {
         get
         {

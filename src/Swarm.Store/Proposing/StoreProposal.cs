@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 
 namespace Swarm.Store;
@@ -26,5 +27,7 @@ public sealed class StoreProposal
     /// <summary>
     /// Gets the content of an entry that does not belong to the store, such as a membership change. Null for other entries.
     /// </summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public object? Payload { get; }
 }

@@ -3,6 +3,7 @@ using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Store.Internal;
 

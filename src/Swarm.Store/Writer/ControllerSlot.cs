@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Store.Writer;
 
@@ -63,7 +64,12 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
 
     public void Initialize(DateTimeOffset now, TimeSpan step)
     {
-        Time = new ControllerTime(now, now, step);
+        Time = new ControllerTime
+        {
+            Now = now,
+            Since = now,
+            Step = step,
+        };
         try
         {
             _controller.Initialize(this);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store.Internal;
 using Swarm.Store.Tables;
 

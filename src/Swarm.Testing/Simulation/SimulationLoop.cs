@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Runtime.ExceptionServices;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Testing;
 
@@ -62,6 +64,8 @@ public sealed class SimulationLoop
 
     /// <summary>Creates a separate random generator. The order of these calls decides which generator each caller gets.</summary>
     /// <returns>A new generator.</returns>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public SeededRandom ForkRandom() => _forks.Fork();
 
     /// <summary>Runs one item of a ready mailbox. If no mailbox is ready, runs the next timer.</summary>

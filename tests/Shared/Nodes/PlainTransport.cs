@@ -5,7 +5,6 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
-using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;

@@ -7,7 +7,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Kernel.Tests.Overlays;
 using Swarm.Networking;

@@ -2,7 +2,7 @@
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Agent.Tests;
 

@@ -2,6 +2,7 @@
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Agent.Tests;
 

@@ -3,8 +3,8 @@ using Grpc.Core;
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 using Swarm.Testing;
 using Csi = Swarm.Api.Csi;
 

@@ -145,7 +145,7 @@ public sealed class FromFileTests
         await using ServedManagers managers = await ServedManagers.StartAsync(1);
         await using ServedManagers others = await ServedManagers.StartAsync(1);
         ClientFile file = ClientFile.Load(await managers.CreateFileAsync("alice"));
-        await using SwarmClient client = SwarmClient.Connect(others.Addresses, file.Credentials);
+        await using SwarmClient client = SwarmClient.Connect(others.Addresses, file);
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => client.Nodes.ListAsync(cancellationToken: Cancellation));
 
@@ -157,21 +157,19 @@ public sealed class FromFileTests
     public async Task Connect_Uri_CallsTheManager()
     {
         await using ServedManagers managers = await ServedManagers.StartAsync(1);
-        ClientCredentials credentials = ClientFile.Load(await managers.CreateFileAsync("alice")).Credentials;
-        await using SwarmClient client = SwarmClient.Connect(new Uri("https://" + managers.Addresses[0]), credentials);
+        ClientFile file = ClientFile.Load(await managers.CreateFileAsync("alice"));
+        await using SwarmClient client = SwarmClient.Connect(new Uri("https://" + managers.Addresses[0]), file);
 
         Assert.Empty(await client.Nodes.ListAsync(cancellationToken: Cancellation));
 
         foreach (string address in new[] { "http://127.0.0.1:4242", "https://127.0.0.1:4242/path", "relative" })
         {
-            SwarmException e = Assert.Throws<SwarmException>(() =>
-                SwarmClient.Connect(new Uri(address, UriKind.RelativeOrAbsolute), credentials)
-            );
+            SwarmException e = Assert.Throws<SwarmException>(() => SwarmClient.Connect(new Uri(address, UriKind.RelativeOrAbsolute), file));
             Assert.Equal(SwarmErrorCode.InvalidArgument, e.Code);
         }
 
-        Assert.Throws<SwarmException>(() => SwarmClient.Connect([], credentials));
-        Assert.Throws<SwarmException>(() => SwarmClient.Connect(["no port"], credentials));
+        Assert.Throws<SwarmException>(() => SwarmClient.Connect([], file));
+        Assert.Throws<SwarmException>(() => SwarmClient.Connect(["no port"], file));
     }
 
     [Fact]

@@ -22,7 +22,7 @@ public sealed class RetryTests
 
         ClientFile file = await client.Clients.CreateAsync("alice", cancellationToken: Cancellation);
 
-        await using SwarmClient alice = SwarmClient.Connect(managers.Addresses, file.Credentials);
+        await using SwarmClient alice = SwarmClient.Connect(managers.Addresses, file);
         Assert.Empty(await alice.Configs.ListAsync(cancellationToken: Cancellation));
         Assert.Equal("alice", (await client.Clients.RevokeAsync("alice", Cancellation)).Name);
     }

@@ -2,7 +2,7 @@
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client.Tests;
 

@@ -72,7 +72,7 @@ public sealed class NetworkCheckPlanTests
     {
         NetworkSnapshot state = Create(2);
         PortConfig port = state.Services[0].Endpoint.Ports[0];
-        state.Services[0].Spec.Annotations.Labels[PublishOptions.LabelOf(port)] = new PublishOptions(IsLocal: true).ToString();
+        state.Services[0].Spec.Annotations.Labels[PublishOptions.LabelOf(port)] = new PublishOptions { IsLocal = true }.ToString();
         state.Tasks[0].Status.State = TaskState.Failed;
 
         Assert.Equal("node-2", Assert.Single(NetworkCheckPlan.GetPorts(state)).Place);

@@ -76,7 +76,7 @@ public sealed class CommandTests
         string first = (await manager.CtlAsync("cluster", "unlock-key", "default")).Succeeded().Output;
         Assert.Contains($"\nUnlock key: {first[^53..]}", locked, StringComparison.Ordinal);
         Assert.Matches("^Managers auto-locked\\.  Unlock key: SWMKEY-1-[A-Za-z0-9+/]{43}\n$", first);
-        Assert.Equal(await manager.Client.Clusters.GetUnlockKeyAsync(TestContext.Current.CancellationToken), UnlockKey.Parse(first[^53..]));
+        Assert.Equal(await manager.Client.Clusters.GetUnlockKeyAsync(TestContext.Current.CancellationToken), first[^53..].Trim());
 
         (await manager.CtlAsync("cluster", "update", "default", "--rotate-unlock-key")).Succeeded();
         string second = (await manager.CtlAsync("cluster", "unlock-key", "default")).Succeeded().Output;

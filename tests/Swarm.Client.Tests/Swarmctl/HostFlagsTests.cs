@@ -3,6 +3,7 @@ using System.CommandLine;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;

@@ -5,6 +5,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Samples.Swarmctl;
 using static Swarm.Client.Tests.Swarmctl.TypedServices;
 
@@ -506,14 +507,14 @@ public sealed class ServiceSpecMapperTests
             "--security-opt",
             "apparmor=my-profile"
         );
-        Assert.Equal(["no-new-privileges", "apparmor=my-profile"], Swarm.Core.SecurityText.Format(spec.Task.Container));
+        Assert.Equal(["no-new-privileges", "apparmor=my-profile"], Swarm.Core.Internal.SecurityText.Format(spec.Task.Container));
 
         Update(spec, ["--container-label", "a=b"]);
-        Assert.Equal(["no-new-privileges", "apparmor=my-profile"], Swarm.Core.SecurityText.Format(spec.Task.Container));
+        Assert.Equal(["no-new-privileges", "apparmor=my-profile"], Swarm.Core.Internal.SecurityText.Format(spec.Task.Container));
 
         Update(spec, ["--security-opt", "seccomp=unconfined"]);
 
-        Assert.Equal(["seccomp=unconfined"], Swarm.Core.SecurityText.Format(spec.Task.Container));
+        Assert.Equal(["seccomp=unconfined"], Swarm.Core.Internal.SecurityText.Format(spec.Task.Container));
     }
 
     [Fact]

@@ -2,7 +2,7 @@
 using CsCheck;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client.Tests.Watching;
 

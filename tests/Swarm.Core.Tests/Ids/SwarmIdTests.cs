@@ -63,18 +63,6 @@ public sealed class SwarmIdTests
     public void IsValid_KnowsTheForm(string text, bool valid) => Assert.Equal(valid, SwarmId.IsValid(text));
 
     [Fact]
-    public void SeededSource_SameSeed_SameIds()
-    {
-        var a = new SeededIdGenerator(new SeededRandom(5));
-        var b = new SeededIdGenerator(new SeededRandom(5));
-
-        string[] ids = [.. Enumerable.Range(0, 1000).Select(_ => a.NewId())];
-
-        Assert.Equal(ids, Enumerable.Range(0, 1000).Select(_ => b.NewId()));
-        Assert.Equal(1000, ids.Distinct().Count());
-    }
-
-    [Fact]
     public void SystemSource_DoesNotRepeat() =>
         Assert.Equal(1000, Enumerable.Range(0, 1000).Select(_ => SystemIdGenerator.Instance.NewId()).Distinct().Count());
 

@@ -12,12 +12,12 @@ public sealed class PublishOptionsTests
     [InlineData("::")]
     public void HostAddress_OfAllAddresses_IsTheDefault(string address)
     {
-        var options = new PublishOptions(HostAddress: IPAddress.Parse(address));
+        var options = new PublishOptions { HostAddress = IPAddress.Parse(address) };
 
         Assert.Equal(new PublishOptions(), options);
         Assert.Equal("", options.ToString());
         Assert.Null((options with { HostAddress = IPAddress.Parse(address) }).HostAddress);
-        Assert.Equal(new PublishOptions(IsLocal: true), PublishOptions.TryParse($"local,address={address}"));
+        Assert.Equal(new PublishOptions { IsLocal = true }, PublishOptions.TryParse($"local,address={address}"));
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Swarm.Api;
+using Swarm.Core.Internal;
 using Protocol = Swarm.Api.PortConfig.Types.Protocol;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
@@ -44,7 +45,10 @@ public sealed class PublishTextTests
             },
             port.Port
         );
-        Assert.Equal(new PublishOptions(isLocal, address is null ? null : IPAddress.Parse(address)), port.Options);
+        Assert.Equal(
+            new PublishOptions { IsLocal = isLocal, HostAddress = address is null ? null : IPAddress.Parse(address) },
+            port.Options
+        );
     }
 
     [Theory]

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core.Tests;
 
@@ -303,7 +304,7 @@ public sealed class ServiceBuilderTests
         ServiceSpec spec = ServiceBuilder
             .Replicated("web")
             .Image("nginx")
-            .Publish(30000, 80, new PublishOptions(IsLocal: true, IPAddress.Parse("10.0.0.5")))
+            .Publish(30000, 80, new PublishOptions { IsLocal = true, HostAddress = IPAddress.Parse("10.0.0.5") })
             .Publish("30053:53/udp,local=true")
             .Publish("30443:443")
             .Publish("admin:8080/tcp:30080");
@@ -317,7 +318,10 @@ public sealed class ServiceBuilderTests
             [("swarm.ext.v1.publish.53-udp", "local"), ("swarm.ext.v1.publish.80-tcp", "local,address=10.0.0.5")],
             spec.Annotations.Labels.Select(static l => (l.Key, l.Value)).Order()
         );
-        Assert.Equal(new PublishOptions(true, IPAddress.Parse("10.0.0.5")), PublishOptions.Get(spec.Annotations, spec.Endpoint.Ports[0]));
+        Assert.Equal(
+            new PublishOptions { IsLocal = true, HostAddress = IPAddress.Parse("10.0.0.5") },
+            PublishOptions.Get(spec.Annotations, spec.Endpoint.Ports[0])
+        );
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Core.Internal;
 using MountType = Swarm.Api.Mount.Types.Type;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 

@@ -66,7 +66,11 @@ internal sealed class SimulatedContainer(string serviceId, int number)
         double seconds = Time.GetElapsedTime(_start).TotalSeconds;
         double share = 0.02 + (number % 13 * 0.01);
         double processorSeconds = share * (seconds + (0.9 * (1 - Math.Cos((seconds / 20) + number)) * 10));
-        return new TaskMeasurement(TimeSpan.FromSeconds(processorSeconds + share), (40 + (number % 17 * 14)) * 1024L * 1024);
+        return new TaskMeasurement
+        {
+            CpuTime = TimeSpan.FromSeconds(processorSeconds + share),
+            MemoryBytes = (40 + (number % 17 * 14)) * 1024L * 1024,
+        };
     }
 
     private void Notify()

@@ -9,7 +9,7 @@ using Swarm.Agent.Networking;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
 using Swarm.Hosting;

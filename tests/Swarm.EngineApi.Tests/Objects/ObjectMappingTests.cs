@@ -5,6 +5,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Networks;
 using Swarm.EngineApi.Nodes;

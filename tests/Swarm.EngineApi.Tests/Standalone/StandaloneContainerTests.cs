@@ -294,11 +294,11 @@ public sealed class StandaloneContainerTests
         public string? Filter(PlacementContext context, NodeInfo node) => FindSeat(node) is null ? "no free seat" : null;
 
         public IReadOnlyList<GenericResource> Reserve(PlacementContext context, NodeInfo node) =>
-            [PlacementClaim.Named("seat", FindSeat(node)!)];
+            [PlacementReservation.Named("seat", FindSeat(node)!)];
 
         private static string? FindSeat(NodeInfo node) =>
             (node.GetLabel("seats") ?? "")
                 .Split(' ', StringSplitOptions.RemoveEmptyEntries)
-                .FirstOrDefault(seat => !node.IsClaimed("seat", seat));
+                .FirstOrDefault(seat => !node.IsReserved("seat", seat));
     }
 }

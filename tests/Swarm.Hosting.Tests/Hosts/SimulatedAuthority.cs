@@ -2,6 +2,8 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager;
 using Swarm.Rpc.Internal;
 using Swarm.Testing;
 

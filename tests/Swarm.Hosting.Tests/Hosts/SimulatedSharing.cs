@@ -7,6 +7,7 @@ using Microsoft.Extensions.Primitives;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime;
 using Swarm.Store;
 

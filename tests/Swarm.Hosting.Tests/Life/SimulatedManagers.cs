@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Raft;

@@ -5,6 +5,7 @@ using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Raft;
 using Swarm.Store;
 using Swarm.Testing;

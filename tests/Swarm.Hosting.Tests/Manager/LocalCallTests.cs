@@ -5,6 +5,7 @@ using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting.Tests;

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime;
 using Swarm.Testing;
 

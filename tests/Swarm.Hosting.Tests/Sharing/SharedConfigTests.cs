@@ -8,6 +8,7 @@ using Microsoft.Extensions.Options;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Sharing;

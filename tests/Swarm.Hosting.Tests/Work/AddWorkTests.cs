@@ -8,6 +8,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Work;

@@ -3,8 +3,9 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
+using Swarm.Testing;
 using Extension = Swarm.Api.Objects.Extension;
 
 namespace Swarm.Manager.Tests.Backup;

@@ -160,12 +160,20 @@ public sealed class RaftProposerTests
         var node = new RaftNode(
             new RaftNodeOptions { Core = { Id = 1, Seed = 1 } },
             disk.Recover(),
-            disk,
-            proposer,
-            new RaftTransport(table, network.CreateConnector(RpcTrust.Unverified), host.Create("peers"), host.Create("snapshots")),
-            proposer,
-            MailboxWorkQueue.CreateAll(host),
-            host.Time
+            new RaftNodeParts
+            {
+                Storage = disk,
+                StateMachine = proposer,
+                Transport = new RaftTransport(
+                    table,
+                    network.CreateConnector(RpcTrust.Unverified),
+                    host.Create("peers"),
+                    host.Create("snapshots")
+                ),
+                Observer = proposer,
+                WorkQueues = MailboxWorkQueue.CreateAll(host),
+                Time = host.Time,
+            }
         );
         proposer.Attach(node);
         var listener = new Listener(node, table);

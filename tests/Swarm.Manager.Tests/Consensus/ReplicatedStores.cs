@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Raft.Tests.Node;
@@ -197,7 +198,19 @@ internal sealed class ReplicatedStores
             };
             group._configure?.Invoke(options);
             Proposer = new RaftProposer(Table, group.Loop.ForkRandom().NextUInt64());
-            Node = new RaftNode(options, disk.Recover(), disk, Proposer, transport, Proposer, MailboxWorkQueue.CreateAll(Host), Host.Time);
+            Node = new RaftNode(
+                options,
+                disk.Recover(),
+                new RaftNodeParts
+                {
+                    Storage = disk,
+                    StateMachine = Proposer,
+                    Transport = transport,
+                    Observer = Proposer,
+                    WorkQueues = MailboxWorkQueue.CreateAll(Host),
+                    Time = Host.Time,
+                }
+            );
             transport.Attach(Node);
             Proposer.Attach(Node);
             Writer = new StoreWriter(

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Extension = Swarm.Api.Objects.Extension;
 
 namespace Swarm.Manager.Tests.ControlApi;

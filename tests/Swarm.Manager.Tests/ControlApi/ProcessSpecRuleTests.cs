@@ -4,6 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 

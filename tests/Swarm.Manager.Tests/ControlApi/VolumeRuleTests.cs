@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 using SpecRules = Swarm.Core.SpecRules;
-using SpecValidator = Swarm.Core.SpecValidator;
+using SpecValidator = Swarm.Core.Internal.SpecValidator;
 
 namespace Swarm.Manager.Tests.ControlApi;
 

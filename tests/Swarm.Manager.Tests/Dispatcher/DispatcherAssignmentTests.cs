@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 using static Swarm.Api.AssignmentChange.Types;
 using MessageType = Swarm.Api.AssignmentsMessage.Types.Type;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Testing;
 using static Swarm.Api.NodeStatus.Types;
 
 namespace Swarm.Manager.Tests.Dispatching;

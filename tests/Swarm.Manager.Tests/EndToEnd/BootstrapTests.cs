@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.EndToEnd;
 

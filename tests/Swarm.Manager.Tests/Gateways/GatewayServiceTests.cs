@@ -4,7 +4,6 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Clients;
 using Swarm.Manager.Tests.EndToEnd;

@@ -4,6 +4,8 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Brokering;
 

@@ -3,6 +3,8 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Testing;
 using State = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Requests;

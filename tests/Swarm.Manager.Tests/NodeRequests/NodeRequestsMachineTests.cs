@@ -3,7 +3,9 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
+using Swarm.Testing;
 using State = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Requests;

@@ -5,12 +5,12 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
+using Swarm.Testing;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
 

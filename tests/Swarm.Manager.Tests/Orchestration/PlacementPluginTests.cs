@@ -2,7 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Scheduler;
@@ -29,7 +29,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         StoreChange placement = Assert.Single(_world.Changes, static c =>
             c is { Old: ClusterTask { NodeId: "" }, New: ClusterTask { NodeId: "n1" } }
         );
-        Assert.Equal([PlacementClaim.Named("licence", "A")], ((ClusterTask)placement.New!).AssignedGenericResources);
+        Assert.Equal([PlacementReservation.Named("licence", "A")], ((ClusterTask)placement.New!).AssignedGenericResources);
     }
 
     [Fact]
@@ -49,7 +49,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
 
         _world.RemoveService(first);
         _world.RunAgents();
-        Assert.Equal([PlacementClaim.Named("licence", "A")], Assert.Single(_world.Running(second)).AssignedGenericResources);
+        Assert.Equal([PlacementReservation.Named("licence", "A")], Assert.Single(_world.Running(second)).AssignedGenericResources);
     }
 
     [Fact]
@@ -193,11 +193,11 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         }
 
         public IReadOnlyList<GenericResource> Reserve(PlacementContext context, NodeInfo node) =>
-            [PlacementClaim.Named("licence", Free(context, node)!)];
+            [PlacementReservation.Named("licence", Free(context, node)!)];
 
         private static string? Free(PlacementContext context, NodeInfo node) =>
             (context.GetByName<Config>(Licences)?.Spec.Data.ToStringUtf8() ?? "")
                 .Select(static c => c.ToString())
-                .FirstOrDefault(name => !node.IsClaimed("licence", name));
+                .FirstOrDefault(name => !node.IsReserved("licence", name));
     }
 }

@@ -130,10 +130,10 @@ public sealed class RaftToolTests
         string target = directory.At("out");
         directory.Print("decrypt", "-o", target);
 
-        RaftRecovery plain = RaftDisk.Inspect(target);
+        RaftRecovery plain = RaftDisk.Inspect(new RaftDiskOptions { Directory = target });
         Assert.Equal((5UL, 8UL), (plain.State.Snapshot.Index, plain.State.HardState.Commit));
         Assert.Equal([6UL, 7UL, 8UL, 9UL], plain.State.Entries.ToArray().Select(static e => e.Index));
-        using SnapshotReadStream content = RaftDisk.OpenSnapshot(target, plain.State.Snapshot);
+        using SnapshotReadStream content = RaftDisk.OpenSnapshot(new RaftDiskOptions { Directory = target }, plain.State.Snapshot);
         Assert.Single(Snapshot.Parser.ParseFrom(content).Store.Secrets);
         Fails(directory.Run("decrypt", "-o", target), "is not empty");
     }

@@ -53,10 +53,14 @@ internal sealed class StoppedDirectory : IDisposable
 
     public RaftDisk OpenLog(ManagerKeys? keys) =>
         RaftDisk.Open(
-            new RaftDiskOptions { Directory = Raft, SegmentBytes = RaftDiskOptions.MinSegmentBytes },
+            new RaftDiskOptions
+            {
+                Directory = Raft,
+                SegmentBytes = RaftDiskOptions.MinSegmentBytes,
+                Cipher = keys?.Cipher,
+            },
             new LogIdentity("cluster1", 0xabc),
-            out _,
-            keys?.Cipher
+            out _
         );
 
     public (int Exit, string Output, string Error) Run(params string[] arguments)

@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 

@@ -69,7 +69,7 @@ public sealed class RepairTests
 
         Assert.Contains(
             "damaged",
-            Assert.Throws<InvalidOperationException>(() => state.ForceNewCluster(1)).Message,
+            Assert.Throws<InvalidOperationException>(() => state.ForceNewGroup(1)).Message,
             StringComparison.Ordinal
         );
     }

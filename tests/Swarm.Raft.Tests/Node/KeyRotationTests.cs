@@ -182,11 +182,15 @@ public sealed class KeyRotationTests
             }
 
             return RaftDisk.Open(
-                new RaftDiskOptions { Directory = "/raft", SegmentBytes = RaftDiskOptions.MinSegmentBytes },
+                new RaftDiskOptions
+                {
+                    Directory = "/raft",
+                    SegmentBytes = RaftDiskOptions.MinSegmentBytes,
+                    Cipher = _cipher,
+                    FileSystem = _files,
+                },
                 new LogIdentity("simulated", _id),
-                out recovered,
-                _cipher,
-                _files
+                out recovered
             );
         }
     }

@@ -26,12 +26,14 @@ public sealed class ReadIdTests
         var node = new RaftNode(
             new RaftNodeOptions { Core = { Id = 1, Seed = 7 } },
             state,
-            MemoryStorage.Of(state),
-            new ListMachine(),
-            transport,
-            null,
-            new RaftWorkQueues(workQueue, workQueue, workQueue, workQueue),
-            time
+            new RaftNodeParts
+            {
+                Storage = MemoryStorage.Of(state),
+                StateMachine = new ListMachine(),
+                Transport = transport,
+                WorkQueues = new RaftWorkQueues(workQueue, workQueue, workQueue, workQueue),
+                Time = time,
+            }
         );
         node.Start();
         workQueue.Run();

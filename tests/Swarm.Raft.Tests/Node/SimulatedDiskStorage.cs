@@ -36,10 +36,13 @@ internal sealed class SimulatedDiskStorage : IMemberStorage
 
     private RaftDisk Open(out RaftRecovery recovered) =>
         RaftDisk.Open(
-            new RaftDiskOptions { Directory = "/raft", SegmentBytes = RaftDiskOptions.MinSegmentBytes },
+            new RaftDiskOptions
+            {
+                Directory = "/raft",
+                SegmentBytes = RaftDiskOptions.MinSegmentBytes,
+                FileSystem = _files,
+            },
             new LogIdentity("simulated", _id),
-            out recovered,
-            null,
-            _files
+            out recovered
         );
 }

@@ -72,12 +72,15 @@ internal sealed class SimulatedGroup
         member.Node = new RaftNode(
             options,
             state,
-            storage,
-            member.Machine,
-            new Transport(this, id),
-            member.Machine,
-            new RaftWorkQueues(workQueues[0], workQueues[1], workQueues[2], workQueues[3]),
-            Time
+            new RaftNodeParts
+            {
+                Storage = storage,
+                StateMachine = member.Machine,
+                Transport = new Transport(this, id),
+                Observer = member.Machine,
+                WorkQueues = new RaftWorkQueues(workQueues[0], workQueues[1], workQueues[2], workQueues[3]),
+                Time = Time,
+            }
         );
         BeforeStart(member.Node);
         member.Node.Start();

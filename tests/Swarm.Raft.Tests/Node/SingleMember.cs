@@ -33,12 +33,15 @@ internal sealed class SingleMember : IRaftTransport
         Node = new RaftNode(
             options,
             state,
-            MemoryStorage.Of(state),
-            Machine,
-            this,
-            Machine,
-            new RaftWorkQueues(_deciding, _writing, Applying, new WorkQueue()),
-            _time
+            new RaftNodeParts
+            {
+                Storage = MemoryStorage.Of(state),
+                StateMachine = Machine,
+                Transport = this,
+                Observer = Machine,
+                WorkQueues = new RaftWorkQueues(_deciding, _writing, Applying, new WorkQueue()),
+                Time = _time,
+            }
         );
         Node.Start();
         Run();

@@ -46,7 +46,11 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
         long elsewhere = GC.GetTotalMemory(forceFullCollection: true) / Mebibyte;
         var first = RaftInitialState.Bootstrap(new ConfChange(ConfChangeType.AddNode, 1));
         using var cipher = new AesGcmLogCipher(1, new byte[AesGcmLogCipher.KeyBytes]);
-        using RaftDisk disk = RaftDisk.Open(new RaftDiskOptions { Directory = _directory }, new LogIdentity("soak", 1), out _, cipher);
+        using RaftDisk disk = RaftDisk.Open(
+            new RaftDiskOptions { Directory = _directory, Cipher = cipher },
+            new LogIdentity("soak", 1),
+            out _
+        );
         disk.Write(first.Entries.Span, first.HardState);
         disk.Sync();
         var workQueues = RaftWorkQueues.OfThreads(1);
@@ -54,11 +58,13 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
         await using var node = new RaftNode(
             new RaftNodeOptions { Core = { Id = 1, Seed = 1 } },
             first,
-            new RaftDiskStorage(disk, workQueues.Snapshots, workQueues.Writing),
-            machine,
-            new Nowhere(),
-            null,
-            workQueues
+            new RaftNodeParts
+            {
+                Storage = new RaftDiskStorage(disk, workQueues.Snapshots, workQueues.Writing),
+                StateMachine = machine,
+                Transport = new Nowhere(),
+                WorkQueues = workQueues,
+            }
         );
         node.Start();
         node.Campaign();

@@ -57,10 +57,13 @@ public sealed class UnhandledExceptionTests : IRaftTransport, IRaftObserver
         var node = new RaftNode(
             new RaftNodeOptions { Core = { Id = 1 } },
             initial,
-            MemoryStorage.Of(initial),
-            new ListMachine(),
-            this,
-            this
+            new RaftNodeParts
+            {
+                Storage = MemoryStorage.Of(initial),
+                StateMachine = new ListMachine(),
+                Transport = this,
+                Observer = this,
+            }
         );
         node.Start();
         return node;

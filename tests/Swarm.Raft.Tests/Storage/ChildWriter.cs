@@ -26,8 +26,8 @@ internal static class ChildWriter
         {
             Directory = directory,
             SegmentBytes = RaftDiskOptions.MinSegmentBytes,
-            SnapshotInterval = 50,
-            LogEntriesForSlowFollowers = 20,
+            SnapshotEntries = 50,
+            KeepEntries = 20,
         };
         RaftDisk disk = RaftDisk.Open(options, DiskTestBase.Me, out RaftRecovery found);
         ulong last = Math.Max(found.State.Snapshot.Index, found.State.Entries.Length > 0 ? found.State.Entries.Span[^1].Index : 0);

@@ -32,7 +32,7 @@ public sealed class DamageTests : DiskTestBase
                 disk.Rotate();
             }
 
-            RaftDisk.Open(Options, Me, out RaftRecovery found, cipher, Disk.Copy(1)).Dispose();
+            RaftDisk.Open(Options.With(Disk.Copy(1), cipher), Me, out RaftRecovery found).Dispose();
             states.Add(found);
         }
 
@@ -83,7 +83,7 @@ public sealed class DamageTests : DiskTestBase
                 RaftRecovery found;
                 try
                 {
-                    RaftDisk.Open(Options, Me, out found, cipher, copy).Dispose();
+                    RaftDisk.Open(Options.With(copy, cipher), Me, out found).Dispose();
                 }
                 catch (LogCorruptedException e)
                 {
@@ -131,7 +131,7 @@ public sealed class DamageTests : DiskTestBase
             SimulatedDisk copy = Disk.Copy(1);
             copy.FlipBit(file, place, place % 8);
 
-            LogCorruptedException e = Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options, Me, out _, null, copy));
+            LogCorruptedException e = Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options.With(copy), Me, out _));
 
             Assert.Equal(file, e.File);
             Assert.InRange(e.Offset, 0, place);
@@ -177,12 +177,12 @@ public sealed class DamageTests : DiskTestBase
         {
             SimulatedDisk copy = Disk.Copy(1);
             copy.Open(file, true).SetLength(cut);
-            Assert.Equal(file, Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options, Me, out _, null, copy)).File);
+            Assert.Equal(file, Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options.With(copy), Me, out _)).File);
         }
 
         SimulatedDisk longer = Disk.Copy(1);
         longer.Open(file, true).SetLength(length + 8);
-        Assert.Equal(file, Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options, Me, out _, null, longer)).File);
+        Assert.Equal(file, Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options.With(longer), Me, out _)).File);
     }
 
     [Fact]
@@ -201,7 +201,7 @@ public sealed class DamageTests : DiskTestBase
             SimulatedDisk copy = Disk.Copy(1);
             copy.Delete(PathOf(files[missing]));
 
-            LogCorruptedException e = Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options, Me, out _, null, copy));
+            LogCorruptedException e = Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options.With(copy), Me, out _));
 
             Assert.Equal(PathOf(files[missing]), e.File);
             Assert.Contains("missing", e.Message, StringComparison.Ordinal);
@@ -221,10 +221,10 @@ public sealed class DamageTests : DiskTestBase
         swapped.Rename(First, "/raft/x");
         swapped.Rename(Second, First);
         swapped.Rename("/raft/x", Second);
-        Assert.Equal(First, Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options, Me, out _, null, swapped)).File);
+        Assert.Equal(First, Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options.With(swapped), Me, out _)).File);
 
         var other = new SimulatedDisk(1);
-        using (RaftDisk disk = RaftDisk.Open(Options, Me, out _, null, other))
+        using (RaftDisk disk = RaftDisk.Open(Options.With(other), Me, out _))
         {
             disk.Write(Entries(2, 1, 100, 1999), new HardState(2, 0, 0));
             disk.Sync();
@@ -233,7 +233,7 @@ public sealed class DamageTests : DiskTestBase
         byte[] foreign = other.ReadAll(Second);
         SimulatedDisk mixed = Disk.Copy(1);
         mixed.Create(Second).WriteAt(0, foreign);
-        Assert.Equal(First, Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options, Me, out _, null, mixed)).File);
+        Assert.Equal(First, Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options.With(mixed), Me, out _)).File);
     }
 
     [Fact]
@@ -313,6 +313,7 @@ public sealed class DamageTests : DiskTestBase
         LogCorruptedException e = Assert.Throws<LogCorruptedException>(() => Open());
 
         Assert.Contains("format version is 2", e.Message, StringComparison.Ordinal);
-        Assert.Contains("newer version", e.Remedy, StringComparison.Ordinal);
+        Assert.Equal(LogProblem.UnsupportedVersion, e.Problem);
+        Assert.Contains("newer version", e.Message, StringComparison.Ordinal);
     }
 }

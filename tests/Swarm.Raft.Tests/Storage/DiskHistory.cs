@@ -25,7 +25,7 @@ internal sealed class DiskHistory
         {
             Directory = DiskTestBase.Home,
             SegmentBytes = RaftDiskOptions.MinSegmentBytes,
-            LogEntriesForSlowFollowers = _random.Next(2) * _random.Next(50),
+            KeepEntries = _random.Next(2) * _random.Next(50),
             KeepOldSnapshots = _random.Next(3),
         };
     }
@@ -111,7 +111,7 @@ internal sealed class DiskHistory
 
     private void Start()
     {
-        _disk = RaftDisk.Open(_options, DiskTestBase.Me, out RaftRecovery recovered, _cipher, _files);
+        _disk = RaftDisk.Open(_options.With(_files, _cipher), DiskTestBase.Me, out RaftRecovery recovered);
         Starts++;
         _rotateAt = ulong.MaxValue;
         Cuts += recovered.TruncatedFile is null ? 0 : 1;
@@ -198,7 +198,7 @@ internal sealed class DiskHistory
 
     private ulong KeepFrom(ulong index)
     {
-        ulong tail = (ulong)_options.LogEntriesForSlowFollowers;
+        ulong tail = (ulong)_options.KeepEntries;
         ulong keepFrom = Math.Max(_model.Last.KeepFrom, index + 1 > tail ? index + 1 - tail : 1);
 
         // During a key rotation, the entries with the old key are also deleted.

@@ -17,15 +17,15 @@ public abstract class DiskTestBase
 
     internal RaftDiskOptions Options { get; } = new() { Directory = Home, SegmentBytes = RaftDiskOptions.MinSegmentBytes };
 
-    internal RaftDisk Open(ILogCipher? cipher = null) => RaftDisk.Open(Options, Me, out _, cipher, Disk);
+    internal RaftDisk Open(ILogCipher? cipher = null) => RaftDisk.Open(Options.With(Disk, cipher), Me, out _);
 
     internal RaftDisk Open(out RaftRecovery recovered, ILogCipher? cipher = null) =>
-        RaftDisk.Open(Options, Me, out recovered, cipher, Disk);
+        RaftDisk.Open(Options.With(Disk, cipher), Me, out recovered);
 
     /// <summary>Gets the state that a member would find at its next start.</summary>
     internal RaftRecovery Recover(ILogCipher? cipher = null)
     {
-        using RaftDisk disk = RaftDisk.Open(Options, Me, out RaftRecovery recovered, cipher, Disk);
+        using RaftDisk disk = RaftDisk.Open(Options.With(Disk, cipher), Me, out RaftRecovery recovered);
         return recovered;
     }
 

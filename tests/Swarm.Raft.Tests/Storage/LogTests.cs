@@ -217,7 +217,7 @@ public sealed class LogTests : DiskTestBase
     public void Embedded_EmptyMember_TakesLittleDisk()
     {
         RaftDiskOptions options = RaftDiskOptions.Embedded(Home);
-        using RaftDisk disk = RaftDisk.Open(options, Me, out _, null, Disk);
+        using RaftDisk disk = RaftDisk.Open(options.With(Disk), Me, out _);
         while (disk.Maintain()) { }
 
         Assert.InRange(Disk.Bytes, 1, 2 * 1024 * 1024);
@@ -261,7 +261,7 @@ public sealed class LogTests : DiskTestBase
         byte[] before = Disk.ReadAll(PathOf("0000000000000001.log"));
 
         LogCorruptedException e = Assert.Throws<LogCorruptedException>(() =>
-            RaftDisk.Open(Options, new LogIdentity("c1", 8), out _, null, Disk)
+            RaftDisk.Open(Options.With(Disk), new LogIdentity("c1", 8), out _)
         );
 
         Assert.Contains("Member = 7", e.Message, StringComparison.Ordinal);
@@ -287,18 +287,18 @@ public sealed class LogTests : DiskTestBase
         );
         byte[] before = Disk.ReadAll(PathOf("0000000000000001.log"));
 
-        RaftRecovery found = RaftDisk.Inspect(Home, null, Disk);
+        RaftRecovery found = RaftDisk.Inspect(new RaftDiskOptions { Directory = Home, FileSystem = Disk });
 
         Assert.Equal(105, found.State.Entries.Length);
         Assert.NotNull(found.TruncatedFile);
         Assert.Equal(before, Disk.ReadAll(PathOf("0000000000000001.log")));
-        Assert.Throws<LogCorruptedException>(() => RaftDisk.Inspect("/elsewhere", null, Disk));
+        Assert.Throws<LogCorruptedException>(() => RaftDisk.Inspect(new RaftDiskOptions { Directory = "/elsewhere", FileSystem = Disk }));
     }
 
     [Fact]
     public void Options_OutOfRange_AreRejected()
     {
-        Assert.Throws<ArgumentException>(() => RaftDisk.Open(new RaftDiskOptions(), Me, out _, null, Disk));
+        Assert.Throws<ArgumentException>(() => RaftDisk.Open(new RaftDiskOptions().With(Disk), Me, out _));
         Options.SegmentBytes = RaftDiskOptions.MinSegmentBytes - 1;
         Assert.Contains("65535", Assert.Throws<ArgumentException>(() => Open()).Message, StringComparison.Ordinal);
     }

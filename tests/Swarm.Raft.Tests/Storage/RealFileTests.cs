@@ -20,7 +20,13 @@ public sealed class RealFileTests : IDisposable
     public void Log_AndSnapshots_OnRealFiles()
     {
         RaftDiskOptions options = Options();
-        using (RaftDisk disk = RaftDisk.Open(options, DiskTestBase.Me, out RaftRecovery found, new AesTestCipher(1)))
+        using (
+            RaftDisk disk = RaftDisk.Open(
+                options.With(SystemBlockFileSystem.Instance, new AesTestCipher(1)),
+                DiskTestBase.Me,
+                out RaftRecovery found
+            )
+        )
         {
             Assert.True(found.IsNew);
             disk.Write(DiskTestBase.Entries(1, 1, 300, 1000), new HardState(1, 7, 300));
@@ -31,11 +37,17 @@ public sealed class RealFileTests : IDisposable
             while (disk.Maintain()) { }
 
             Assert.Equal(DiskTestBase.Data(1, 250, 500_000), DiskTestBase.ReadAll(held));
-            Assert.Throws<LogIOException>(() => RaftDisk.Open(options, DiskTestBase.Me, out _, new AesTestCipher(1)));
+            Assert.Throws<LogIOException>(() =>
+                RaftDisk.Open(options.With(SystemBlockFileSystem.Instance, new AesTestCipher(1)), DiskTestBase.Me, out _)
+            );
             Assert.Equal(disk.BytesOnDisk, Directory.GetFiles(options.Directory).Sum(f => new FileInfo(f).Length));
         }
 
-        using RaftDisk again = RaftDisk.Open(options, DiskTestBase.Me, out RaftRecovery recovered, new AesTestCipher(1));
+        using RaftDisk again = RaftDisk.Open(
+            options.With(SystemBlockFileSystem.Instance, new AesTestCipher(1)),
+            DiskTestBase.Me,
+            out RaftRecovery recovered
+        );
         Assert.Equal(50, recovered.State.Entries.Length);
         Assert.Equal(DiskTestBase.Data(1, 260, 500_000), DiskTestBase.ReadAll(again.OpenSnapshot()!));
         Assert.True(FileRights.IsPrivate(options.Directory));
@@ -130,7 +142,7 @@ public sealed class RealFileTests : IDisposable
                     File.Copy(file, Path.Combine(copy, Path.GetFileName(file)));
                 }
 
-                Assert.Equal((int)i * 5, RaftDisk.Inspect(copy).State.Entries.Length);
+                Assert.Equal((int)i * 5, RaftDisk.Inspect(new RaftDiskOptions { Directory = copy }).State.Entries.Length);
                 Directory.Delete(copy, recursive: true);
             }
         }
@@ -174,7 +186,7 @@ public sealed class RealFileTests : IDisposable
     {
         RaftDiskOptions options = Options(8 * 1024 * 1024);
         options.SnapshotBytes = 16 * 1024 * 1024;
-        options.LogBytesForSlowFollowers = 4 * 1024 * 1024;
+        options.KeepBytes = 4 * 1024 * 1024;
         using RaftDisk disk = RaftDisk.Open(options, DiskTestBase.Me, out _);
         byte[] data = DiskTestBase.Data(1, 1, 1024 * 1024);
         long disked = 0;

@@ -22,7 +22,7 @@ public sealed class RepairTests : DiskTestBase
             copy.Damage(PathOf(names[(int)(seed % (ulong)names.Count)]), damage, earlier);
             try
             {
-                RaftInitialState state = RaftDisk.Inspect(Home, null, copy).State;
+                RaftInitialState state = RaftDisk.Inspect(new RaftDiskOptions { Directory = Home, FileSystem = copy }).State;
                 Assert.Equal((new HardState(2, 9, 100), 101UL), (state.HardState, state.Entries.Span[^1].Index));
             }
             catch (LogCorruptedException e) when (e.CanRepair)
@@ -80,7 +80,7 @@ public sealed class RepairTests : DiskTestBase
         WriteAndKill();
         for (int i = 0; i < repairs; i++)
         {
-            RaftDisk.BeginRepair(Options, Me, "a test", null, Disk);
+            RaftDisk.BeginRepair(Options.With(Disk), Me, "a test");
         }
 
         using (RaftDisk disk = Open())
@@ -90,7 +90,7 @@ public sealed class RepairTests : DiskTestBase
         }
 
         SimulatedDisk earlier = Disk.Copy(seed: 1);
-        RaftDisk.BeginRepair(Options, Me, "a test", null, Disk);
+        RaftDisk.BeginRepair(Options.With(Disk), Me, "a test");
         Disk.Damage(PathOf(Assert.Single(Files(".log"))), FileDamage.OlderVersion, earlier);
 
         Assert.True(Assert.Throws<LogCorruptedException>(() => Open()).CanRepair);
@@ -104,10 +104,10 @@ public sealed class RepairTests : DiskTestBase
         Disk.Fault = static (operation, path, _) =>
             operation == DiskOperation.Read && path.EndsWith(".log", StringComparison.Ordinal) ? InputOutputError : 0;
 
-        RaftDisk.BeginRepair(Options, Me, "a test", null, Disk);
+        RaftDisk.BeginRepair(Options.With(Disk), Me, "a test");
 
         Disk.Fault = null;
-        Assert.Equal(HardState.Repair, RaftDisk.Inspect(Home, null, Disk).State.HardState);
+        Assert.Equal(HardState.Repair, RaftDisk.Inspect(new RaftDiskOptions { Directory = Home, FileSystem = Disk }).State.HardState);
     }
 
     [Fact]
@@ -149,15 +149,18 @@ public sealed class RepairTests : DiskTestBase
         {
             SimulatedDisk copy = Disk.Copy(call);
             copy.FailAt((long)call, InputOutput);
-            isInterrupted = Record.Exception(() => RaftDisk.BeginRepair(Options, Me, "a test", null, copy)) is LogIOException;
+            isInterrupted = Record.Exception(() => RaftDisk.BeginRepair(Options.With(copy), Me, "a test")) is LogIOException;
             copy.FailAt(-1, 0);
             copy.CutPower();
-            if (Record.Exception(() => RaftDisk.Inspect(Home, null, copy)) is LogCorruptedException { CanRepair: true })
+            if (
+                Record.Exception(() => RaftDisk.Inspect(new RaftDiskOptions { Directory = Home, FileSystem = copy }))
+                is LogCorruptedException { CanRepair: true }
+            )
             {
-                RaftDisk.BeginRepair(Options, Me, "a test", null, copy);
+                RaftDisk.BeginRepair(Options.With(copy), Me, "a test");
             }
 
-            RaftRecovery found = RaftDisk.Inspect(Home, null, copy);
+            RaftRecovery found = RaftDisk.Inspect(new RaftDiskOptions { Directory = Home, FileSystem = copy });
             Assert.Equal((HardState.Repair, 0, false), (found.State.HardState, found.State.Entries.Length, found.IsNew));
             Assert.Equal([.. kept, "log-end", "reason.txt"], copy.List(Home + "old-logs/1"));
         }
@@ -166,7 +169,7 @@ public sealed class RepairTests : DiskTestBase
     [Fact]
     public void BeginRepair_Often_KeepsTheFirstFourLogsAndTheLastOne()
     {
-        string[] paths = [.. Enumerable.Range(1, 7).Select(i => RaftDisk.BeginRepair(Options, Me, $"damage {i}", null, Disk))];
+        string[] paths = [.. Enumerable.Range(1, 7).Select(i => RaftDisk.BeginRepair(Options.With(Disk), Me, $"damage {i}"))];
 
         Assert.Equal(["1", "2", "3", "4", "5", "5", "5"], paths.Select(Path.GetFileName));
         Assert.Equal("damage 7\n"u8.ToArray(), Disk.ReadAll(Home + "old-logs/5/reason.txt"));
@@ -179,7 +182,7 @@ public sealed class RepairTests : DiskTestBase
     {
         for (int i = 0; i < earlierRepairs; i++)
         {
-            RaftDisk.BeginRepair(Options, Me, "earlier", null, Disk);
+            RaftDisk.BeginRepair(Options.With(Disk), Me, "earlier");
         }
 
         Open().Dispose();
@@ -188,11 +191,11 @@ public sealed class RepairTests : DiskTestBase
             operation == DiskOperation.Write && path.Contains("next.", StringComparison.Ordinal) ? 28 : 0;
         for (int i = 0; i < 7; i++)
         {
-            Assert.Throws<LogIOException>(() => RaftDisk.BeginRepair(Options, Me, "a test", null, Disk));
+            Assert.Throws<LogIOException>(() => RaftDisk.BeginRepair(Options.With(Disk), Me, "a test"));
         }
 
         Disk.Fault = null;
-        string path = RaftDisk.BeginRepair(Options, Me, "a test", null, Disk);
+        string path = RaftDisk.BeginRepair(Options.With(Disk), Me, "a test");
 
         Assert.Equal($"{earlierRepairs + 1}", Path.GetFileName(path));
         Assert.Equal([.. kept, "log-end", "reason.txt"], Disk.List(path));
@@ -203,9 +206,12 @@ public sealed class RepairTests : DiskTestBase
     {
         WriteAndKill();
 
-        Assert.False(
-            Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options, new LogIdentity("c1", 8), out _, null, Disk)).CanRepair
+        LogCorruptedException e = Assert.Throws<LogCorruptedException>(() =>
+            RaftDisk.Open(Options.With(Disk), new LogIdentity("c1", 8), out _)
         );
+
+        Assert.Equal(LogProblem.OtherMember, e.Problem);
+        Assert.False(e.CanRepair);
     }
 
     // Returns the disk as it was before the last write.

@@ -52,7 +52,7 @@ public sealed class SnapshotTests : DiskTestBase
     [Fact]
     public void UseSnapshot_KeepsATailAndDropsTheRest()
     {
-        Options.LogEntriesForSlowFollowers = 10;
+        Options.KeepEntries = 10;
         using RaftDisk disk = Open();
         disk.Write(Entries(1, 1, 200, 2000), new HardState(1, 0, 200));
         disk.Sync();
@@ -77,8 +77,8 @@ public sealed class SnapshotTests : DiskTestBase
     [InlineData(500, 10_000_000, 1)]
     public void UseSnapshot_KeepsATailBoundedInEntriesAndBytes(int entries, long bytes, ulong keepFrom)
     {
-        Options.LogEntriesForSlowFollowers = entries;
-        Options.LogBytesForSlowFollowers = bytes;
+        Options.KeepEntries = entries;
+        Options.KeepBytes = bytes;
         using RaftDisk disk = Open();
         disk.Write(Entries(1, 1, 110, 2000), new HardState(1, 0, 0));
 
@@ -278,7 +278,7 @@ public sealed class SnapshotTests : DiskTestBase
     [Fact]
     public void IsSnapshotDue_ByEntriesOrBytes_ButNotWhileOneIsWritten()
     {
-        Options.SnapshotInterval = 20;
+        Options.SnapshotEntries = 20;
         Options.SnapshotBytes = 10_000;
         using RaftDisk disk = Open();
         disk.Write(Entries(1, 1, 100, 1), new HardState(1, 0, 0));

@@ -22,7 +22,17 @@ internal sealed class TcpMember : IRaftStateMachine, IRaftObserver, IAsyncDispos
             SnapshotEntries = 20,
             KeepEntries = 2,
         };
-        Node = new RaftNode(settings, initial, MemoryStorage.Of(initial), this, Transport, this);
+        Node = new RaftNode(
+            settings,
+            initial,
+            new RaftNodeParts
+            {
+                Storage = MemoryStorage.Of(initial),
+                StateMachine = this,
+                Transport = Transport,
+                Observer = this,
+            }
+        );
         Transport.Start(Node);
         Node.Start();
     }

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Rpc.Links;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Rpc.Tests;
 

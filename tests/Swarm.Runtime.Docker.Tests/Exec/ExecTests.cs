@@ -138,7 +138,9 @@ public sealed class ExecTests
 
         TaskMeasurement? measured = await ((ITaskUsageSource)controller).MeasureAsync(Cancel);
 
-        TaskMeasurement? expected = memory is { } bytes ? new TaskMeasurement(TimeSpan.FromSeconds(2.5), bytes) : null;
+        TaskMeasurement? expected = memory is { } bytes
+            ? new TaskMeasurement { CpuTime = TimeSpan.FromSeconds(2.5), MemoryBytes = bytes }
+            : null;
         Assert.Equal(expected, measured);
         Assert.Contains("one-shot", fake.Calls.Single(static c => c.Path == "/containers/c1/stats").Query, StringComparison.Ordinal);
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
 using Docker.DotNet.Models;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Networks;
 using Swarm.Runtime.Docker.Tests.Engine;

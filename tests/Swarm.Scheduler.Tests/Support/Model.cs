@@ -33,7 +33,7 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ClusterTask> ta
         _nodes.Add(node);
     }
 
-    /// <summary>Places tasks one after the other. Returns "task node claims" or "task: reasons" for each task.</summary>
+    /// <summary>Places tasks one after the other. Returns "task node reservations" or "task: reasons" for each task.</summary>
     public List<string> Place(IReadOnlyList<ClusterTask> group)
     {
         var log = new List<string>();
@@ -51,7 +51,7 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ClusterTask> ta
             ClusterTask placed = task.Clone();
             placed.NodeId = best.Id;
             placed.Status.State = TaskState.Assigned;
-            placed.AssignedGenericResources.AddRange(Claims(task, best));
+            placed.AssignedGenericResources.AddRange(Reservations(task, best));
             _tasks.Add(placed);
             log.Add($"{task.Id} {best.Id} {string.Join(",", placed.AssignedGenericResources)}");
         }
@@ -192,7 +192,7 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ClusterTask> ta
                 .Sum(g => g.DiscreteResourceSpec.Value);
     }
 
-    private IEnumerable<GenericResource> Claims(ClusterTask task, Node node) =>
+    private IEnumerable<GenericResource> Reservations(ClusterTask task, Node node) =>
         (task.Spec.Resources?.Reservations?.Generic ?? [])
             .Select(g => g.DiscreteResourceSpec)
             .SelectMany(g =>

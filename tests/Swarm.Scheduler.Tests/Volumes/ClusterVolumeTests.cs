@@ -2,7 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Scheduler.Internal;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 using MountType = Swarm.Api.Mount.Types.Type;

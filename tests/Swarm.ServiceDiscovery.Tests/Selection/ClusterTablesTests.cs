@@ -150,7 +150,7 @@ public sealed class ClusterTablesTests
     {
         PortConfig port = Make.Port(80, 30000, Mode.Ingress);
         Service service = Make.Service("s1", "web", port);
-        service.Spec.Annotations.Labels[PublishOptions.LabelOf(port)] = new PublishOptions(IsLocal: true).ToString();
+        service.Spec.Annotations.Labels[PublishOptions.LabelOf(port)] = new PublishOptions { IsLocal = true }.ToString();
         _tables.Put(service);
         _tables.Put(Make.Task("t1", "s1", "n2"));
 

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store.Internal;
 using Swarm.Store.Tests.Support;
 using Swarm.Store.Writer;

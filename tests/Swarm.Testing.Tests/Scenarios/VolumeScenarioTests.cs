@@ -2,7 +2,7 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 
 namespace Swarm.Testing.Tests;

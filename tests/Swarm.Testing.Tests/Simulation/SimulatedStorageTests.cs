@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 using Csi = Swarm.Api.Csi;
 
 namespace Swarm.Testing.Tests;

@@ -2,6 +2,7 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Mode = Swarm.Api.EndpointSpec.Types.ResolutionMode;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 

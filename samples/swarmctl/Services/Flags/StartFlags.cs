@@ -2,6 +2,7 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 

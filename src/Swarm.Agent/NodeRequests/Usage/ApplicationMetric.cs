@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using Swarm.Agent.Requests;
 using Swarm.Agent.Tasks;
 using Swarm.Api.Ext;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime;
 

@@ -28,10 +28,11 @@ internal static class MachineUsage
         Numbers(stat, "cpu ") is [var user, var nice, var system, _, _, var interrupts, var softInterrupts, ..]
         && Numbers(memory, "MemTotal:") is [var total]
         && Numbers(memory, "MemAvailable:") is [var available]
-            ? new TaskMeasurement(
-                TimeSpan.FromSeconds((user + nice + system + interrupts + softInterrupts) / TicksPerSecond),
-                (total - available) * 1024
-            )
+            ? new TaskMeasurement
+            {
+                CpuTime = TimeSpan.FromSeconds((user + nice + system + interrupts + softInterrupts) / TicksPerSecond),
+                MemoryBytes = (total - available) * 1024,
+            }
             : null;
 
     private static long[] Numbers(string[] lines, string name) =>

@@ -2,6 +2,7 @@
 using System.ComponentModel;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Core.Internal;
 using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Core;

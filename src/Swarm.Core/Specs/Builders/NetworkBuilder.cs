@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Api;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 

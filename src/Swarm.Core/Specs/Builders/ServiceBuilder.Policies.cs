@@ -121,7 +121,7 @@ public sealed partial class ServiceBuilder
     /// <param name="delay">The time, from zero to 5 minutes. Default: zero.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The time is out of range.</exception>
-    public ServiceBuilder StopDelay(TimeSpan delay) => Label(Core.StopDelay.Label, Core.StopDelay.Format(delay));
+    public ServiceBuilder StopDelay(TimeSpan delay) => Label(Core.Internal.StopDelay.Label, Core.Internal.StopDelay.Format(delay));
 
     /// <summary>Starts a job at planned times, and not when it is created or changed.</summary>
     /// <param name="expression">

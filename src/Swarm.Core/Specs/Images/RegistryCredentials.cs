@@ -4,6 +4,7 @@ using System.ComponentModel;
 using System.Text;
 using System.Text.Json;
 using Swarm.Api;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Parses external certificate authorities in the format of Docker:
 /// <c>protocol=cfssl,url=https://ca:8888/api/v1/cfssl/sign,cacert=FILE</c>. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ExternalCaText
 {
     /// <summary>Parses an external certificate authority.</summary>

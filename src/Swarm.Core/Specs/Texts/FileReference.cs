@@ -3,16 +3,16 @@ using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>A secret or config of a task, and its file in a container. Immutable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FileReference
 {
     /// <summary>The permissions 0444: all users can read the file.</summary>
     public const uint DefaultMode = 0x124;
 
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
+    /// <summary>Creates a reference to a secret or config by its name, with the name of its file if that differs.</summary>
     public FileReference(string name, string? fileName = null)
     {
         Name = name;

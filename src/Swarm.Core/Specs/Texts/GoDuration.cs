@@ -4,9 +4,10 @@ using System.Globalization;
 using System.Text;
 using Google.Protobuf.WellKnownTypes;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Parses and formats durations as Go does: 5s, 1.5h, 2160h0m0s, 300ms. The precision is 100 ns. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class GoDuration
 {
     private static readonly (string Name, decimal Ticks)[] _units =
@@ -107,8 +108,6 @@ public static class GoDuration
     }
 
     /// <summary>Converts a duration to its form in a spec. Null stays null.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static Duration? ToMessage(TimeSpan? time) => time is { } value ? Duration.FromTimeSpan(value) : null;
 
     private static string Number(decimal value) => value.ToString("0.#########", CultureInfo.InvariantCulture);

@@ -4,9 +4,10 @@ using Swarm.Api;
 using MountType = Swarm.Api.Mount.Types.Type;
 using Propagation = Swarm.Api.Mount.Types.BindOptions.Types.Propagation;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Parses mounts in the formats of Docker. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class MountText
 {
     /// <summary>Parses a mount with all options: type=volume,source=data,target=/data.</summary>
@@ -81,8 +82,6 @@ public static class MountText
 
     /// <summary>Sets what happens to the mounts below a bound path.</summary>
     /// <returns>False if the word is unknown. It then has the effect of <c>enabled</c>.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool SetRecursion(Mount.Types.BindOptions options, string word)
     {
         options.Nonrecursive = word == "disabled";

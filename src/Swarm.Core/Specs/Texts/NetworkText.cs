@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using Swarm.Api;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Parses the networks of a service, and the addresses of networks. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class NetworkText
 {
     /// <summary>Parses networks with their options.</summary>

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>A published port of a service, with the options that SwarmKit's API does not have. Do not change the port.</summary>
 /// <param name="Port">The port.</param>
 /// <param name="Options">The options. A label of the service contains them.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PortPublication(PortConfig Port, PublishOptions Options)
 {
     /// <summary>Removes all publications of a target port from a service.</summary>

@@ -5,9 +5,10 @@ using Swarm.Api;
 using Protocol = Swarm.Api.PortConfig.Types.Protocol;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Parses ports in two formats: NAME:TARGET[/PROTOCOL][:PUBLISHED], and target=…,published=…,mode=…. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class PortText
 {
     /// <summary>Parses ports.</summary>
@@ -97,8 +98,6 @@ public static class PortText
     /// <summary>Parses a port number.</summary>
     /// <param name="digits">The text.</param>
     /// <returns>The number, from 0 to 65535.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static uint ReadNumber(string digits)
     {
         bool ok = ushort.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out ushort number);
@@ -109,8 +108,6 @@ public static class PortText
     /// <summary>Parses the mode of a published port.</summary>
     /// <param name="name">The text.</param>
     /// <returns>The mode.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static PublishMode ReadMode(string name)
     {
         TextRules.PortMode.Require(name is "host" or "ingress");
@@ -120,8 +117,6 @@ public static class PortText
     /// <summary>Parses a protocol.</summary>
     /// <param name="name">The text, in any case.</param>
     /// <returns>The protocol.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static Protocol ReadProtocol(string name) =>
         name.ToLowerInvariant() switch
         {

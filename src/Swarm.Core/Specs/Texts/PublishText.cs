@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using Swarm.Api;
 using Protocol = Swarm.Api.PortConfig.Types.Protocol;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Parses published ports in the formats of Docker. Thread-safe.</summary>
 /// <remarks>
@@ -12,6 +13,7 @@ namespace Swarm.Core;
 /// Ports can be ranges, for example <c>30000-30002:80-82</c>. More fields can follow, for example <c>30000:80,local=true</c>.</para>
 /// <para>The long format consists of fields: <c>published=30000,target=80,protocol=tcp,mode=ingress,local=true,address=10.0.0.5,keep-address=false</c>.</para>
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class PublishText
 {
     /// <summary>Parses ports.</summary>

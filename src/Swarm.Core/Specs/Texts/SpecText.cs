@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Parses single values of specs: sizes, numbers of CPUs, ratios and pairs. The errors describe the valid format. Thread-safe.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SpecText
 {
     /// <summary>Parses KEY=VALUE. A text without = is a key with an empty value.</summary>

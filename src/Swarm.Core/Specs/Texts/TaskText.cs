@@ -4,9 +4,10 @@ using System.Globalization;
 using System.Net;
 using Swarm.Api;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Parses settings of tasks: kernel limits, additional hosts, generic resources and placement preferences. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TaskText
 {
     private static readonly string[] _labels = ["node.labels.", "engine.labels."];
@@ -75,8 +76,6 @@ public static class TaskText
     }
 
     /// <summary>Converts NAME:ADDRESS to a line of a hosts file. Does not check the address.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string ToHostLine(string text)
     {
         string[] parts = text.Split(':', 2);
@@ -84,8 +83,6 @@ public static class TaskText
     }
 
     /// <summary>Creates a generic resource that has a number. Does not check the values.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static GenericResource ToResource(string kind, long count) =>
         new()
         {
@@ -93,7 +90,5 @@ public static class TaskText
         };
 
     /// <summary>Creates the preference that distributes tasks over the values of a label. Does not check the label.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static PlacementPreference ToPreference(string label) => new() { Spread = new SpreadOver { SpreadDescriptor = label } };
 }

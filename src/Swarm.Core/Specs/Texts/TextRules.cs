@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using static Swarm.Core.SwarmErrorCode;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// The rules for texts from which specs are created. Each message describes the valid format. It does not repeat the complete text, so a
 /// program must add the text and its place.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TextRules
 {
     /// <summary>A quoted text ends with a quote.</summary>

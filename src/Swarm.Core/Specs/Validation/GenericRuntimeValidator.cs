@@ -2,6 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
 using static Swarm.Core.SwarmErrorCode;
 
 namespace Swarm.Core;

@@ -3,20 +3,18 @@ using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Validates specs without a connection to a cluster. Managers use the same validation. They also check the references to other objects,
 /// for example whether a port is in use. Thread-safe.
 /// </summary>
 /// <remarks>Each method throws the error of the first violated rule. <see cref="SpecRules"/> contains all rules.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SpecValidator
 {
     /// <summary>The size limit for the data of a secret, in bytes: 500 KiB. The data must be smaller.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public const int SecretBytesLimit = 500 * 1024;
 
     /// <summary>The size limit for the data of a config, in bytes: 1000 KiB. The data must be smaller.</summary>
@@ -142,8 +140,6 @@ public static class SpecValidator
     /// <param name="secrets">The secrets of the service, by id.</param>
     /// <param name="configs">The configs of the service, by id.</param>
     /// <exception cref="SwarmException">A value is missing. The reason is the id of <see cref="SpecRules.Template"/>.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static void ValidateTemplates(
         ServiceSpec spec,
         IReadOnlyDictionary<string, Secret> secrets,

@@ -5,6 +5,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 

@@ -22,13 +22,13 @@ internal static class ContainerCreation
         using NameReservation nameReservation = await cluster.ReserveNameAsync(name, request.Aborted);
         ClusterTask task = ContainerTasks.Create(SystemIdGenerator.Instance.NewId(), body.Json, body.Json["HostConfig"]);
         AddPlatform(task, request.Query("platform"));
-        (string address, IReadOnlyList<GenericResource> claims) = cluster.Use(state =>
+        (string address, IReadOnlyList<GenericResource> reservations) = cluster.Use(state =>
             state.Place(task, conditions, cluster.Time.GetUtcNow())
         );
         EngineMember member = cluster.GetMember(address);
         try
         {
-            ContainerClaims.Write(body.Json, claims);
+            ContainerReservations.Write(body.Json, reservations);
             EngineReply reply = await SendAsync(request, member, body, name);
             if (reply.IsNotFound && await ImageCopy.TryCopyAsync(cluster, request, body.Json.GetText("Image"), member))
             {

@@ -2,7 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.Scheduler;
@@ -80,7 +80,7 @@ internal sealed class ContainerPlacer
     /// <param name="container">The description of the container. Its id identifies the reservation.</param>
     /// <param name="conditions">The conditions of the container.</param>
     /// <param name="now">The current time.</param>
-    /// <returns>The decision, with the id of the engine and the claims of the plugins.</returns>
+    /// <returns>The decision, with the id of the engine and the reservations of the plugins.</returns>
     /// <exception cref="EngineApiException">No engine is suitable. The text contains the reasons.</exception>
     public PlacementDecision Place(ClusterTask container, IReadOnlyList<EngineCondition> conditions, DateTimeOffset now)
     {

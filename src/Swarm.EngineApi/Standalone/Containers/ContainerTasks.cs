@@ -31,7 +31,7 @@ internal static class ContainerTasks
             ServiceAnnotations = new Annotations { Labels = { labels } },
             Status = new ClusterTaskStatus { State = TaskState.Running },
             DesiredState = TaskState.Running,
-            AssignedGenericResources = { ContainerClaims.Read(labels) },
+            AssignedGenericResources = { ContainerReservations.Read(labels) },
             Spec = new TaskSpec
             {
                 Container = new ContainerSpec { Image = config.GetText("Image") },

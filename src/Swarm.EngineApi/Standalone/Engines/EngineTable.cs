@@ -170,14 +170,14 @@ internal sealed class EngineTable(ContainerPlacer placer)
     /// <param name="now">The current time.</param>
     /// <returns>The address of the engine, and the things that placement plugins selected for the container.</returns>
     /// <exception cref="EngineApiException">No engine is suitable. The text contains the reasons.</exception>
-    public (string Address, IReadOnlyList<GenericResource> Claims) Place(
+    public (string Address, IReadOnlyList<GenericResource> Reservations) Place(
         ClusterTask container,
         IReadOnlyList<EngineCondition> conditions,
         DateTimeOffset now
     )
     {
         PlacementDecision decision = placer.Place(container, conditions, now);
-        return (_engines[decision.NodeId].Address, decision.Claims);
+        return (_engines[decision.NodeId].Address, decision.Reservations);
     }
 
     /// <summary>Ends the reservation of resources for a new container.</summary>

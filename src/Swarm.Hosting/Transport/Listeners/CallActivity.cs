@@ -4,6 +4,7 @@ using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 

@@ -92,7 +92,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         if (resource.Kind == ClaimRecords.ClaimKind)
         {
             DateTimeOffset written = resource.Meta.UpdatedAt.ToDateTimeOffset();
-            SetClaim(resource.Id, isRemoved ? null : resource, new ControllerTime(written, written));
+            SetClaim(resource.Id, isRemoved ? null : resource, new ControllerTime { Now = written, Since = written });
         }
         else if (ClaimRecords.ReadWork(resource) is { } status)
         {

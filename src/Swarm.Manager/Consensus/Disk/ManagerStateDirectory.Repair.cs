@@ -182,7 +182,7 @@ public sealed partial class ManagerStateDirectory
         }
         catch (LogCorruptedException e) when (e.CanRepair)
         {
-            RaftDisk.Inspect(LogPath, keys.Cipher, _files, acceptsLostEnd: true);
+            RaftDisk.Inspect(CreateLogOptions(keys, acceptsLostEnd: true));
             CopyKeysAndMembers().CopyLog(LogPath, Describe(e));
 
             // From now on the log looks intact. After a crash, it must not vote in its old group.
@@ -219,7 +219,7 @@ public sealed partial class ManagerStateDirectory
     private ManagerDisk BeginRepair(ManagerKeys keys, LogIdentity identity, string damage)
     {
         OldLog old = CopyKeysAndMembers();
-        old.Replace(LogOptions(LogPath), identity, damage, keys.Cipher);
+        old.Replace(CreateLogOptions(keys), identity, damage);
         DeleteProblem();
         ManagerDisk disk = Open(keys, identity, _members.LoadInto);
         disk.RepairReason = $"{damage}. The old files are in {old.Path}";

@@ -152,9 +152,9 @@ public sealed partial class ManagerStateDirectory
         ArgumentNullException.ThrowIfNull(keys);
         return TranslateErrors(() =>
         {
-            RaftInitialState state = RaftDisk.Inspect(LogPath, keys.Cipher, _files).State;
-            using SnapshotReadStream? content =
-                state.Snapshot.Index == 0 ? null : RaftDisk.OpenSnapshot(LogPath, state.Snapshot, keys.Cipher, _files);
+            RaftDiskOptions options = CreateLogOptions(keys);
+            RaftInitialState state = RaftDisk.Inspect(options).State;
+            using SnapshotReadStream? content = state.Snapshot.Index == 0 ? null : RaftDisk.OpenSnapshot(options, state.Snapshot);
             return StoreReplay.Run(state, content);
         });
     }
@@ -314,7 +314,7 @@ public sealed partial class ManagerStateDirectory
                 NodeId = nodeId,
                 Addr = address,
             };
-            state = found.Initial.ForceNewCluster(self, own.ToByteArray());
+            state = found.Initial.ForceNewGroup(self, own.ToByteArray());
         }
         catch (InvalidOperationException e)
         {
@@ -383,8 +383,17 @@ public sealed partial class ManagerStateDirectory
             return null;
         }
 
-        RaftRecovery found = RaftDisk.Inspect(LogPath, keys.Cipher, _files, acceptsLostEnd);
+        RaftRecovery found = RaftDisk.Inspect(CreateLogOptions(keys, acceptsLostEnd));
         return found.IsNew && !_members.Exists ? null : Open(keys, found.Identity, _members.LoadInto, acceptsLostEnd: acceptsLostEnd);
+    }
+
+    private RaftDiskOptions CreateLogOptions(ManagerKeys keys, bool acceptsLostEnd = false)
+    {
+        RaftDiskOptions options = LogOptions(LogPath);
+        options.Cipher = keys.Cipher;
+        options.FileSystem = _files;
+        options.AcceptsLostEnd = acceptsLostEnd;
+        return options;
     }
 
     private ManagerDisk Open(
@@ -397,9 +406,7 @@ public sealed partial class ManagerStateDirectory
     {
         var members = new RaftMemberTable();
         fill(members);
-        RaftDiskOptions options = LogOptions(LogPath);
-        options.AcceptsLostEnd = acceptsLostEnd;
-        RaftDisk log = RaftDisk.Open(options, identity, out RaftRecovery recovered, keys.Cipher, _files);
+        RaftDisk log = RaftDisk.Open(CreateLogOptions(keys, acceptsLostEnd), identity, out RaftRecovery recovered);
         return new ManagerDisk(log, identity, state ?? recovered.State, keys, _members, members) { Losses = recovered.Losses };
     }
 

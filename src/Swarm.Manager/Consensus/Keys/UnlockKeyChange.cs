@@ -3,7 +3,6 @@ using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Store;
 
 namespace Swarm.Manager.Internal;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
-using Swarm.Core;
 
 namespace Swarm.Manager;
 

@@ -2,7 +2,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 

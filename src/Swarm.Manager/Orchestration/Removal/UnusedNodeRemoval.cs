@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
@@ -101,7 +100,7 @@ internal sealed class UnusedNodeRemoval : IController
     {
         CertificateBlacklist.AddNode(tx, cluster, node.Id);
         tx.Remove<Node>(node.Id);
-        HostnameClaims.Release(tx, node.Id);
+        HostnameReservations.Release(tx, node.Id);
     }
 
     // Null if the node is in use.

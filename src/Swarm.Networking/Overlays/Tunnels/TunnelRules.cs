@@ -96,7 +96,10 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
             throw new FirewallException(
                 $"The rules that drop packets of strangers cannot be set, and encrypted networks need them: {e.Message}",
                 e
-            );
+            )
+            {
+                IsToolMissing = e.IsToolMissing,
+            };
         }
     }
 
@@ -150,7 +153,11 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
         new(
             host,
             filter.Prefix,
-            iptables ?? throw new FirewallException("install nftables or iptables, on Debian with \"apt-get install nftables\""),
+            iptables
+                ?? throw new FirewallException("install nftables or iptables, on Debian with \"apt-get install nftables\"")
+                {
+                    IsToolMissing = true,
+                },
             filter.IsIPv6
         );
 

@@ -38,17 +38,22 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
     private volatile LogDataKey? _encrypting;
 
     /// <summary>Creates a cipher without keys. Call <see cref="Add"/> for each key, and <see cref="Use"/> for the current key.</summary>
+    public AesGcmLogCipher()
+        : this(null, LogDataKey.MaxTexts) { }
+
+    /// <summary>Creates a cipher without keys that takes its salts from a given generator.</summary>
     /// <param name="random">Generates the salts. Null: the generator of the operating system.</param>
-    public AesGcmLogCipher(IRandomBytes? random = null)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public AesGcmLogCipher(IRandomBytes? random)
         : this(random, LogDataKey.MaxTexts) { }
 
     /// <summary>Creates a cipher with a current key.</summary>
     /// <param name="keyId">The id of the key; not 0.</param>
     /// <param name="key">The key: <see cref="KeyBytes"/> random bytes.</param>
-    /// <param name="random">Generates the salts. Null: the generator of the operating system.</param>
     /// <exception cref="ArgumentException">The id is 0, or the key has a wrong length.</exception>
-    public AesGcmLogCipher(uint keyId, ReadOnlySpan<byte> key, IRandomBytes? random = null)
-        : this(random)
+    public AesGcmLogCipher(uint keyId, ReadOnlySpan<byte> key)
+        : this()
     {
         Add(keyId, key);
         Use(keyId);

@@ -64,6 +64,7 @@ internal readonly record struct FileHeader(ulong Magic, ulong Number, uint Previ
                 file,
                 8,
                 $"its format version is {version}, but this program supports only version {Version}",
+                LogProblem.UnsupportedVersion,
                 "Start the newer version of the program that wrote this file."
             );
     }

@@ -13,7 +13,7 @@ internal readonly record struct Preamble(LogIdentity Identity, HardState HardSta
     private const int FixedSize = 8 + HardStateSize + SnapshotMark.Size + 16 + 4;
     internal const int HardStateSize = 24;
 
-    internal int Size => FixedSize + Encoding.UTF8.GetByteCount(Identity.Cluster);
+    internal int Size => FixedSize + Encoding.UTF8.GetByteCount(Identity.Group);
 
     internal void Write(Span<byte> body)
     {
@@ -23,7 +23,7 @@ internal readonly record struct Preamble(LogIdentity Identity, HardState HardSta
         Mark.Write(ref to);
         to.WriteUInt64(LastIndex);
         to.WriteUInt64(LastTerm);
-        byte[] cluster = Encoding.UTF8.GetBytes(Identity.Cluster);
+        byte[] cluster = Encoding.UTF8.GetBytes(Identity.Group);
         to.WriteUInt32((uint)cluster.Length);
         to.WriteBytes(cluster);
     }

@@ -80,7 +80,6 @@ internal sealed class RecordEncryptor(ILogCipher cipher, string file, ulong numb
                 file,
                 offset,
                 $"a record cannot be decrypted with key {header.KeyId}: the record was modified, or another key has the same number",
-                null,
                 e
             );
         }

@@ -18,7 +18,7 @@ public sealed record CertificateSubject(string Organization, string Organization
     private const string OrganizationalUnitType = "2.5.4.11";
 
     /// <summary>Gets the names under which the owner of the certificate can be a server. A client has none.</summary>
-    internal string[] ServerNames =>
+    public string[] ServerNames =>
         OrganizationalUnit switch
         {
             SwarmRoleNames.Manager => [OrganizationalUnit, CommonName, SwarmRoleNames.CertificateAuthority],

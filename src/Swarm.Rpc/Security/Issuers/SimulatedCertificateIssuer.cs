@@ -6,6 +6,7 @@ using System.Text;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Rpc.Internal;
 

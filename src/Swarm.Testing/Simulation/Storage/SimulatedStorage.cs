@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Swarm.Api.Csi;
 using Swarm.Rpc;
@@ -42,6 +43,8 @@ public sealed class SimulatedStorage
     /// <param name="node">The id of the node in the storage system.</param>
     /// <param name="zone">The zone of the node. Default: empty, which means no zones.</param>
     /// <returns>The plugins of the node.</returns>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public IVolumePlugins CreatePlugins(string node, string zone = "")
     {
         ArgumentException.ThrowIfNullOrEmpty(node);

@@ -44,7 +44,11 @@ public sealed class UsageRatesTests
         _rates.Update(
             tasks.ToDictionary(
                 static t => t.Task,
-                t => (new TaskMeasurement(TimeSpan.FromSeconds(t.ProcessorSeconds), 1), Samples.Start.AddSeconds(second)),
+                t =>
+                    (
+                        new TaskMeasurement { CpuTime = TimeSpan.FromSeconds(t.ProcessorSeconds), MemoryBytes = 1 },
+                        Samples.Start.AddSeconds(second)
+                    ),
                 StringComparer.Ordinal
             )
         );

@@ -40,9 +40,11 @@ internal sealed class ModelLeader : IProposer
             [static () => new ClaimController(new())],
             Host.Create("writer"),
             world.Loop.Seed + _term,
-            logger,
             start
-        );
+        )
+        {
+            Logger = logger,
+        };
         var leases = new LeaseRenewals(Writer, new(), Host.Create("leases"), _ => ReadAsync(CancellationToken.None), logger);
         Service = new ClaimService(Writer, leases, new(), Host.Create("claims"), ReadAsync, logger);
         Writer.Start();

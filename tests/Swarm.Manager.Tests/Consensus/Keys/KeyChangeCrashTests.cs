@@ -238,12 +238,12 @@ public sealed class KeyChangeCrashTests
             {
                 Directory = RaftHome,
                 SegmentBytes = RaftDiskOptions.MinSegmentBytes,
-                LogEntriesForSlowFollowers = 3,
+                KeepEntries = 3,
+                Cipher = keys.Cipher,
+                FileSystem = disk,
             },
             new LogIdentity("c", 1),
-            out found,
-            keys.Cipher,
-            disk
+            out found
         );
 
     private static SnapshotMetadata Snapshot(RaftDisk log)

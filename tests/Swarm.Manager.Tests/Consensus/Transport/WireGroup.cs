@@ -3,6 +3,7 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Raft.Tests.Node;
@@ -128,12 +129,15 @@ internal sealed class WireGroup
             Node = new RaftNode(
                 options,
                 storage.Recover(),
-                storage,
-                Machine,
-                Transport,
-                Machine,
-                new RaftWorkQueues(WorkQueue("decide"), WorkQueue("write"), WorkQueue("apply"), WorkQueue("snapshot")),
-                Host.Time
+                new RaftNodeParts
+                {
+                    Storage = storage,
+                    StateMachine = Machine,
+                    Transport = Transport,
+                    Observer = Machine,
+                    WorkQueues = new RaftWorkQueues(WorkQueue("decide"), WorkQueue("write"), WorkQueue("apply"), WorkQueue("snapshot")),
+                    Time = Host.Time,
+                }
             );
             Transport.Attach(Node);
             var receiver = new RaftReceiver(this, Transport, () => Node);

@@ -2,7 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 using VirtualIP = Swarm.Api.Objects.Endpoint.Types.VirtualIP;

@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using MountType = Swarm.Api.Mount.Types.Type;
 using State = Swarm.Api.Ext.RebalanceStatus.Types.State;

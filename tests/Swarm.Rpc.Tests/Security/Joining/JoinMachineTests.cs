@@ -2,6 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using State = Swarm.Api.IssuanceStatus.Types.State;
 

@@ -75,8 +75,7 @@ public sealed partial class RaftSimulation
     {
         ulong id = member.ConfiguredId;
         (member.Disk, found, DirectoryRecord? record) = DirectoryRecord.Open(
-            member.Files,
-            DiskOptions,
+            DiskOptionsOf(member),
             IdentityOf(member),
             hasOthers: true,
             (damage, _) => OnDamageFound(member, damage)

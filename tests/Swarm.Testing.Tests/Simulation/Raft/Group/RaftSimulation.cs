@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
 
@@ -170,12 +170,18 @@ public sealed partial class RaftSimulation
         Start(member);
     }
 
-    private static RaftDiskOptions DiskOptions => new() { Directory = Directory, SegmentBytes = RaftDiskOptions.MinSegmentBytes };
+    private static RaftDiskOptions DiskOptionsOf(SimulatedMember member) =>
+        new()
+        {
+            Directory = Directory,
+            FileSystem = member.Files,
+            SegmentBytes = RaftDiskOptions.MinSegmentBytes,
+        };
 
     private static LogIdentity IdentityOf(SimulatedMember member) => new("simulated", member.ConfiguredId);
 
     private static RaftDisk Open(SimulatedMember member, out RaftRecovery recovered) =>
-        RaftDisk.Open(DiskOptions, IdentityOf(member), out recovered, null, member.Files);
+        RaftDisk.Open(DiskOptionsOf(member), IdentityOf(member), out recovered);
 
     private RaftDisk OpenOrRepair(SimulatedMember member, out RaftRecovery recovered)
     {
@@ -187,7 +193,7 @@ public sealed partial class RaftSimulation
         {
             OnDamageFound(member, e);
             member.PowerLossIn = !_recovering && Chance(20) ? Between(1, 30) : 0;
-            RaftDisk.BeginRepair(DiskOptions, IdentityOf(member), e.Message, null, member.Files);
+            RaftDisk.BeginRepair(DiskOptionsOf(member), IdentityOf(member), e.Message);
             member.PowerLossIn = 0;
             return Open(member, out recovered);
         }
@@ -275,12 +281,15 @@ public sealed partial class RaftSimulation
         member.Node = new RaftNode(
             Settings(member),
             state,
-            _options.Wrapper?.Storage(member.Id, storage) ?? storage,
-            member.Machine,
-            new SimulatedRaftTransport(this, member, member.Generation),
-            member.Machine,
-            new RaftWorkQueues(member.WorkQueues[0], member.WorkQueues[1], member.WorkQueues[2], member.WorkQueues[3]),
-            member.Clock
+            new RaftNodeParts
+            {
+                Storage = _options.Wrapper?.Storage(member.Id, storage) ?? storage,
+                StateMachine = member.Machine,
+                Transport = new SimulatedRaftTransport(this, member, member.Generation),
+                Observer = member.Machine,
+                WorkQueues = new RaftWorkQueues(member.WorkQueues[0], member.WorkQueues[1], member.WorkQueues[2], member.WorkQueues[3]),
+                Time = member.Clock,
+            }
         );
         member.Node.Start();
         ReplaceLater(member);

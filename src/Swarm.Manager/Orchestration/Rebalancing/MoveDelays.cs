@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
+using Swarm.Core.Internal;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Decides how long a node or a lease waits before it takes part in an automatic move. Each move doubles the next delay. So work does not
 /// follow a node that fails again and again. Deterministic. Not thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MoveDelays
+internal sealed class MoveDelays
 {
     /// <summary>The delay without earlier moves.</summary>
     public static readonly TimeSpan First = TimeSpan.FromSeconds(10);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#pragma warning disable RS0030 // This I/O adapter calls an authority over HTTPS.
 using System.Buffers.Text;
-using System.ComponentModel;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
@@ -12,15 +12,14 @@ using System.Text.Json.Nodes;
 using Swarm.Core;
 using Swarm.Core.Internal;
 
-namespace Swarm.Rpc.Internal;
+namespace Swarm.Manager;
 
 /// <summary>Requests one certificate with ACME (RFC 8555) and the challenge HTTP-01. Not thread-safe.</summary>
 /// <remarks>
 /// The response to a challenge is its token and the thumbprint of the account key. So gateways need only this thumbprint, and each of them
 /// can respond to each challenge.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AcmeClient : IDisposable
+internal sealed class AcmeClient : IDisposable
 {
     private const string RateLimitReason = "rate-limit";
 

@@ -6,7 +6,7 @@ using Mode = Swarm.Api.Csi.VolumeCapability.Types.AccessMode.Types.Mode;
 using Scope = Swarm.Api.VolumeAccessMode.Types.Scope;
 using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>Converts messages of the cluster to messages of the Container Storage Interface (CSI), and back. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

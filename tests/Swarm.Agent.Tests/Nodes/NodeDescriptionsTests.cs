@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent.Nodes;
 using Swarm.Api;
-using Swarm.Api.Objects;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Tests;
+namespace Swarm.Agent.Tests;
 
 public sealed class NodeDescriptionsTests
 {
@@ -77,13 +78,5 @@ public sealed class NodeDescriptionsTests
         Assert.Equal("linux", NodeDescriptions.Merge([process, docker]).Platform.Os);
         Assert.Equal("linux", NodeDescriptions.Merge([docker, process]).Platform.Os);
         Assert.Equal("Linux", NodeDescriptions.Merge([process]).Platform.Os);
-    }
-
-    [Fact]
-    public void NameOf_EachRuntime_NamesItsExecutor()
-    {
-        Assert.Equal("docker", RuntimePlugins.NameOf(new ClusterTask { Spec = new TaskSpec { Container = new ContainerSpec() } }));
-        Assert.Equal("process", RuntimePlugins.NameOf(RuntimeTestTasks.WithPayload("process", null)));
-        Assert.Equal("", RuntimePlugins.NameOf(new ClusterTask()));
     }
 }

@@ -2,9 +2,10 @@
 using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Internal;
+namespace Swarm.Manager.Internal;
 
 /// <summary>A request to an <see cref="IExternalAuthority"/>.</summary>
 /// <param name="RequestPem">The certificate request. Its public key is used.</param>

@@ -9,7 +9,7 @@ namespace Swarm.Agent.Networking;
 /// Assigns each address of a network to one owner. While an address moves from an old task to a new task, both can exist for a moment. Then
 /// only the first owner gets the address. Not thread-safe.
 /// </summary>
-internal sealed class AddressClaims(IReadOnlyList<IPNetwork> subnets)
+internal sealed class AddressReservations(IReadOnlyList<IPNetwork> subnets)
 {
     private readonly Dictionary<IPAddress, string> _owners = [];
 
@@ -18,19 +18,19 @@ internal sealed class AddressClaims(IReadOnlyList<IPNetwork> subnets)
 
     /// <summary>Assigns addresses to an owner.</summary>
     /// <returns>The addresses that belong to the owner now: at most one from each range, in the order of the ranges.</returns>
-    public IReadOnlyList<IPAddress> Claim(string owner, IReadOnlyCollection<IPAddress> addresses)
+    public IReadOnlyList<IPAddress> Reserve(string owner, IReadOnlyCollection<IPAddress> addresses)
     {
-        var claimed = new List<IPAddress>(subnets.Count);
+        var reserved = new List<IPAddress>(subnets.Count);
         foreach (IPNetwork subnet in subnets)
         {
             if (addresses.FirstOrDefault(subnet.Contains) is { } address && IsFree(owner, address))
             {
                 _owners[address] = owner;
-                claimed.Add(address);
+                reserved.Add(address);
             }
         }
 
-        return claimed;
+        return reserved;
     }
 
     private bool IsFree(string owner, IPAddress address)

@@ -2,10 +2,8 @@
 using System.Net;
 using System.Text;
 using Microsoft.Extensions.Time.Testing;
-using Swarm.Core.Internal;
-using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Tests.Tls;
+namespace Swarm.Manager.Tests.Gateways;
 
 /// <summary>Tests the failures that pebble cannot cause. The tests from end to end use pebble.</summary>
 public sealed class AcmeClientTests : IDisposable

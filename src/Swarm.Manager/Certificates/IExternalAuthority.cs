@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using Google.Protobuf;
-using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Rpc.Internal;
+namespace Swarm.Manager.Internal;
 
 /// <summary>
 /// Requests certificates from a certificate authority outside of the cluster. The managers then do not need the key of the root

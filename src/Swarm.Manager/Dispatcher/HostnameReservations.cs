@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 using Swarm.Store.Internal;
 
@@ -17,7 +17,7 @@ namespace Swarm.Manager;
 /// <item>Nodes that got the same name from a SwarmKit leader keep it. Otherwise their tasks would end.</item>
 /// </list>
 /// </remarks>
-internal static class HostnameClaims
+internal static class HostnameReservations
 {
     // Follows the id of the owner in the label, if the node had another name before.
     private const string Renamed = " renamed";

@@ -5,13 +5,13 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler.Tests;
 
-/// <summary>Tests plugins that claim resources of a node.</summary>
-public sealed class ClaimTests
+/// <summary>Tests plugins that reserve resources of a node.</summary>
+public sealed class ReservationTests
 {
     private readonly PlacementQueue _queue = new(new PlacementOptions().WithPlugins([new SeatPlugin()]));
 
     [Fact]
-    public void Run_PluginReserves_EachTaskHasItsOwnClaimUntilItEnds()
+    public void Run_PluginReserves_EachTaskHasItsOwnReservationUntilItEnds()
     {
         _queue.NodeChanged(Make.Node("a"));
         for (int i = 1; i <= 3; i++)
@@ -20,12 +20,12 @@ public sealed class ClaimTests
         }
 
         Dictionary<string, ClusterTask> tasks = Run();
-        Assert.Equal([PlacementClaim.Named("seat", "1")], tasks["t1"].AssignedGenericResources);
-        Assert.Equal([PlacementClaim.Named("seat", "2")], tasks["t2"].AssignedGenericResources);
+        Assert.Equal([PlacementReservation.Named("seat", "1")], tasks["t1"].AssignedGenericResources);
+        Assert.Equal([PlacementReservation.Named("seat", "2")], tasks["t2"].AssignedGenericResources);
         Assert.Equal("no suitable node (all seats are taken on 1 node)", tasks["t3"].Status.Err);
         Assert.Equal("seats=1", PendingReason.Of(tasks["t3"]));
 
-        // The task uses its claim until it has stopped.
+        // The task uses its reservation until it has stopped.
         ClusterTask stopping = tasks["t1"].Clone();
         stopping.DesiredState = TaskState.Shutdown;
         _queue.TaskChanged(stopping, Make.Now);
@@ -34,37 +34,37 @@ public sealed class ClaimTests
         ClusterTask stopped = stopping.Clone();
         stopped.Status.State = TaskState.Shutdown;
         _queue.TaskChanged(stopped, Make.Now);
-        Assert.Equal([PlacementClaim.Named("seat", "1")], Run()["t3"].AssignedGenericResources);
+        Assert.Equal([PlacementReservation.Named("seat", "1")], Run()["t3"].AssignedGenericResources);
     }
 
     [Fact]
-    public void Run_PreassignedTask_HasAClaimToo()
+    public void Run_PreassignedTask_HasAReservationToo()
     {
         _queue.NodeChanged(Make.Node("a"));
         _queue.TaskChanged(Make.On("a", "g", "global", TaskState.Pending), Make.Now);
 
-        Assert.Equal([PlacementClaim.Named("seat", "1")], Run()["g"].AssignedGenericResources);
+        Assert.Equal([PlacementReservation.Named("seat", "1")], Run()["g"].AssignedGenericResources);
     }
 
     [Fact]
-    public void Place_GenericResourcesAndAPlugin_ClaimBoth()
+    public void Place_GenericResourcesAndAPlugin_ReserveBoth()
     {
         Node node = Make.Node("a", with: static n => n.Description.Resources.Generic.Add(Make.Named("gpu", "u1")));
         _queue.NodeChanged(node);
         _queue.TaskChanged(Make.Pending("t", with: Make.Reserving(0, 0, ("gpu", 1))), Make.Now);
 
-        Assert.Equal([Make.Named("gpu", "u1"), PlacementClaim.Named("seat", "1")], Run()["t"].AssignedGenericResources);
-        Assert.True(Assert.Single(_queue.Nodes.Nodes).IsClaimed("gpu", "u1"));
-        Assert.False(Assert.Single(_queue.Nodes.Nodes).IsClaimed("gpu", "u2"));
+        Assert.Equal([Make.Named("gpu", "u1"), PlacementReservation.Named("seat", "1")], Run()["t"].AssignedGenericResources);
+        Assert.True(Assert.Single(_queue.Nodes.Nodes).IsReserved("gpu", "u1"));
+        Assert.False(Assert.Single(_queue.Nodes.Nodes).IsReserved("gpu", "u2"));
     }
 
     [Fact]
-    public void PlacementClaim_WithoutAKindOrAName_IsRejected()
+    public void PlacementReservation_WithoutAKindOrAName_IsRejected()
     {
-        Assert.Throws<ArgumentException>(static () => PlacementClaim.Named("", "1"));
-        Assert.Throws<ArgumentException>(static () => PlacementClaim.Named("seat", ""));
-        Assert.Throws<ArgumentOutOfRangeException>(static () => PlacementClaim.Counted("ssd", 0));
-        Assert.Equal(Make.Discrete("ssd", 2), PlacementClaim.Counted("ssd", 2));
+        Assert.Throws<ArgumentException>(static () => PlacementReservation.Named("", "1"));
+        Assert.Throws<ArgumentException>(static () => PlacementReservation.Named("seat", ""));
+        Assert.Throws<ArgumentOutOfRangeException>(static () => PlacementReservation.Counted("ssd", 0));
+        Assert.Equal(Make.Discrete("ssd", 2), PlacementReservation.Counted("ssd", 2));
     }
 
     private Dictionary<string, ClusterTask> Run()
@@ -89,8 +89,8 @@ public sealed class ClaimTests
         public string? Filter(PlacementContext context, NodeInfo node) => Free(node) is null ? "all seats are taken" : null;
 
         public IReadOnlyList<GenericResource> Reserve(PlacementContext context, NodeInfo node) =>
-            [PlacementClaim.Named("seat", Free(node)!)];
+            [PlacementReservation.Named("seat", Free(node)!)];
 
-        private static string? Free(NodeInfo node) => Array.Find(Seats, s => !node.IsClaimed("seat", s));
+        private static string? Free(NodeInfo node) => Array.Find(Seats, s => !node.IsReserved("seat", s));
     }
 }

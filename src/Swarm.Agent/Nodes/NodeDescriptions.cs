@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime;
+namespace Swarm.Agent.Nodes;
 
 /// <summary>Merges the descriptions that several executors give of one node.</summary>
-public static class NodeDescriptions
+internal static class NodeDescriptions
 {
     /// <summary>
     /// Merges descriptions. Host name, platform, engine version, CPU and memory come from the first description that contains the value. If

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Scheduler;
 using static Swarm.Api.NodeStatus.Types;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
 /// <summary>Tests that a node cannot get tasks that are limited to the host name of another node.</summary>
-public sealed class HostnameClaimsTests
+public sealed class HostnameReservationsTests
 {
     private static readonly ConstraintExpression OnDb = ConstraintExpression.Parse("node.hostname==db");
     private readonly TestState _state = new();
 
-    public HostnameClaimsTests() => Join("first", "db");
+    public HostnameReservationsTests() => Join("first", "db");
 
     [Fact]
     public void NodeThatChangesItsNameToThatOfAnotherNode_IsNotMatched_UntilThatNodeIsRemoved()
@@ -38,7 +38,7 @@ public sealed class HostnameClaimsTests
         _state.Apply(static tx =>
         {
             tx.Remove<Node>("first");
-            HostnameClaims.Release(tx, "first");
+            HostnameReservations.Release(tx, "first");
         });
         Assert.Equal(["worker"], Matching());
         Assert.Equal("", _state.Get<Node>("worker")!.GetProblem());

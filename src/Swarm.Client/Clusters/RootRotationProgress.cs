@@ -1,23 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc;
+namespace Swarm.Client;
 
 /// <summary>
 /// The progress of a change of the root certificate. The change ends when all nodes that are available have a certificate of the new root.
 /// Immutable.
 /// </summary>
-/// <param name="Renewed">The nodes that have a certificate of the new root.</param>
-/// <param name="Waiting">The nodes that still need such a certificate. The change waits for them.</param>
-/// <param name="Offline">
-/// The nodes that still need such a certificate but are not available. The change waits for them only for a short time. They can
-/// return later.
-/// </param>
-public sealed record RootRotationProgress(IReadOnlyList<Node> Renewed, IReadOnlyList<Node> Waiting, IReadOnlyList<Node> Offline)
+public sealed record RootRotationProgress
 {
+    /// <summary>Gets the nodes that have a certificate of the new root.</summary>
+    public required IReadOnlyList<Node> Renewed { get; init; }
+
+    /// <summary>Gets the nodes that still need such a certificate. The change waits for them.</summary>
+    public required IReadOnlyList<Node> Waiting { get; init; }
+
+    /// <summary>
+    /// Gets the nodes that still need such a certificate but are not available. The change waits for them only for a short time. They can
+    /// return later.
+    /// </summary>
+    public required IReadOnlyList<Node> Offline { get; init; }
+
     /// <summary>Gets the number of all nodes.</summary>
     public int Total => Renewed.Count + Waiting.Count + Offline.Count;
 
@@ -27,6 +35,8 @@ public sealed record RootRotationProgress(IReadOnlyList<Node> Renewed, IReadOnly
     /// <param name="nodes">All nodes of the cluster.</param>
     /// <returns>The progress. Null if the cluster does not change its root certificate now.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the new root certificate is damaged.</exception>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static RootRotationProgress? Of(CertificateIssuer issuer, Cluster cluster, IEnumerable<Node> nodes)
     {
         ArgumentNullException.ThrowIfNull(issuer);
@@ -47,6 +57,11 @@ public sealed record RootRotationProgress(IReadOnlyList<Node> Renewed, IReadOnly
 
             return node.Status?.State == NodeStatus.Types.State.Ready ? 1 : 2;
         });
-        return new RootRotationProgress([.. groups[0]], [.. groups[1]], [.. groups[2]]);
+        return new RootRotationProgress
+        {
+            Renewed = [.. groups[0]],
+            Waiting = [.. groups[1]],
+            Offline = [.. groups[2]],
+        };
     }
 }

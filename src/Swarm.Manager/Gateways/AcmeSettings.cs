@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Net.Mail;
 using System.Security.Cryptography;
 using Swarm.Api;
+using Swarm.Core.Internal;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Manager;
 
 /// <summary>The settings of the authority that issues the certificates of host names. They are labels of the cluster. Immutable.</summary>
 /// <param name="Url">The address of the authority's directory (RFC 8555, section 7.1.1).</param>
 /// <param name="Contact">The e-mail address of the account. Empty for none.</param>
 /// <param name="Root">The root certificates for TLS to the authority, in PEM. Empty for the roots of the operating system.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AcmeSettings(string Url, string Contact, string Root)
+internal sealed record AcmeSettings(string Url, string Contact, string Root)
 {
     /// <summary>The label with the URL of the ACME directory.</summary>
     public const string UrlLabel = "swarm.acme.url";

@@ -3,13 +3,13 @@ using Swarm.Api;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Creates claims for <see cref="IReservePlugin"/>. Thread-safe.</summary>
-public static class PlacementClaim
+/// <summary>Creates reservations for <see cref="IReservePlugin"/>. Thread-safe.</summary>
+public static class PlacementReservation
 {
-    /// <summary>Creates a claim of one thing that has a name.</summary>
+    /// <summary>Creates a reservation of one thing that has a name.</summary>
     /// <param name="kind">The kind, for example "gpu".</param>
     /// <param name="name">The name. It identifies the thing among all things of this kind on the node.</param>
-    /// <returns>The claim.</returns>
+    /// <returns>The reservation.</returns>
     /// <exception cref="ArgumentException">The kind or the name is empty.</exception>
     public static GenericResource Named(string kind, string name)
     {
@@ -21,10 +21,10 @@ public static class PlacementClaim
         };
     }
 
-    /// <summary>Creates a claim of a number of equal things.</summary>
+    /// <summary>Creates a reservation of a number of equal things.</summary>
     /// <param name="kind">The kind, for example "ssd".</param>
     /// <param name="count">The number, at least 1.</param>
-    /// <returns>The claim.</returns>
+    /// <returns>The reservation.</returns>
     /// <exception cref="ArgumentException">The kind is empty, or the number is less than 1.</exception>
     public static GenericResource Counted(string kind, long count)
     {

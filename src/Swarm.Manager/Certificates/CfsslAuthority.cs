@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#pragma warning disable RS0030 // This I/O adapter calls an authority over HTTPS.
 using System.Buffers;
 using System.ComponentModel;
 using System.Net;
@@ -9,8 +10,10 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Google.Protobuf;
 using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Internal;
+namespace Swarm.Manager.Internal;
 
 /// <summary>
 /// Requests certificates from servers with the API of CFSSL (<c>api/v1/cfssl/sign</c>), as SwarmKit does. The connection uses TLS with the

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Testing;
 
 /// <summary>Creates ids from a seeded random number stream. Equal streams have equal ids. Thread-safe.</summary>
 /// <param name="random">The stream. Its owner can also use it, but not while another thread creates an id.</param>
-public sealed class SeededIdGenerator(SeededRandom random) : IIdGenerator
+internal sealed class SeededIdGenerator(SeededRandom random) : IIdGenerator
 {
     private readonly Lock _gate = new();
 

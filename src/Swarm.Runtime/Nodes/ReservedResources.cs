@@ -8,7 +8,7 @@ namespace Swarm.Runtime.Internal;
 
 /// <summary>The generic resources that the managers reserved for a task, for example its GPUs.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public static class ClaimedResources
+public static class ReservedResources
 {
     /// <summary>The first part of the names of the variables. Docker uses the same names.</summary>
     public const string VariablePrefix = "DOCKER_RESOURCE_";

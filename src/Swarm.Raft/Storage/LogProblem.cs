@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Raft.Storage;
+
+/// <summary>The reason why a member must not start with the content of a directory.</summary>
+public enum LogProblem
+{
+    /// <summary>A durable record is damaged, or a file is missing. The other members can repair the log.</summary>
+    Damaged,
+
+    /// <summary>The directory belongs to another member or to another group.</summary>
+    OtherMember,
+
+    /// <summary>A file has a format version that this application does not support.</summary>
+    UnsupportedVersion,
+
+    /// <summary>The directory contains no log. Only <see cref="RaftDisk.Inspect"/> reports this.</summary>
+    NoLog,
+}
