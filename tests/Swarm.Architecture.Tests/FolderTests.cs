@@ -53,7 +53,7 @@ public sealed class FolderTests
     private static readonly string[] SingleTopics = ["Swarm.Agent.Networking", "Swarm.Compose", "Swarm.Runtime.Process"];
 
     // All compilations use the same objects, so that each assembly is read once.
-    private static readonly PortableExecutableReference[] Assemblies =
+    internal static readonly PortableExecutableReference[] Assemblies =
     [
         .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
             .Split(Path.PathSeparator)

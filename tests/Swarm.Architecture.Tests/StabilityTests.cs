@@ -1,12 +1,48 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Swarm.Architecture.Tests;
 
 /// <summary>Checks what docs/reference/packages.md promises about the API of each package.</summary>
 public sealed class StabilityTests
 {
+    private const BindingFlags AllDeclared =
+        BindingFlags.DeclaredOnly | BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
+
+    // One sample uses the SDK for web applications.
+    private const string ImplicitUsings = """
+        global using System;
+        global using System.Collections.Generic;
+        global using System.IO;
+        global using System.Linq;
+        global using System.Net.Http;
+        global using System.Threading;
+        global using System.Threading.Tasks;
+        global using Microsoft.AspNetCore.Builder;
+        global using Microsoft.AspNetCore.Hosting;
+        global using Microsoft.AspNetCore.Http;
+        global using Microsoft.AspNetCore.Routing;
+        global using Microsoft.Extensions.DependencyInjection;
+        global using Microsoft.Extensions.Hosting;
+        global using Microsoft.Extensions.Logging;
+        """;
+
+    public static TheoryData<string, string> Samples =>
+        new()
+        {
+            { "Swarm.Raft", "RaftKeyValue" },
+            { "Swarm.Store", "StoreController" },
+            { "Swarm.Scheduler", "Placement" },
+            { "Swarm.Networking", "Balancer" },
+            { "Swarm.Runtime", "FolderExecutor" },
+            { "Swarm.Runtime.Docker", "OneContainer" },
+        };
+
     [Theory]
     [MemberData(nameof(DependencyTests.Packages), MemberType = typeof(DependencyTests))]
     public void Package_IsExperimental_ExactlyIfThePageSaysSo(string package)
@@ -25,12 +61,56 @@ public sealed class StabilityTests
         );
 
     [Theory]
-    [InlineData("Swarm.Raft", "RaftKeyValue")]
-    [InlineData("Swarm.Store", "StoreController")]
-    [InlineData("Swarm.Scheduler", "Placement")]
-    [InlineData("Swarm.Networking", "Balancer")]
-    [InlineData("Swarm.Runtime", "FolderExecutor")]
-    [InlineData("Swarm.Runtime.Docker", "OneContainer")]
+    [MemberData(nameof(DependencyTests.Packages), MemberType = typeof(DependencyTests))]
+    public void VisibleMembers_OfAStablePackage_HaveOnlyStableTypes(string package) =>
+        AssertNone(
+            from type in Assembly.Load(package).GetExportedTypes()
+            where !IsExperimental(package) && !IsHidden(type)
+            from member in type.GetMembers(AllDeclared).Where(member => member is not Type).Prepend(type)
+            where !IsHidden(member)
+            from used in GetSignature(member).SelectMany(Flatten)
+            where IsOurs(used.Assembly.GetName().Name) && (IsInternal(used.Namespace) || IsExperimental(used.Assembly.GetName().Name!))
+            select member == type ? $"{type.Name} derives from {used}" : $"{type.Name}.{member.Name} has {used}"
+        );
+
+    [Theory]
+    [MemberData(nameof(Samples))]
+    public void Package_IsUsefulAlone_ItsSampleUsesNothingHidden(string package, string sample)
+    {
+        SyntaxTree[] trees =
+        [
+            .. RepositoryRoot.Files($"samples/{sample}", "*.cs").Select(f => CSharpSyntaxTree.ParseText(File.ReadAllText(f))),
+        ];
+        bool isProgram = trees.Any(tree => tree.GetRoot().ChildNodes().OfType<GlobalStatementSyntax>().Any());
+        var compilation = CSharpCompilation.Create(
+            sample,
+            trees.Append(CSharpSyntaxTree.ParseText(ImplicitUsings)),
+            FolderTests.Assemblies.Where(assembly => Path.GetFileNameWithoutExtension(assembly.FilePath) != sample),
+            new CSharpCompilationOptions(isProgram ? OutputKind.ConsoleApplication : OutputKind.DynamicallyLinkedLibrary)
+        );
+        ISymbol[] used =
+        [
+            .. from tree in trees
+            let model = compilation.GetSemanticModel(tree)
+            from node in tree.GetRoot().DescendantNodes()
+            let symbol = FindUsedSymbol(model, node)
+            where IsOurs(symbol?.ContainingAssembly?.Name)
+            select symbol,
+        ];
+
+        // The compiler finds no symbol for a name with an error.
+        AssertNone(
+            compilation
+                .GetDiagnostics()
+                .Where(d => d.Severity == DiagnosticSeverity.Error && !d.IsWarningAsError && d.Id != "SWARM001")
+                .Select(d => d.ToString())
+        );
+        Assert.Contains(used, symbol => symbol.ContainingAssembly.Name == package);
+        AssertNone(used.Where(IsHidden).Select(symbol => $"{sample} uses {symbol}"));
+    }
+
+    [Theory]
+    [MemberData(nameof(Samples))]
     public void Package_IsUsefulAlone_ItsSampleNeedsNoOther(string package, string sample)
     {
         string reference = Assert.Single(
@@ -42,4 +122,69 @@ public sealed class StabilityTests
     }
 
     private static bool IsExperimental(string package) => Assembly.Load(package).GetCustomAttribute<ExperimentalAttribute>() is not null;
+
+    private static bool IsOurs(string? assembly) => assembly?.StartsWith("Swarm.", StringComparison.Ordinal) == true;
+
+    private static bool IsInternal(string? space) => space?.EndsWith(".Internal", StringComparison.Ordinal) == true;
+
+    private static bool IsHidden(MemberInfo member) =>
+        member.GetCustomAttribute<EditorBrowsableAttribute>(inherit: false)?.State == EditorBrowsableState.Never
+        || (member.DeclaringType is { } outer && IsHidden(outer));
+
+    private static bool IsHidden(ISymbol symbol) =>
+        symbol
+            .GetAttributes()
+            .Any(a =>
+                a.AttributeClass?.Name == nameof(EditorBrowsableAttribute)
+                && Equals(a.ConstructorArguments[0].Value, (int)EditorBrowsableState.Never)
+            )
+        || IsInternal(symbol.ContainingNamespace?.ToDisplayString())
+        || (symbol.ContainingType is { } outer && IsHidden(outer));
+
+    // Gets the types that a user of a member sees. Accessors count as their property or event, which can be hidden. A class can
+    // implement a hidden interface explicitly, because this adds no visible member.
+    private static IEnumerable<Type?> GetSignature(MemberInfo member) =>
+        member switch
+        {
+            Type type => [type.BaseType, .. type.GetInterfaces().Where(i => i.IsVisible && (type.IsInterface || !IsHidden(i)))],
+            FieldInfo field when field.IsPublic || field.IsFamily || field.IsFamilyOrAssembly => [field.FieldType],
+            PropertyInfo property => property.GetAccessors(nonPublic: true).SelectMany(GetMethodSignature),
+            EventInfo raised => GetMethodSignature(raised.AddMethod!),
+            MethodInfo { IsSpecialName: true } method when !method.Name.StartsWith("op_", StringComparison.Ordinal) => [],
+            MethodBase method => GetMethodSignature(method),
+            _ => [],
+        };
+
+    private static IEnumerable<Type?> GetMethodSignature(MethodBase method) =>
+        method.IsPublic || method.IsFamily || method.IsFamilyOrAssembly
+            ?
+            [
+                (method as MethodInfo)?.ReturnType,
+                .. method.GetParameters().Select(p => p.ParameterType),
+                .. (method.IsGenericMethod ? method.GetGenericArguments() : []).SelectMany(t => t.GetGenericParameterConstraints()),
+            ]
+            : [];
+
+    private static IEnumerable<Type> Flatten(Type? type) =>
+        type switch
+        {
+            null or { IsGenericParameter: true } => [],
+            { HasElementType: true } => Flatten(type.GetElementType()),
+            _ => [type, .. type.GenericTypeArguments.SelectMany(Flatten)],
+        };
+
+    private static ISymbol? FindUsedSymbol(SemanticModel model, SyntaxNode node) =>
+        node switch
+        {
+            SimpleNameSyntax or BaseObjectCreationExpressionSyntax or ConstructorInitializerSyntax => model.GetSymbolInfo(node).Symbol,
+            MethodDeclarationSyntax method => model.GetDeclaredSymbol(method)?.OverriddenMethod,
+            PropertyDeclarationSyntax property => model.GetDeclaredSymbol(property)?.OverriddenProperty,
+            _ => null,
+        };
+
+    private static void AssertNone(IEnumerable<string> violations)
+    {
+        string text = string.Join('\n', violations.Distinct());
+        Assert.True(text.Length == 0, text);
+    }
 }
