@@ -5,6 +5,7 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
+using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
