@@ -67,7 +67,7 @@ public sealed class StabilityTests
             from type in Assembly.Load(package).GetExportedTypes()
             where !IsExperimental(package) && !IsHidden(type)
             from member in type.GetMembers(AllDeclared).Where(member => member is not Type).Prepend(type)
-            where !IsHidden(member)
+            where !IsHidden(member) && !member.IsDefined(typeof(ExperimentalAttribute))
             from used in GetSignature(member).SelectMany(Flatten)
             where IsOurs(used.Assembly.GetName().Name) && (IsInternal(used.Namespace) || IsExperimental(used.Assembly.GetName().Name!))
             select member == type ? $"{type.Name} derives from {used}" : $"{type.Name}.{member.Name} has {used}"

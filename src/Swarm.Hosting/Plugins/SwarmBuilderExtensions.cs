@@ -70,6 +70,7 @@ public static class SwarmBuilderExtensions
     /// <typeparam name="T">The type of the reactor. Its constructor can have singletons of the application as parameters.</typeparam>
     /// <param name="builder">The builder.</param>
     /// <returns>The builder.</returns>
+    [Experimental("SWARM001")]
     public static ISwarmBuilder AddReactor<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder
     )
@@ -110,6 +111,7 @@ public static class SwarmBuilderExtensions
     /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the driver.</param>
     /// <returns>The builder.</returns>
+    [Experimental("SWARM001")]
     public static ISwarmBuilder AddSecretDriver<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder,
         string name
