@@ -5,6 +5,7 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Client.Internal;
@@ -125,7 +126,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
             {
                 if (Equals(getSettings(stored), getSettings(await read())))
                 {
-                    throw new SwarmException(SwarmErrorCode.OutOfSequence, "update out of sequence", e);
+                    throw new SwarmException(SwarmErrorCode.OutOfSequence, SwarmKitTexts.OutOfSequence, e);
                 }
 
                 throw;
@@ -150,8 +151,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     // SwarmKit's managers report this error only in the message.
     internal static bool IsOutOfSequence(SwarmException e) =>
-        e.Code == SwarmErrorCode.OutOfSequence
-        || (e.Code != SwarmErrorCode.OutcomeUnknown && e.Message.Contains("update out of sequence", StringComparison.Ordinal));
+        e.Code == SwarmErrorCode.OutOfSequence || (e.Code != SwarmErrorCode.OutcomeUnknown && SwarmKitTexts.IsOutOfSequence(e.Message));
 
     // The text says what an old manager cannot do. Without it, the user would see only the name of a method.
     private static SwarmException ToError(RpcException e, string? unimplemented)

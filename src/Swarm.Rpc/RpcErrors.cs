@@ -3,6 +3,7 @@ using System.ComponentModel;
 using System.Globalization;
 using Grpc.Core;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Rpc;
 
@@ -25,8 +26,8 @@ public static class RpcErrors
     // HTTP clients limit the size of all trailers. An error with a longer value is sent without its reason.
     private const int MaxReasonLength = 4096;
 
-    // SwarmKit's managers write "from swarm". Our managers write "from the cluster".
-    private const string RemovedNode = " was removed from ";
+    // A server can reject a call before it reads the request, and then sends only the status. So the message has a tag instead of a trailer.
+    private const string RemovedNodeTag = "removed-node";
 
     private static readonly string[] LibraryTexts = ["Error starting gRPC call", "Error reading next message"];
 
@@ -181,9 +182,19 @@ public static class RpcErrors
     public static bool IsNodeRemovedError(SwarmErrorCode code, string text, string? nodeId = null)
     {
         ArgumentNullException.ThrowIfNull(text);
-        return code == SwarmErrorCode.PermissionDenied
-            && text.Contains(nodeId is null ? RemovedNode : $"node {nodeId}{RemovedNode}", StringComparison.Ordinal);
+        if (code != SwarmErrorCode.PermissionDenied)
+        {
+            return false;
+        }
+
+        return StatusText.ReadTag(text, RemovedNodeTag) is [string removed]
+            ? nodeId is null || nodeId == removed
+            : SwarmKitTexts.IsNodeRemoved(text, nodeId);
     }
+
+    /// <summary>Creates the reason that <see cref="IsNodeRemovedError"/> recognizes.</summary>
+    internal static string DescribeRemovedNode(string nodeId) =>
+        $"node {nodeId} was removed from the cluster" + StatusText.CreateTag(RemovedNodeTag, nodeId);
 
     private static string Encode(object? value) => Uri.EscapeDataString(Convert.ToString(value, CultureInfo.InvariantCulture) ?? "");
 

@@ -190,7 +190,7 @@ internal sealed record DockerServices(
         }
         catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.Conflict)
         {
-            if (EngineAccess.GetMessage(e).Contains("already in progress", StringComparison.Ordinal))
+            if (EngineTexts.IsRemovalInProgress(EngineAccess.GetMessage(e)))
             {
                 // An earlier, cancelled call removes the container.
                 return;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using Swarm.Core.Internal;
 
 namespace Swarm.Runtime;
 
@@ -30,6 +31,16 @@ public sealed class TaskControllerException : Exception
 
     /// <summary>The kind of error.</summary>
     public TaskControllerErrorKind Kind { get; }
+
+    /// <summary>Gets the reason that the status of the task reports to the managers, if the error is fatal.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public StatusReason Reason { get; init; }
+
+    /// <summary>Creates a fatal error with the sentence of a reason.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static TaskControllerException Create(StatusReason reason) => new(StatusText.Describe(reason)) { Reason = reason };
 
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -117,7 +117,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
 
         if (IsDown(node) && nodes.Nodes.Any(n => IsEmptySuccessor(n, location)))
         {
-            return Wait($"{StatusMarkers.DataWasOn} {name}, which has joined again without the volume {location.Volume}");
+            return WaitForDeleted($"its data was on {name}, which has joined again without the volume {location.Volume}");
         }
 
         if (!node.IsReady)
@@ -128,7 +128,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
         if (DataLocationRecords.IsDeleted(location, node.Node))
         {
             string other = DataLocationRecords.IsReplaced(location, node.Node) ? ": it was deleted, and another one has its name" : "";
-            return Wait($"{StatusMarkers.DataWasOn} {name}, but the volume {location.Volume} no longer exists there{other}");
+            return WaitForDeleted($"its data was on {name}, but the volume {location.Volume} no longer exists there{other}");
         }
 
         if (required is not null && required != node)
@@ -185,6 +185,9 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
             { Spec.Availability: NodeSpec.Types.Availability.Pause } => "paused",
             _ => "not READY",
         };
+
+    private static PlacementFailure WaitForDeleted(string text) =>
+        new(Wait(text).Counts, NodeChangeKinds.All) { WaitsFor = PendingReason.DeletedVolume };
 
     private static PlacementFailure Wait(string text, PlacementReason reason = PlacementReason.DataNotAvailable) =>
         new([new FailureCount(Name, reason, 1, text)], NodeChangeKinds.All);

@@ -3,6 +3,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
@@ -59,12 +60,11 @@ public sealed class PlacementDecision
         status.Err = Failure?.Text ?? "";
         if (Failure is not null)
         {
-            return PendingReason.With(task, Failure.Code).WithStatus(status);
+            return PendingReason.With(task, Failure.Code, Failure.WaitsFor).WithStatus(status);
         }
 
         status.State = TaskState.Assigned;
-        status.Message =
-            task.NodeId.Length > 0 ? "scheduler confirmed task can run on preassigned node" : "scheduler assigned task to node";
+        status.Message = task.NodeId.Length > 0 ? "scheduler confirmed task can run on preassigned node" : SwarmKitTexts.TaskAssigned;
         task = PendingReason.With(task, "");
         task = Volumes.Count > 0 ? task.WithSelectedVolumes(Volumes) : task;
         ClusterTask placed = Claims.Count > 0 ? task.WithAssignedGenericResources(Claims) : task.ShallowCopy();

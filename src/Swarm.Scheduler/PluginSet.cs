@@ -85,7 +85,12 @@ internal sealed class PluginSet
         foreach ((int number, string reason, int nodes) in rejections.Counts)
         {
             IFilterPlugin filter = _filters[number];
-            counts.Add(new FailureCount(filter.Name, ReasonOf(filter), nodes, filter.Explain(context, reason, nodes)));
+            counts.Add(
+                new FailureCount(filter.Name, ReasonOf(filter), nodes, filter.Explain(context, reason, nodes))
+                {
+                    NodeText = filter is PluginFilter ? PluginFilter.AddMissing(context, reason) : reason,
+                }
+            );
             foreach (QueueingHint hint in filter.QueueingHints)
             {
                 remedies |= hint.NodeChanges;

@@ -20,14 +20,14 @@ public sealed class DataOnEngineTests
     {
         await using EngineUnderTest on = await EngineUnderTest.StartAsync();
 
-        Assert.Equal((" (volumes: /data, /empty)", 0), await RunAsync("nothing", "true"));
+        Assert.Equal((" [swarm.volumes=/data,/empty]", 0), await RunAsync("nothing", "true"));
         Assert.Equal(("", 0), await RunAsync("cache", "echo 1 >/data/rows", isCache: true));
         foreach (int crash in new[] { 1, 2, 3, 4 })
         {
             Assert.Equal(Math.Min(crash, 3), (await RunAsync($"crash{crash}", "echo 1 >/data/rows", crashes: true)).Left);
         }
 
-        Assert.Equal((" (volumes: /data, /empty)", 4), await RunAsync("rows", "echo 1 >/data/rows"));
+        Assert.Equal((" [swarm.volumes=/data,/empty]", 4), await RunAsync("rows", "echo 1 >/data/rows"));
 
         async Task<(string? Status, int Left)> RunAsync(string id, string script, bool isCache = false, bool crashes = false)
         {
@@ -78,8 +78,8 @@ public sealed class DataOnEngineTests
 
     [Theory]
     [InlineData(null, null)]
-    [InlineData("another boot", StatusMarkers.TaskEndedWithMachine)]
-    public async Task Container_EndsWithZeroWhileTheNodeIsOff_CompletesOnlyInTheSameBoot(string? boot, string? error)
+    [InlineData("another boot", StatusReason.TaskEndedWithMachine)]
+    public async Task Container_EndsWithZeroWhileTheNodeIsOff_CompletesOnlyInTheSameBoot(string? boot, StatusReason? reason)
     {
         await using EngineUnderTest on = await EngineUnderTest.StartAsync();
         ClusterTask task = EngineUnderTest.TaskOf("task1", static spec => new ContainerBuilder(spec).Command("true"));
@@ -88,7 +88,8 @@ public sealed class DataOnEngineTests
         on.BootId = boot;
         await on.RestartExecutorAsync();
 
-        Assert.Equal(error, (await Record.ExceptionAsync(() => on.Controller(task).WaitAsync(Cancel)))?.Message);
+        Exception? error = await Record.ExceptionAsync(() => on.Controller(task).WaitAsync(Cancel));
+        Assert.Equal(reason, ((TaskControllerException?)error)?.Reason);
     }
 
     [Fact]

@@ -2,6 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -77,7 +78,7 @@ public sealed class TaskPlacerTests
         for (int i = 0; i < 5; i++)
         {
             ClusterTask ended = Failed("a", "f" + i);
-            ended.Status.Err = "the work does not run, because the program of its node has restarted";
+            ended.Status.Message = StatusText.Create("any words", StatusReason.TaskEndedWithNode);
             nodes.AddOrUpdateTask(ended, Make.Now);
         }
 
@@ -223,7 +224,7 @@ public sealed class TaskPlacerTests
         PlacementFailure failure = placer.Place([Make.Pending("v")], Make.Now)[0].Failure!;
         Assert.Equal("no suitable node (odd on 1 node)", failure.Text);
         Assert.Equal("odd-filter=1", failure.Code);
-        Assert.Equal([new FailureCount("odd-filter", PlacementReason.Other, 1, "odd on 1 node")], failure.Counts);
+        Assert.Equal([new FailureCount("odd-filter", PlacementReason.Other, 1, "odd on 1 node") { NodeText = "odd" }], failure.Counts);
     }
 
     [Theory]

@@ -2,6 +2,7 @@
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Testing.Tests;
 
@@ -139,13 +140,16 @@ public sealed class FakeTimeClusterTests
 
         // The manager did not wait for the heartbeat timeout of 15 s.
         Assert.InRange(_time.GetUtcNow() - start, TimeSpan.Zero, TimeSpan.FromSeconds(12));
-        Assert.Equal("the host is stopping", cluster.State.Get<Node>(id)!.Status.Message);
+        Assert.Equal(StatusReason.NodeStopping, cluster.State.Get<Node>(id)!.Status.GetReason());
         Assert.Equal(NodeSpec.Types.Availability.Active, cluster.State.Get<Node>(id)!.Spec.Availability);
         while (feed.TryRead(out Store.FeedItem? item))
         {
             Assert.False(item.IsReset);
             states.AddRange(
-                item.Changes.Select(c => c.New).OfType<Node>().Where(n => n.Id == id).Select(n => $"{n.Status.State} {n.Status.Message}")
+                item.Changes.Select(c => c.New)
+                    .OfType<Node>()
+                    .Where(n => n.Id == id)
+                    .Select(n => $"{n.Status.State} {StatusText.WithoutTags(n.Status.Message)}")
             );
             Assert.DoesNotContain(item.Changes.Select(c => c.New).OfType<ClusterTask>(), t => t.NodeId == id && !before.Contains(t.Id));
         }

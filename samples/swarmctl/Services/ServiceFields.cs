@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using GoDuration = Swarm.Core.GoDuration;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
@@ -46,7 +47,7 @@ internal static class ServiceFields
             fields.Add(" State", Wire.Name(update.State));
             fields.AddIfSet(" Started", Human.Ago(update.StartedAt, now));
             fields.AddIfSet(" Completed", Human.Ago(update.CompletedAt, now));
-            fields.AddIfSet(" Message", update.Message);
+            fields.AddIfSet(" Message", StatusText.WithoutTags(update.Message));
         }
 
         CrashLoops(fields, tasks, names, now);

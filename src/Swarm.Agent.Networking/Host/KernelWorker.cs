@@ -216,7 +216,8 @@ internal sealed class KernelWorker : IAsyncDisposable
     private void OnRepaired(NetworkingReport report)
     {
         // The removal of drained tasks is planned. All other changes repair what another program did.
-        string[] repaired = [.. report.Changes.Where(static c => !c.Contains(": remove IPVS destination ", StringComparison.Ordinal))];
+        HashSet<string> drained = [.. report.RemovedDestinations];
+        string[] repaired = [.. report.Changes.Where(c => !drained.Contains(c))];
         if (repaired.Length > 0)
         {
             NetworksLog.Repaired(_logger, repaired.Length, repaired[0]);

@@ -55,6 +55,9 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     /// <summary>The parts of the desired state that could not be applied, with the reasons.</summary>
     public IReadOnlyList<string> Problems => Read(() => _desired.Problems);
 
+    /// <inheritdoc cref="DesiredNetworks.FindProblem(string)"/>
+    public string? FindProblem(string networkId) => Read(() => _desired.FindProblem(networkId));
+
     /// <summary>Whether the kernel can have networks of an earlier run, and the node does not know enough to change them.</summary>
     public bool IsKernelUnknown => Read(() => _hasKernelState && _empty is null && !CanApply);
 

@@ -65,7 +65,7 @@ internal sealed class TaskConnections(
         if (await Task.Run(() => TaskNamespaces.FindMissingNetwork(local), cancellationToken) is { } missing)
         {
             string name = task.Networks.First(n => n.Network?.Id == missing).Network.Spec?.Annotations?.Name ?? missing;
-            string reason = state.Problems.FirstOrDefault(p => p.Contains(name, StringComparison.Ordinal))
+            string reason = state.FindProblem(missing)
                 ?? report.Failures.Select(static f => f.Message).FirstOrDefault()
                 ?? "the node does not know its networks yet";
             throw new TaskControllerException(

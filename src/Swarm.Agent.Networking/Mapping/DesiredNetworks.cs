@@ -14,6 +14,7 @@ namespace Swarm.Agent.Networking;
 /// </summary>
 internal sealed class DesiredNetworks
 {
+    private readonly Dictionary<string, string> _omitted = new(StringComparer.Ordinal);
     private HostNetworks? _last;
 
     /// <summary>Whether the node needed a network in the last desired state.</summary>
@@ -21,6 +22,9 @@ internal sealed class DesiredNetworks
 
     /// <summary>The parts that could not be applied, each with the reason in one line.</summary>
     public IReadOnlyList<string> Problems { get; private set; } = [];
+
+    /// <summary>Gets why this node cannot connect tasks to a network. Null if no reason is known.</summary>
+    public string? FindProblem(string networkId) => _omitted.GetValueOrDefault(networkId);
 
     /// <summary>Creates the desired state.</summary>
     /// <param name="content">The content of the networks.</param>
@@ -60,8 +64,9 @@ internal sealed class DesiredNetworks
     }
 
     // Omits networks and ports that would use the same numbers as earlier ones.
-    private static List<OverlayNetwork> CreateNetworks(IEnumerable<NetworkMapping> inputs, NodeSettings settings, List<string> problems)
+    private List<OverlayNetwork> CreateNetworks(IEnumerable<NetworkMapping> inputs, NodeSettings settings, List<string> problems)
     {
+        _omitted.Clear();
         var networks = new List<OverlayNetwork>();
         var ports = new PublishedPortMapping(problems);
         HashSet<uint> numbers = [],
@@ -71,6 +76,7 @@ internal sealed class DesiredNetworks
             if (FindProblem(input, settings, numbers) is { } problem)
             {
                 problems.Add($"this node cannot connect tasks to the network {input.Name}: {problem}.");
+                _omitted[input.Network.Id] = problems[^1];
                 continue;
             }
 

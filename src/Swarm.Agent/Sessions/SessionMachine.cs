@@ -325,10 +325,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         }
 
         // The manager no longer knows this session. With an empty id, the next attempt registers the node again.
-        if (
-            (ended.Status == StatusCode.InvalidArgument && ended.Detail.Contains("session invalid", StringComparison.Ordinal))
-            || (ended.Status == StatusCode.NotFound && ended.Detail.Contains("node not registered", StringComparison.Ordinal))
-        )
+        if (SwarmKitTexts.IsSessionUnknown(RpcErrors.ToErrorCode(ended.Status), ended.Detail))
         {
             _sessionId = "";
         }

@@ -390,7 +390,7 @@ internal sealed partial class TaskSet
             // Work that already runs cannot move to another node. As STARTING, it would get no requests, and block its update.
             ClusterTaskStatus status =
                 runner.Machine.Status.State == TaskState.Running ? runner.Machine.Status : runner.Machine.SavedStatus;
-            StatusSaved?.Invoke(taskId, status.WithErr(NodeProblems.WaitingPrefix + _writer.Problem));
+            StatusSaved?.Invoke(taskId, status.WithErr(_writer.Problem));
         }
     }
 

@@ -120,7 +120,7 @@ internal static class EventDescriber
         {
             yield return ("canary-waits", "has started its canaries, and waits for their promotion");
         }
-        else if (Canaries.AreActive(old) && service.UpdateStatus?.Message == StatusMarkers.CanariesPromoted)
+        else if (Canaries.AreActive(old) && Canaries.ArePromoted(service))
         {
             yield return ("canary-promoted", "has promoted its canaries");
         }
@@ -128,14 +128,15 @@ internal static class EventDescriber
         UpdateState state = service.UpdateStatus?.State ?? UpdateState.Unknown;
         if (state != (old.UpdateStatus?.State ?? UpdateState.Unknown))
         {
+            string message = StatusText.WithoutTags(service.UpdateStatus?.Message);
             (string Action, string Text)? found = state switch
             {
                 UpdateState.Updating => ("update-started", "replaces its tasks"),
                 UpdateState.Completed => ("update-completed", "has completed its update"),
-                UpdateState.Paused => ("update-paused", $"has paused its update: {service.UpdateStatus!.Message}"),
-                UpdateState.RollbackStarted => ("rollback-started", $"restores its previous spec: {service.UpdateStatus!.Message}"),
+                UpdateState.Paused => ("update-paused", $"has paused its update: {message}"),
+                UpdateState.RollbackStarted => ("rollback-started", $"restores its previous spec: {message}"),
                 UpdateState.RollbackCompleted => ("rollback-completed", "has restored its previous spec"),
-                UpdateState.RollbackPaused => ("rollback-paused", $"has paused its rollback: {service.UpdateStatus!.Message}"),
+                UpdateState.RollbackPaused => ("rollback-paused", $"has paused its rollback: {message}"),
                 _ => null,
             };
             if (found is { } known)
@@ -150,8 +151,8 @@ internal static class EventDescriber
         NodeStatus.Types.State state = node.Status?.State ?? NodeStatus.Types.State.Unknown;
         if (state != (old.Status?.State ?? NodeStatus.Types.State.Unknown))
         {
-            string message = node.Status?.Message is { Length: > 0 } text ? $" ({text})" : "";
-            if (node.Status?.Message == StatusMarkers.NodeReconnecting)
+            string message = StatusText.WithoutTags(node.Status?.Message) is { Length: > 0 } text ? $" ({text})" : "";
+            if (node.Status.GetReason() == StatusReason.NodeReconnecting)
             {
                 message = " (its connection has ended, and its tasks continue)";
             }

@@ -10,9 +10,6 @@ namespace Swarm.Client;
 /// <summary>Contains advice for the usual problems of tasks.</summary>
 internal static class Advice
 {
-    // Registries use these words if the credentials are missing, wrong or expired. Some of them also do so if the image does not exist.
-    private static readonly string[] _loginErrors = ["unauthorized", "authentication", "basic auth", "denied", "forbidden"];
-
     /// <summary>Gets advice for a task that no node can run.</summary>
     /// <param name="obstacles">The reasons of the nodes. The most frequent reason decides.</param>
     /// <param name="missed">The constraints that the most suitable node does not meet.</param>
@@ -77,24 +74,21 @@ internal static class Advice
 
     /// <summary>Gets advice for a slot whose tasks fail.</summary>
     /// <returns>The advice. Empty if the task never started: it has no output, and its error says what is wrong.</returns>
-    public static string ForFailure(ClusterTask task)
-    {
-        string error = TaskReasons.Of(task);
-        if (!error.Contains(StatusMarkers.ImageMissing, StringComparison.Ordinal))
+    public static string ForFailure(ClusterTask task) =>
+        task.Status.GetReason() switch
         {
-            return HasStarted(task) ? $"Read the output of the task with \"swarmctl task logs {task.Id}\"" : "";
-        }
-
-        return Array.Exists(_loginErrors, e => error.Contains(e, StringComparison.OrdinalIgnoreCase))
-            ? "Check the name of the image. If it is correct, run \"docker login\", and send the credentials to the nodes with "
-                + $"\"swarmctl service update {task.ServiceAnnotations?.Name ?? "SERVICE"} --with-registry-auth\""
-            : "Push the image to a registry that the nodes can reach, or send it to the nodes with \"docker save IMAGE | swarmctl image load\"";
-    }
+            StatusReason.ImageDenied =>
+                "Check the name of the image. If it is correct, run \"docker login\", and send the credentials to the nodes with "
+                    + $"\"swarmctl service update {task.ServiceAnnotations?.Name ?? "SERVICE"} --with-registry-auth\"",
+            StatusReason.ImageMissing =>
+                "Push the image to a registry that the nodes can reach, or send it to the nodes with \"docker save IMAGE | swarmctl image load\"",
+            _ => HasStarted(task) ? $"Read the output of the task with \"swarmctl task logs {task.Id}\"" : "",
+        };
 
     // These runtimes report a container or process. Other runtimes can report none.
     private static bool HasStarted(ClusterTask task) =>
         task.ObservedState() != TaskState.Rejected
-        && !TaskReasons.Of(task).StartsWith(StatusMarkers.ContainerNotStarted, StringComparison.Ordinal)
+        && task.Status.GetReason() != StatusReason.ContainerNotStarted
         && (
             task.Status?.Container is not null
             || RuntimeNames.Get(task.Spec) is not (RuntimeNames.Docker or RuntimeNames.Process or RuntimeNames.InProcess)

@@ -47,9 +47,10 @@ internal static class DataNotes
                 + $"To start it elsewhere, with other files or none, set the label {LocalVolumes.StayLabel}=false";
         }
 
-        string first = task.Status.Err.StartsWith(StatusMarkers.DataWasOn, StringComparison.Ordinal)
-            ? "If the disk of its engine is missing, mount it"
-            : "Make this node available again: start it, let it join again, or run \"swarmctl node activate\" if it is drained or paused";
+        string first =
+            PendingReason.SubjectOf(task) == PendingReason.DeletedVolume
+                ? "If the disk of its engine is missing, mount it"
+                : "Make this node available again: start it, let it join again, or run \"swarmctl node activate\" if it is drained or paused";
         return $"{first}. If the data is lost, or if you have restored it or copied it to another node, run "
             + $"\"swarmctl service forget-data {task.ServiceAnnotations?.Name ?? "SERVICE"}\". Add --use-copy for a copy. Without it, the task starts with an empty volume";
     }

@@ -104,7 +104,8 @@ internal sealed class NodeExplainer
                 $"already has the maximum of {task.Spec.Placement.MaxReplicas.ToString(CultureInfo.InvariantCulture)} tasks of the service",
             PlacementReason.UnsupportedPlatform => DescribePlatform(task, node),
             PlacementReason.MissingPlugin when DescribePlugins(task, node) is { Length: > 0 } missing => missing,
-            _ => cause.Text.Replace(" on 1 node", "", StringComparison.Ordinal),
+            PlacementReason.MissingPlugin or PlacementReason.Other => cause.NodeText ?? cause.Text,
+            _ => cause.Text,
         };
         bool meetsConstraints = GetMissedConstraints(task, node).Length == 0;
         if (!meetsConstraints && cause.Reason is PlacementReason.InsufficientResources or PlacementReason.MissingPlugin)
@@ -122,7 +123,7 @@ internal sealed class NodeExplainer
     private static string DescribeState(Node node)
     {
         NodeStatus.Types.State state = node.Status?.State ?? NodeStatus.Types.State.Unknown;
-        string message = node.Status?.Message is { Length: > 0 } reason ? $" ({reason})" : "";
+        string message = StatusText.WithoutTags(node.Status?.Message) is { Length: > 0 } reason ? $" ({reason})" : "";
         if (state != NodeStatus.Types.State.Ready)
         {
             return $"is {state.ToString().ToUpperInvariant()}{message}";

@@ -23,16 +23,16 @@ internal static class ServiceFailures
         string reason = FindCause(service, tasks) is { } failed ? TaskReasons.Of(failed) : "";
         if (reason.Length == 0)
         {
-            reason = StatusMarkers.GetCause(service.UpdateStatus);
+            reason = SwarmKitTexts.GetCause(service.UpdateStatus);
         }
 
         return reason.Length > 0 ? $" ({reason})" : "";
     }
 
-    /// <summary>Finds the task because of which an update failed. The message of the update contains its id.</summary>
+    /// <summary>Finds the task because of which an update failed.</summary>
     /// <returns>The task. Null if it is unknown, or if it no longer exists.</returns>
     public static ClusterTask? FindCause(Service service, IEnumerable<ClusterTask> tasks) =>
-        tasks.FirstOrDefault(task => StatusMarkers.NamesTask(service.UpdateStatus, task.Id));
+        service.UpdateStatus.GetFailedTaskId() is { } id ? tasks.FirstOrDefault(task => task.Id == id) : null;
 
     /// <summary>Gets the first reason why a slot does not run.</summary>
     /// <returns>The name of the task and the reason. Empty if no task has one.</returns>

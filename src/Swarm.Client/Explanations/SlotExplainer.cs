@@ -247,7 +247,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
     // The node repeats a step after an error that can be temporary.
     private static string ErrorOf(ClusterTask task) =>
-        (task.Status?.Err ?? "").Replace(NodeProblems.WaitingPrefix, "", StringComparison.Ordinal).TrimEnd('.');
+        (task.Status?.Err ?? "").TrimEnd('.');
 
     private static string DescribeStart(ClusterTask task, string node) =>
         task.ObservedState() switch

@@ -2,21 +2,13 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
 /// <summary>Gets the reason why a task is pending or has ended, as text.</summary>
 public static class TaskReasons
 {
-    // The messages that managers write when everything is normal.
-    private static readonly HashSet<string> _routine = new(StringComparer.Ordinal)
-    {
-        "",
-        "created",
-        "pending task scheduling",
-        "scheduler assigned task to node",
-    };
-
     /// <summary>Gets the reason from the status of a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>
@@ -46,7 +38,7 @@ public static class TaskReasons
         }
 
         bool waits = task.ObservedState() < TaskState.Assigned && task.DesiredState <= TaskState.Complete;
-        return waits && !_routine.Contains(status.Message) ? status.Message : "";
+        return waits && !SwarmKitTexts.IsRoutine(status) ? StatusText.WithoutTags(status.Message) : "";
     }
 
     /// <summary>

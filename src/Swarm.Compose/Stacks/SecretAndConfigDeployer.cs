@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
@@ -16,9 +17,8 @@ internal sealed class SecretAndConfigDeployer(SwarmClient client)
     // Earlier specs of services, which a rollback restores, use earlier versions. Managers keep as many specs.
     private const int KeptVersions = 10;
 
-    // The reason of this project's managers, and the message of SwarmKit's managers.
+    // SwarmKit's managers report this reason only in the message.
     private const string FixedReason = "data-fixed";
-    private const string FixedMessage = "only updates to Labels are allowed";
 
     /// <summary>Changes a secret.</summary>
     /// <param name="latest">The latest version.</param>
@@ -77,7 +77,7 @@ internal sealed class SecretAndConfigDeployer(SwarmClient client)
             T updated = await data.UpdateAsync(latest.Id, change, cancellationToken);
             return !Equals(updated.GetAnnotations(), latest.GetAnnotations());
         }
-        catch (SwarmException e) when (e.Reason == FixedReason || e.Message.Contains(FixedMessage, StringComparison.Ordinal))
+        catch (SwarmException e) when (e.Reason == FixedReason || SwarmKitTexts.IsDataFixed(e.Message))
         {
             await data.CreateVersionAsync(latest.Id, desired, cancellationToken);
             await data.RemoveOldVersionsAsync(DataVersion.Of(latest.GetAnnotations()).Name, KeptVersions, cancellationToken);

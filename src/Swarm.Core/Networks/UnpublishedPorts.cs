@@ -21,7 +21,7 @@ public static class UnpublishedPorts
     internal const string LabelPrefix = "swarm.ext.v1.unpublished.";
 
     /// <summary>The value of the label if the node does not have the address on which the port is published.</summary>
-    public const string NoAddress = "no address";
+    public const string NoAddress = "no-address";
 
     /// <summary>The maximum number of ports that a node reports.</summary>
     public const int MaxPorts = 20;

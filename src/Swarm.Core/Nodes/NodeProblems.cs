@@ -24,11 +24,6 @@ public static class NodeProblems
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string EngineFullLabel = "swarm.ext.v1.engine-full";
 
-    /// <summary>The first word of a task's error while its node cannot continue with it. The reason follows.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const string WaitingPrefix = "waiting: ";
-
     /// <summary>Gets what does not work on a node.</summary>
     /// <param name="node">The node.</param>
     /// <returns>The reason as a text for people. Empty if there is no problem.</returns>

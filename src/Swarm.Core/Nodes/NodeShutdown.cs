@@ -7,7 +7,7 @@ namespace Swarm.Core.Internal;
 
 /// <summary>Defines how the cluster state shows that a node is shutting down or restarting, or that its program has ended.</summary>
 /// <remarks>
-/// The node has the state DISCONNECTED and one of the <see cref="StatusMarkers"/>. So it gets no new tasks.
+/// The node has the state DISCONNECTED and a <see cref="StatusReason"/>. So it gets no new tasks.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeShutdown
@@ -18,7 +18,7 @@ public static class NodeShutdown
     /// <summary>Gets whether the program of a node seems to have ended without an announcement.</summary>
     /// <returns>True until the node connects again, or until it is DOWN.</returns>
     public static bool HasEnded(this Node node) =>
-        node.Status is { State: NodeStatus.Types.State.Disconnected, Message: StatusMarkers.NodeEnded };
+        node.Status?.State == NodeStatus.Types.State.Disconnected && node.Status.GetReason() == StatusReason.NodeEnded;
 
     /// <summary>Gets whether a task has ended with the program of its node. Containers and processes continue without this program.</summary>
     public static bool HasEndedWith(this Node node, ClusterTask task) =>
@@ -31,7 +31,7 @@ public static class NodeShutdown
     /// <summary>Gets whether a node has announced its shutdown and is still stopping its tasks.</summary>
     /// <returns>True from the announcement until the session of the node ends.</returns>
     public static bool IsLeaving(this Node node) =>
-        node.Status is { State: NodeStatus.Types.State.Disconnected, Message: StatusMarkers.NodeStopping };
+        node.Status?.State == NodeStatus.Types.State.Disconnected && node.Status.GetReason() == StatusReason.NodeStopping;
 
     /// <summary>Gets whether a node can stop its tasks in an orderly way: it is drained, or its host or its cluster is stopping.</summary>
     public static bool IsDrainedOrLeaving(this Node node) =>

@@ -29,7 +29,7 @@ public static class PeerNodes
 
     /// <summary>Gets whether a node has announced that it stops or restarts, and has not returned since then.</summary>
     public static bool HasAnnouncedStop(this Node node) =>
-        node.Status?.Message is StatusMarkers.NodeStopping or StatusMarkers.NodeRestarting;
+        node.Status.GetReason() is StatusReason.NodeStopping or StatusReason.NodeRestarting;
 
     private static string? GetLabel(Node node) => node.Description?.Engine?.Labels.GetValueOrDefault(Label);
 }

@@ -7,7 +7,7 @@ using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 namespace Swarm.Core.Internal;
 
 /// <summary>Reads the settings and the state of canaries: the first tasks of an update, after which it waits. Pure functions.</summary>
-/// <remarks>The settings are labels. The state is UPDATING with one of the <see cref="StatusMarkers"/>, so each leader knows it.</remarks>
+/// <remarks>The settings are labels. The state is UPDATING with a <see cref="StatusReason"/>, so each leader knows it.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Canaries
 {
@@ -31,11 +31,14 @@ public static class Canaries
 
     /// <summary>Gets whether the update of a service may replace only its canaries.</summary>
     public static bool AreActive(Service service) =>
-        service.UpdateStatus is { State: State.Updating, Message: StatusMarkers.CanariesStart or StatusMarkers.CanariesWait };
+        service.UpdateStatus?.State == State.Updating && service.UpdateStatus.GetReason() is StatusReason.CanariesStart or StatusReason.CanariesWait;
 
     /// <summary>Gets whether all canaries of a service run, and wait for their promotion.</summary>
     public static bool AreWaiting(Service service) =>
-        service.UpdateStatus is { State: State.Updating, Message: StatusMarkers.CanariesWait };
+        service.UpdateStatus?.State == State.Updating && service.UpdateStatus.GetReason() == StatusReason.CanariesWait;
+
+    /// <summary>Gets whether the update of a service continues after its canaries.</summary>
+    public static bool ArePromoted(Service service) => service.UpdateStatus.GetReason() == StatusReason.CanariesPromoted;
 
     /// <summary>Gets whether the spec of a service is not proven: its canaries are active, or its update with canaries has failed.</summary>
     public static bool AreActiveOrFailed(Service service) =>

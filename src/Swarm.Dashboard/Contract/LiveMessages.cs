@@ -34,6 +34,9 @@ internal sealed record NodeRow(string Id, string Name, string Role, string State
     /// <summary>Gets whether the other managers cannot reach this manager.</summary>
     public bool IsUnreachable { get; init; }
 
+    /// <summary>Gets whether the node has missed its heartbeats.</summary>
+    public bool IsSilent { get; init; }
+
     /// <summary>Gets the time at which a drain stops the remaining tasks. Null if no task waits for its replacement.</summary>
     public DateTimeOffset? DrainDeadline { get; init; }
 

@@ -38,13 +38,16 @@ internal static class NodeRows
             NextRole = spec.DesiredRole == role ? null : RoleOf(spec.DesiredRole),
             IsLeader = manager is { Leader: true },
             IsUnreachable = isUnreachable,
+            IsSilent = status.GetReason() == StatusReason.NodeSilent,
             DrainDeadline = node.IsDraining() ? DrainDeadline.FindStart(spec) + DrainDeadline.Find(spec) : null,
             Address = Texts.OrNull(status.Addr),
             Cpus = (description.Resources?.NanoCpus ?? 0) / NanoCpus,
             MemoryBytes = description.Resources?.MemoryBytes ?? 0,
             Platform = description.Platform is { Os.Length: > 0 } platform ? $"{platform.Os}/{platform.Architecture}" : null,
             Version = Texts.OrNull(DescribeVersion(node)),
-            Problem = Texts.OrNull(status.State == NodeStatus.Types.State.Ready ? node.GetProblem() : status.Message),
+            Problem = Texts.OrNull(
+                status.State == NodeStatus.Types.State.Ready ? node.GetProblem() : StatusText.WithoutTags(status.Message)
+            ),
             Labels = Texts.OrNull(DescribeLabels(DrainDeadline.With(spec, null, null).Annotations)),
         };
     }

@@ -22,6 +22,9 @@ internal static class DockerTexts
             "rotating from one external CA to a different external CA is not supported"
         ),
         ["cluster-rename"] = (StatusCode.InvalidArgument, "modification of cluster name is not allowed"),
+        ["secret-reference"] = (StatusCode.InvalidArgument, "malformed {0} reference"),
+        ["secret-target-present"] = (StatusCode.InvalidArgument, "malformed {0} reference, no target provided"),
+        ["secret-file-name"] = (StatusCode.InvalidArgument, "malformed file {0} reference, invalid target file name provided"),
         ["job-update"] = (StatusCode.InvalidArgument, "Jobs may not have an update config"),
         ["network-ingress-in-use"] = (StatusCode.FailedPrecondition, "ingress network cannot be removed because service {0} depends on it"),
         ["node-demote-quorum"] = (
@@ -51,10 +54,6 @@ internal static class DockerTexts
                 StatusCode.InvalidArgument,
                 $"configs not found: {names}"
             ),
-            ("secret-reference", [string kind, string missing]) => EngineErrors.Create(
-                StatusCode.InvalidArgument,
-                DescribeReference(kind, missing)
-            ),
             ({ } reason, var arguments)
                 when Rules.TryGetValue(reason, out (StatusCode Code, string Text) rule) && Format(rule.Text, arguments) is { } text =>
                 EngineErrors.Create(rule.Code, text),
@@ -80,14 +79,6 @@ internal static class DockerTexts
             ? $"value '{constraint[(end + 2)..].Trim()}' is invalid"
             : $"key '{key}' is invalid";
     }
-
-    private static string DescribeReference(string kind, string missing) =>
-        missing switch
-        {
-            "no target provided" => $"malformed {kind} reference, no target provided",
-            "no file target name provided" => $"malformed file {kind} reference, invalid target file name provided",
-            _ => $"malformed {kind} reference",
-        };
 
     private static bool HasSeveral(string names) => names.Contains(',', StringComparison.Ordinal);
 

@@ -28,7 +28,7 @@ internal static partial class NodeMapping
                 Availability = EnumText.Write(node.Spec?.Availability ?? NodeSpec.Types.Availability.Active),
             },
             Description = ToDocker(node.Description ?? new NodeDescription()),
-            Status = ToDocker(node.Status ?? new NodeStatus()),
+            Status = ToDocker(node.Status ?? new NodeStatus()) with { Message = StatusText.WithoutTags(node.Status?.Message) },
             ManagerStatus = ToDocker(node.ManagerStatus),
         }.WithIdAndTimes(node);
 

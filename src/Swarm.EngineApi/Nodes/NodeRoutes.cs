@@ -3,6 +3,7 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
@@ -93,7 +94,7 @@ internal sealed class NodeRoutes(ClusterAccess cluster, NodeList list, ReadNodeS
     {
         if (!stored.Equals(read))
         {
-            throw EngineErrors.Create(StatusCode.Unknown, "update out of sequence");
+            throw EngineErrors.Create(StatusCode.Unknown, SwarmKitTexts.OutOfSequence);
         }
 
         stored.Annotations = next.Annotations;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
 using Swarm.EngineApi.Services.Specs;
@@ -59,7 +60,7 @@ internal static class ServiceMapping
             StartedAt = status.StartedAt is { Seconds: not 0 } started ? GoTime.Format(started) : "",
             CompletedAt = status.CompletedAt is { Seconds: not 0 } completed ? GoTime.Format(completed) : "",
 
-            Message = status.State == Status.RollbackCompleted ? "rollback completed" : status.Message,
+            Message = status.State == Status.RollbackCompleted ? "rollback completed" : StatusText.WithoutTags(status.Message),
         };
 
     private static DockerJobStatus ToDocker(JobStatus status) =>

@@ -87,10 +87,11 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         return shown;
     }
 
-    // The docker command shows only the message of an update. The message of a failed update contains the id of a task.
+    // The docker command shows only the message of an update.
     private static string FindReason(Service service, ClusterTask[] tasks)
     {
-        if (Array.Find(tasks, t => StatusMarkers.NamesTask(service.UpdateStatus, t.Id)) is { } failed)
+        string? failedId = service.UpdateStatus.GetFailedTaskId();
+        if (Array.Find(tasks, t => t.Id == failedId) is { } failed)
         {
             return TaskReasons.Of(failed);
         }

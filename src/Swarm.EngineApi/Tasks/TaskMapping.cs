@@ -39,7 +39,7 @@ internal static class TaskMapping
         {
             Timestamp = GoTime.FormatStored(status.Timestamp),
             State = EnumText.Write(status.State),
-            Message = status.Message,
+            Message = StatusText.WithoutTags(status.Message),
             Err = error,
             ContainerStatus = status.Container is { } container
                 ? new DockerContainerStatus
@@ -56,7 +56,7 @@ internal static class TaskMapping
     private static string GetError(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
         string reason = TaskReasons.Of(task);
-        if (reason.StartsWith(StatusMarkers.ContainerUnhealthy, StringComparison.Ordinal))
+        if (task.Status.GetReason() == StatusReason.ContainerUnhealthy)
         {
             return "dockerexec: " + reason;
         }

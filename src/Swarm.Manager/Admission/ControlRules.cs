@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
+using Swarm.Core.Internal;
 using static Swarm.Core.SwarmErrorCode;
 
 namespace Swarm.Manager;
@@ -18,7 +19,7 @@ internal static class ControlRules
         "the version of the {0} must be provided: use the version that you read last"
     );
 
-    public static readonly SpecRule ObjectSequence = new("object-sequence", OutOfSequence, "update out of sequence");
+    public static readonly SpecRule ObjectSequence = new("object-sequence", OutOfSequence, SwarmKitTexts.OutOfSequence);
 
     public static readonly SpecRule ObjectExists = new("object-exists", NotFound, "{0} {1} not found");
 
@@ -231,7 +232,7 @@ internal static class ControlRules
     );
 
     // Rules of secrets, configs, extensions and resources.
-    public static readonly SpecRule DataFixed = new("data-fixed", InvalidArgument, "only updates to Labels are allowed");
+    public static readonly SpecRule DataFixed = new("data-fixed", InvalidArgument, SwarmKitTexts.DataFixed);
 
     public static readonly SpecRule DataVersionFixed = new(
         "data-version-fixed",

@@ -72,31 +72,31 @@ internal static class SpecVersions
         if (wasUnproven && spec.HasSameTasks(stored.PreviousSpec!))
         {
             // Who deploys the earlier file again needs no canaries: most tasks already have this spec.
-            updated.UpdateStatus = StartUpdate(tx, StatusMarkers.CanariesPromoted);
+            updated.UpdateStatus = StartUpdate(tx, StatusReason.CanariesPromoted);
         }
         else if (LeavesZero(stored, spec))
         {
             // No task is outdated, so the orchestrator would start no update, and notice no failure.
             updated.UpdateStatus = StartUpdate(
                 tx,
-                Canaries.GetCount(spec) > 0 ? StatusMarkers.CanariesStart : StatusMarkers.UpdateFromZero
+                Canaries.GetCount(spec) > 0 ? StatusReason.CanariesStart : StatusReason.UpdateFromZero
             );
         }
         else if (spec.Global is not null && Canaries.GetCount(spec) > 0 && !spec.HasSameTasks(stored.Spec))
         {
             // Otherwise new constraints would stop the old tasks before the orchestrator starts the update.
-            updated.UpdateStatus = StartUpdate(tx, StatusMarkers.CanariesStart);
+            updated.UpdateStatus = StartUpdate(tx, StatusReason.CanariesStart);
         }
 
         return updated;
     }
 
-    private static UpdateStatus StartUpdate(IStoreTransaction tx, string message) =>
+    private static UpdateStatus StartUpdate(IStoreTransaction tx, StatusReason reason) =>
         new()
         {
             State = UpdateStatus.Types.UpdateState.Updating,
             StartedAt = tx.Now,
-            Message = message,
+            Message = StatusText.Create(reason),
         };
 
     private static bool LeavesZero(Service stored, ServiceSpec spec) =>
@@ -104,7 +104,7 @@ internal static class SpecVersions
 
     // A change of the replicas or the labels must not lose what these updates have stored in their status.
     private static bool ContinuesUpdate(SpecRequest change) =>
-        (change.Service.TestsAllNewTasks() || change.Service.UpdateStatus?.Message == StatusMarkers.CanariesPromoted)
+        (change.Service.TestsAllNewTasks() || Canaries.ArePromoted(change.Service))
         && change.Spec.HasSameTasks(change.Service.Spec);
 
     // Who scales a service during a canary needs this number of replicas also after a rollback.
@@ -161,7 +161,7 @@ internal static class SpecVersions
         restored.JobStatus = null;
         if (service.UpdateStatus is { State: UpdateStatus.Types.UpdateState.RollbackCompleted } status)
         {
-            restored.UpdateStatus = status.WithMessage(StatusMarkers.RolledBackBeforeBackup);
+            restored.UpdateStatus = status.WithMessage(StatusText.Create(StatusReason.RolledBackBeforeBackup));
         }
 
         if (service.IsJob())

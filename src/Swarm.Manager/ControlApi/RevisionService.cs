@@ -25,7 +25,7 @@ internal sealed class RevisionService(StoreWriter writer, ServiceAdmission admis
     /// <exception cref="SwarmException">The service has no canaries.</exception>
     public static void Promote(IStoreTransaction tx, Service service)
     {
-        if (service.UpdateStatus?.Message == StatusMarkers.CanariesPromoted)
+        if (Canaries.ArePromoted(service))
         {
             return;
         }
@@ -38,7 +38,7 @@ internal sealed class RevisionService(StoreWriter writer, ServiceAdmission admis
             _ => $"start an update with \"swarmctl service update {name} --update-canary 1\" and your change",
         };
         Promotable.Require(Canaries.AreActive(service), name, reason);
-        tx.Update(service.WithUpdateStatus(service.UpdateStatus!.WithMessage(StatusMarkers.CanariesPromoted)));
+        tx.Update(service.WithUpdateStatus(service.UpdateStatus!.WithMessage(StatusText.Create(StatusReason.CanariesPromoted))));
     }
 
     public override Task<PromoteResponse> Promote(PromoteRequest request, ServerCallContext context)

@@ -384,7 +384,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     private Node CheckNode(string nodeId, NodeDescription? description)
     {
         Node node = (_isServing ? _view.Get<Node>(nodeId) : throw NoLeader())
-            ?? throw new SwarmException(SwarmErrorCode.NotFound, $"node not registered: {nodeId}");
+            ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{SwarmKitTexts.NodeNotRegistered}: {nodeId}");
         if (NodeInstances.IsCopy(node, description))
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, NodeInstances.CopyMessage) { Reason = NodeInstances.CopyReason };

@@ -113,12 +113,8 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
             : KnownCertificates.AddSession(request.Description, caller.CertificateDigest);
 
         // Only the latest state can reject a node, or end its session.
-        if (
-            _link is not null
-            && _writer.Committed.Get<Node>(caller.NodeId)
-                is not { Status.State: NodeStatus.Types.State.Ready }
-                    and not { Status.Message: StatusMarkers.NodeReconnecting }
-        )
+        NodeStatus? known = _writer.Committed.Get<Node>(caller.NodeId)?.Status;
+        if (_link is not null && known?.State != NodeStatus.Types.State.Ready && known.GetReason() != StatusReason.NodeReconnecting)
         {
             await _group!.ReadAsync(context.CancellationToken);
         }

@@ -106,7 +106,7 @@ internal sealed class DataLocationController : IController
     private static bool HasMissedData(ClusterTask task) =>
         task.DesiredState <= TaskState.Complete
         && task.ObservedState() == TaskState.Rejected
-        && task.Status.Err.Contains(StatusMarkers.DataIsGone, StringComparison.Ordinal);
+        && task.Status.GetReason() == StatusReason.DataGone;
 
     private void Enqueue(ClusterTask task)
     {

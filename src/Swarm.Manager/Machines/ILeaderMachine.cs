@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -62,7 +63,7 @@ internal static class LeaderErrors
         new(SwarmErrorCode.NotLeader, "This manager is not the leader. Try another manager, or try again in a moment.");
 
     /// <summary>The node has no session. It must register again.</summary>
-    public static SwarmException NotRegistered() => new(SwarmErrorCode.NotFound, "node not registered");
+    public static SwarmException NotRegistered() => new(SwarmErrorCode.NotFound, SwarmKitTexts.NodeNotRegistered);
 
     /// <summary>The session or the stream has ended. The node must connect again.</summary>
     public static SwarmException MustDisconnect() => new(SwarmErrorCode.Aborted, "node must disconnect");

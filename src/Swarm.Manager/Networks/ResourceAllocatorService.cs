@@ -4,6 +4,7 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 
@@ -95,7 +96,7 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
             {
                 State = TaskState.New,
                 Timestamp = tx.Now,
-                Message = "created",
+                Message = SwarmKitTexts.TaskCreated,
             },
             DesiredState = TaskState.Running,
         };

@@ -19,9 +19,6 @@ namespace Swarm.Manager;
 /// </remarks>
 internal sealed class ConstraintEnforcer : IController
 {
-    /// <summary>The status message of a rejected task.</summary>
-    public const string Message = StatusMarkers.TaskRejected;
-
     /// <summary>The label of a task that was rejected because its node could not start it.</summary>
     public const string MovedLabel = "swarm.ext.v1.could-not-start";
 

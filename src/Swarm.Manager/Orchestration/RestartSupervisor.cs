@@ -118,7 +118,7 @@ internal static class RestartSupervisor
             && !EndedByItself(before)
             && head.Get<Node>(before.NodeId) is { } node
             && (node.IsDrainedOrLeaving() || node.HasEndedWith(before) || NodeReturn.HasContinued(before));
-        bool endedWithHost = before?.Status?.Err is StatusMarkers.TaskEndedWithNode or StatusMarkers.TaskEndedWithMachine;
+        bool endedWithHost = before?.Status.HasEndedWithHost() == true;
         return leaves || endedWithHost || updated || delay < TimeSpan.Zero ? TimeSpan.Zero : delay;
     }
 

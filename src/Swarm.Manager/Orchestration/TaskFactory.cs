@@ -3,15 +3,13 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
 /// <summary>Creates tasks of services. Thread-safe.</summary>
 internal static class TaskFactory
 {
-    /// <summary>The status message of a new task.</summary>
-    public const string CreatedMessage = "created";
-
     // A message creates an object for each of its collections. Most tasks never use them, but the garbage collector would copy them several
     // times. So new tasks share these empty collections. Nobody modifies them, because stored objects are immutable.
     private static readonly ClusterTask Empty = new();
@@ -57,7 +55,7 @@ internal static class TaskFactory
         task.Status = new ClusterTaskStatus
         {
             State = TaskState.New,
-            Message = CreatedMessage,
+            Message = SwarmKitTexts.TaskCreated,
             Timestamp = now,
         };
         task.Endpoint = service.Spec?.Endpoint is { } endpoint ? EmptyEndpoint.WithSpec(endpoint) : EmptyEndpoint;

@@ -26,7 +26,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
                     OnNode(old, node);
                     break;
                 case (Service old, Service service) when old.UpdateStatus?.State != service.UpdateStatus?.State && IsReplacing(service):
-                    UpdateStarted(logger, service.Spec.Annotations.Name, service.UpdateStatus!.Message);
+                    UpdateStarted(logger, service.Spec.Annotations.Name, StatusText.WithoutTags(service.UpdateStatus!.Message));
                     break;
                 case (ClusterTask old, ClusterTask task) when old.DesiredState <= TaskState.Complete && !old.ObservedState().IsTerminal():
                     OnTask(task, context.State);
@@ -87,9 +87,9 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         }
         else if (node.Status?.State == NodeState.Down && old.Status?.State != NodeState.Down)
         {
-            LogLevel level = node.Status.Message == StatusMarkers.NodeStopping ? LogLevel.Information : LogLevel.Warning;
+            LogLevel level = node.Status.GetReason() == StatusReason.NodeStopping ? LogLevel.Information : LogLevel.Warning;
             string name = NameOf(node);
-            NodeDown(logger, level, name, node.Status.Message);
+            NodeDown(logger, level, name, StatusText.WithoutTags(node.Status.Message));
         }
         else if (old.Status?.State == NodeState.Down && node.Status?.State != NodeState.Down)
         {
@@ -112,7 +112,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         string nodeName = NameOf(node);
         if (hasEnded)
         {
-            string reason = ForeignText.Clean(task.Status.Err.Length > 0 ? task.Status.Err : task.Status.Message);
+            string reason = ForeignText.Clean(task.Status.Err.Length > 0 ? task.Status.Err : StatusText.WithoutTags(task.Status.Message));
             TaskEnded(logger, taskName, nodeName, observed, reason);
         }
         else if (ExplainStop(task, node, state.Get<Service>(task.ServiceId)) is { } reason)

@@ -91,8 +91,9 @@ internal static class RevisionHistory
         {
             if (
                 stored.Kind == ServiceRevisions.Kind
-                && ServiceRevisions.Read(stored) is { Author: "" or Managers } revision
+                && ServiceRevisions.Read(stored) is { } revision
                 && ChangeRecords.FindAuthor(records, revision.SpecVersion, isRollback: false) is { } author
+                && author != revision.Author
             )
             {
                 revision.Author = author;

@@ -15,5 +15,5 @@ internal static class SpecFacts
 
     /// <summary>Gets whether the update of a service also monitors the tasks that replace no older task.</summary>
     public static bool TestsAllNewTasks(this Service service) =>
-        Canaries.AreActive(service) || service.UpdateStatus?.Message == StatusMarkers.UpdateFromZero;
+        Canaries.AreActive(service) || service.UpdateStatus.GetReason() == StatusReason.UpdateFromZero;
 }

@@ -17,7 +17,7 @@ internal static class TaskFacts
 
     /// <summary>Gets whether the constraint enforcer rejected the task. The task itself did not fail.</summary>
     public static bool IsRejectedByManager(this ClusterTask task) =>
-        task.ObservedState() == TaskState.Rejected && task.Status.Message == StatusMarkers.TaskRejected;
+        task.ObservedState() == TaskState.Rejected && task.Status.GetReason() == StatusReason.TaskRejected;
 
     /// <summary>Ends a task that must leave its node. This is no restart attempt.</summary>
     public static void Reject(this IStoreTransaction tx, ClusterTask task, string reason) =>
@@ -26,7 +26,7 @@ internal static class TaskFacts
                 new ClusterTaskStatus
                 {
                     State = TaskState.Rejected,
-                    Message = StatusMarkers.TaskRejected,
+                    Message = StatusText.Create(StatusReason.TaskRejected),
                     Err = reason,
                     Timestamp = tx.Now,
                 }

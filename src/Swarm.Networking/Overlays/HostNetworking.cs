@@ -392,6 +392,7 @@ public sealed class HostNetworking : IAsyncDisposable
     {
         long started = _options.Time.GetTimestamp();
         var changes = new List<string>();
+        var removedDestinations = new List<string>();
         var failures = new List<Exception>();
         _dnsServers?.Update(desired, _namespaces.Open, failures);
 
@@ -414,7 +415,11 @@ public sealed class HostNetworking : IAsyncDisposable
             {
                 try
                 {
-                    Reconcile(plan, readKernel || pass > 0, now, changes, rejected, again);
+                    List<KernelChange> steps = Reconcile(plan, readKernel || pass > 0, now, rejected, again);
+                    changes.AddRange(steps.Select(s => Describe(plan.Namespace, s)));
+                    removedDestinations.AddRange(
+                        steps.Where(static s => s is { Entry: DestinationEntry, After: null }).Select(s => Describe(plan.Namespace, s))
+                    );
                 }
                 catch (IOException e)
                 {
@@ -436,16 +441,15 @@ public sealed class HostNetworking : IAsyncDisposable
         _onDemand.Listen(safe, failures);
         _balancerDnsServers?.Update(desired, _namespaces.Open, failures);
         changes.AddRange(_forwarding.Release(desired, failures).Select(static s => Describe("", s)));
-        var report = new NetworkingReport(changes, failures);
+        var report = new NetworkingReport(changes, failures) { RemovedDestinations = removedDestinations };
         NetworkingMeter.RecordReconcile(_options.Time.GetElapsedTime(started), report);
         return report;
     }
 
-    private void Reconcile(
+    private List<KernelChange> Reconcile(
         NamespacePlan plan,
         bool readKernel,
         DateTimeOffset now,
-        List<string> changes,
         List<Exception> failures,
         HashSet<string> again
     )
@@ -472,7 +476,6 @@ public sealed class HostNetworking : IAsyncDisposable
         }
 
         managed.Parts = plan.Parts;
-        changes.AddRange(steps.Select(s => Describe(plan.Namespace, s)));
         bool needsAnotherPass = readKernel ? steps.Count > 0 : steps.Exists(static s => s.Entry is LinkEntry);
         if (needsAnotherPass)
         {
@@ -486,5 +489,6 @@ public sealed class HostNetworking : IAsyncDisposable
                 .Where(static l => l.Definition is VethLink && !l.HasExternalPeer)
                 .Select(static l => l.PeerNamespace)
         );
+        return steps;
     }
 }

@@ -10,4 +10,7 @@ public sealed record NetworkingReport(IReadOnlyList<string> Changes, IReadOnlyLi
 {
     /// <summary>Whether there were no errors, so that the kernel has the desired state.</summary>
     public bool IsComplete => Failures.Count == 0;
+
+    /// <summary>The lines of <see cref="Changes"/> that remove an IPVS destination. They can follow later, after its drain time.</summary>
+    public IReadOnlyList<string> RemovedDestinations { get; init; } = [];
 }

@@ -25,6 +25,7 @@ public sealed class LogCorruptedException : IOException
         Offset = offset;
         Finding = finding;
         Remedy = remedy ?? RestoreOrRejoin;
+        CanRepair = remedy is null;
     }
 
     /// <summary>Gets the file.</summary>
@@ -40,7 +41,7 @@ public sealed class LogCorruptedException : IOException
     /// Gets whether <see cref="RaftDisk.BeginRepair"/> is the cure. False if the files are intact, but belong to another member or to a
     /// newer version.
     /// </summary>
-    public bool CanRepair => Remedy == RestoreOrRejoin;
+    public bool CanRepair { get; }
 
     /// <summary>Gets the text that says what the operator must do.</summary>
     internal string Remedy { get; }

@@ -10,8 +10,6 @@ namespace Swarm.Rpc.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource credentials, TimeProvider time)
 {
-    private const string Revoked = "this client was revoked. Request a new client file from an administrator of the cluster";
-
     /// <summary>Identifies the peer of a connection. A peer whose certificate is not accepted has no role.</summary>
     public CallerRole GetRole(PeerIdentity peer) => Identify(peer, credentials.Current, out _).Role;
 
@@ -28,7 +26,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         // A manager can forward the call of another node. AuthorizeCall then checks the original caller. For an unknown method, gRPC
         // responds with Unimplemented. Newer nodes use this to find out what a manager supports.
         AllowedCallers allowed = rules.Roles(method);
-        CallerIdentity caller = WithStoredRole(Identify(ForMethod(peer, allowed), credentials.Current, out string problem), method);
+        CallerIdentity caller = WithStoredRole(Identify(ForMethod(peer, allowed), credentials.Current, out Problem problem), method);
         role = caller.Role;
         try
         {
@@ -63,7 +61,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         }
 
         AllowedCallers allowed = rules.Roles(method);
-        CallerIdentity caller = Identify(ForMethod(peer, allowed), own, out string problem);
+        CallerIdentity caller = Identify(ForMethod(peer, allowed), own, out Problem problem);
         if (
             caller.Role == CallerRole.Manager
             && GetExpiry(peer).Length == 0
@@ -198,7 +196,9 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
             return "";
         }
 
-        return role.IsClient() ? Revoked : $"node {id} was removed from the cluster";
+        return role.IsClient()
+            ? "this client was revoked. Request a new client file from an administrator of the cluster"
+            : RpcErrors.DescribeRemovedNode(id);
     }
 
     private string GetExpiry(PeerIdentity peer) =>
@@ -210,8 +210,10 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         peer.IsLastCertificate && allowed.HasFlag(AllowedCallers.Anyone) ? peer with { NotAfter = DateTimeOffset.MaxValue } : peer;
 
     // A caller whose certificate is not accepted is treated as a caller without a certificate. Such a caller may still join.
-    private CallerIdentity Identify(PeerIdentity peer, NodeCredentials? own, out string problem)
+    private CallerIdentity Identify(PeerIdentity peer, NodeCredentials? own, out Problem found)
     {
+        string problem;
+        bool isRevoked = false;
         CertificateSubject? subject = peer.Subject;
         CallerRole role = CallerRoles.Parse(subject?.OrganizationalUnit ?? "");
         if (subject is null)
@@ -237,8 +239,10 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         else
         {
             problem = GetBlock(subject.CommonName, role);
+            isRevoked = problem.Length > 0 && role.IsClient();
         }
 
+        found = new Problem(problem, isRevoked);
         CallerIdentity caller =
             problem.Length > 0
                 ? CallerIdentity.Anonymous
@@ -277,10 +281,12 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
             ? client
             : caller.Role;
 
-    private static Status Explain(CallerRole role, AllowedCallers allowed, string method, string problem) =>
-        problem == Revoked
-            ? Reject(Revoked)
-            : Reject($"{method} is for {Describe(allowed)}; {(problem.Length > 0 ? problem : $"the caller is {Describe(role, allowed)}")}");
+    private static Status Explain(CallerRole role, AllowedCallers allowed, string method, Problem problem) =>
+        problem.IsRevoked
+            ? Reject(problem.Text)
+            : Reject(
+                $"{method} is for {Describe(allowed)}; {(problem.Text.Length > 0 ? problem.Text : $"the caller is {Describe(role, allowed)}")}"
+            );
 
     private static bool IsAllowed(CallerRole role, AllowedCallers allowed) =>
         role switch
@@ -314,6 +320,9 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
                 + $"swarmctl cluster update default --worker-clients {(allowed.HasFlag(AllowedCallers.ReadOnlyClient) ? "read-only" : "full")}",
             _ => $"a {role.ToString().ToLowerInvariant()}",
         };
+
+    /// <summary>Why the certificate of a caller is not accepted. The text is empty if it is accepted.</summary>
+    private readonly record struct Problem(string Text, bool IsRevoked);
 }
 
 /// <summary>Converts the roles of callers from and to the organizational units of certificates.</summary>

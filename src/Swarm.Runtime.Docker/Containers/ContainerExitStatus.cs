@@ -48,10 +48,10 @@ internal static class ContainerExitStatus
         string output = (last?.Output ?? "").Trim().ReplaceLineEndings(" ");
         output = output.Length > MaxProbeText ? output[..MaxProbeText] + "…" : output;
         return last is null
-            ? StatusMarkers.ContainerUnhealthy
+            ? SwarmKitTexts.ContainerUnhealthy
             : string.Create(
                 CultureInfo.InvariantCulture,
-                $"{StatusMarkers.ContainerUnhealthy}: its check ended with exit code {last.ExitCode}{(output.Length > 0 ? ": " : "")}{output}"
+                $"{SwarmKitTexts.ContainerUnhealthy}: its check ended with exit code {last.ExitCode}{(output.Length > 0 ? ": " : "")}{output}"
             );
     }
 

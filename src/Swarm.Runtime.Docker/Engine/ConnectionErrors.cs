@@ -12,21 +12,19 @@ internal static class ConnectionErrors
     private const string OtherAddress =
         "To use another address, start swarmd with --engine-addr (in programs: set DockerExecutorOptions.Endpoint)";
 
-    private const string Ended = "it closed the connection during its response";
-    private const string BrokenOff = "it closed the connection";
-
     public static string Describe(EngineAddress address, Exception error)
     {
-        string text = Describe(!address.IsTcp, error);
+        string text = Describe(!address.IsTcp, error, out bool isClosed);
 
         // Some engines that require a client certificate close the connection without an error.
-        return text is Ended or BrokenOff && address.Certificates is { } directory && !File.Exists(Path.Combine(directory, "cert.pem"))
+        return isClosed && address.Certificates is { } directory && !File.Exists(Path.Combine(directory, "cert.pem"))
             ? $"{text}. It may require a client certificate, but {directory} contains no cert.pem and key.pem"
             : text;
     }
 
-    private static string Describe(bool isLocal, Exception error)
+    private static string Describe(bool isLocal, Exception error, out bool isClosed)
     {
+        isClosed = false;
         if (EngineTls.DescribeError(error) is { } tls)
         {
             return tls;
@@ -36,6 +34,17 @@ internal static class ConnectionErrors
         for (Exception? cause = error; cause is not null; cause = cause.InnerException)
         {
             innermost = cause;
+            if (
+                cause is SocketException
+                {
+                    SocketErrorCode: SocketError.ConnectionReset or SocketError.ConnectionAborted or SocketError.Shutdown
+                }
+            )
+            {
+                isClosed = true;
+                return "it closed the connection";
+            }
+
             if (cause is SocketException socket && Describe(isLocal, socket.SocketErrorCode) is { } text)
             {
                 return text;
@@ -43,7 +52,8 @@ internal static class ConnectionErrors
 
             if (cause is HttpIOException { HttpRequestError: HttpRequestError.ResponseEnded })
             {
-                return Ended;
+                isClosed = true;
+                return "it closed the connection during its response";
             }
 
             if (cause is JsonException or HttpRequestException { HttpRequestError: HttpRequestError.InvalidResponse })
@@ -70,7 +80,6 @@ internal static class ConnectionErrors
             SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain => $"its host name cannot be resolved. {OtherAddress}",
             SocketError.TimedOut or SocketError.HostUnreachable or SocketError.NetworkUnreachable or SocketError.HostDown =>
                 "its host does not respond",
-            SocketError.ConnectionReset or SocketError.ConnectionAborted or SocketError.Shutdown => BrokenOff,
             _ => null,
         };
 }

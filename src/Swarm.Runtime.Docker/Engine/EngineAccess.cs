@@ -201,7 +201,9 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             DockerApiException { StatusCode: HttpStatusCode.ServiceUnavailable } => true,
 
             // During its shutdown, an engine loses its connection to containerd before it closes its own socket.
-            DockerApiException { StatusCode: HttpStatusCode.InternalServerError } api => IsContainerdConnectionError(GetMessage(api)),
+            DockerApiException { StatusCode: HttpStatusCode.InternalServerError } api => EngineTexts.IsContainerdUnreachable(
+                GetMessage(api)
+            ),
             _ => false,
         };
 
@@ -247,7 +249,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
                     _session?.Client.Dispose();
                     _session = new EngineSession(EngineTransport.Build(_address, chosen), chosen)
                     {
-                        IsDesktop = version.Platform?.Name?.StartsWith("Docker Desktop", StringComparison.Ordinal) == true,
+                        IsDesktop = EngineTexts.IsDesktop(version.Platform?.Name),
                     };
                 }
 
@@ -260,7 +262,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             // The request for the version failed. So no other call can succeed.
             string text = GetMessage(e);
             throw CreateUnreachableError(
-                text.Contains("HTTPS server", StringComparison.OrdinalIgnoreCase)
+                EngineTexts.IsTlsRequired(text)
                     ? $"it uses TLS. Set {EngineAddress.TlsVariable} and {EngineAddress.CertificatesVariable}, or "
                         + $"DockerExecutorOptions.{nameof(DockerExecutorOptions.CertificateDirectory)}"
                     : text,
@@ -296,12 +298,6 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             throw CreateUnreachableError(e);
         }
     }
-
-    private static bool IsContainerdConnectionError(string text) =>
-        text.Contains("transport is closing", StringComparison.Ordinal)
-        || text.Contains("connection error: desc", StringComparison.Ordinal)
-        || text.Contains("context canceled", StringComparison.Ordinal)
-        || text.Contains("containerd.sock", StringComparison.Ordinal);
 }
 
 /// <summary>A client and its API version.</summary>

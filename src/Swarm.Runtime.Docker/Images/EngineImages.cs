@@ -228,10 +228,6 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
     // Messages are processed directly on the reader's thread, to keep their order. The Progress class of .NET would use other threads.
     private sealed class LoadMessages : IProgress<JSONMessage>
     {
-        private const string Named = "Loaded image: ";
-        private const string Unnamed = "Loaded image ID: ";
-        private const string Incomplete = "Error unpacking image ";
-
         public List<NodeImage> Images { get; } = [];
 
         public string? Error { get; private set; }
@@ -242,15 +238,15 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
             string[] outputLines = (value.Stream ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
             foreach (string line in outputLines)
             {
-                if (line.StartsWith(Named, StringComparison.Ordinal))
+                if (EngineTexts.FindLoadedName(line) is { } name)
                 {
-                    Images.Add(new NodeImage { Names = { line[Named.Length..] } });
+                    Images.Add(new NodeImage { Names = { name } });
                 }
-                else if (line.StartsWith(Unnamed, StringComparison.Ordinal))
+                else if (EngineTexts.FindLoadedId(line) is { } id)
                 {
-                    Images.Add(new NodeImage { Id = line[Unnamed.Length..] });
+                    Images.Add(new NodeImage { Id = id });
                 }
-                else if (line.StartsWith(Incomplete, StringComparison.Ordinal))
+                else if (EngineTexts.IsLoadIncomplete(line))
                 {
                     Error ??= line;
                 }

@@ -104,7 +104,10 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
 
         if (!local)
         {
-            throw new TaskControllerException($"image {image.Familiar} {StatusMarkers.ImageMissing}: {error}");
+            throw new TaskControllerException($"image {image.Familiar} does not exist on this node and cannot be pulled: {error}")
+            {
+                Reason = EngineTexts.IsLoginRequired(error) ? StatusReason.ImageDenied : StatusReason.ImageMissing,
+            };
         }
 
         DockerLog.LocalImageUsed(logger, image.Familiar, error);

@@ -332,10 +332,9 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         catch (DockerApiException e)
         {
             string reason = EngineAccess.GetMessage(e);
-            string help =
-                reason.Contains(network.Driver, StringComparison.Ordinal) && reason.Contains("plugin", StringComparison.Ordinal)
-                    ? ". The engine must run on this machine, and search for plugins in the same folder as this node (/run/docker/plugins)."
-                    : "";
+            string help = EngineTexts.IsPluginMissing(reason, network.Driver)
+                ? ". The engine must run on this machine, and search for plugins in the same folder as this node (/run/docker/plugins)."
+                : "";
             throw new TaskControllerException(
                 $"the Docker Engine cannot create the network {network.Name}: {reason.TrimEnd('.')}{help}",
                 e

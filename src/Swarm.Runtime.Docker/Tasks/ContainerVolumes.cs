@@ -55,7 +55,10 @@ internal static class ContainerVolumes
             if (identity is null || VolumeIdentity.Differ(identity, DataLocationRecords.GetExpectedIdentity(task, volume)))
             {
                 string next = identity is null ? "Check the disk of the Docker Engine" : "It was deleted, and another one has its name";
-                throw new TaskControllerException($"the volume {volume} {StatusMarkers.DataIsGone}. {next}");
+                throw new TaskControllerException($"the volume {volume} with the data of this task no longer exists. {next}")
+                {
+                    Reason = StatusReason.DataGone,
+                };
             }
         }
     }

@@ -135,7 +135,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     _unhealthy = _unhealthy.Length > 0 ? _unhealthy : ContainerExitStatus.UnhealthyText(end);
                     await dependencies.Networks.DrainAsync(_task, stop);
                     await StopAsync(stop);
-                    throw new TaskControllerException(_unhealthy);
+                    throw new TaskControllerException(_unhealthy) { Reason = StatusReason.ContainerUnhealthy };
                 }
 
                 _container.KeepStopped();
@@ -144,7 +144,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 ContainerExitStatus.ThrowIfFailed(end, _container.Name, outOfMemory, _container.IsStopped);
                 if (IsOfEarlierBoot(end!))
                 {
-                    throw new TaskControllerException(StatusMarkers.TaskEndedWithMachine);
+                    throw TaskControllerException.Create(StatusReason.TaskEndedWithMachine);
                 }
             },
             cancellationToken
@@ -301,7 +301,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         {
             _hasEndedEarly = true;
             await StopAsync(stop);
-            throw new TaskControllerException(ContainerExitStatus.UnhealthyText(now));
+            throw new TaskControllerException(ContainerExitStatus.UnhealthyText(now)) { Reason = StatusReason.ContainerUnhealthy };
         }
     }
 

@@ -18,7 +18,7 @@ internal sealed class EngineDisk
     /// <summary>Notes the error of a task.</summary>
     public void OnError(string message)
     {
-        if (IsNoSpace(message))
+        if (EngineTexts.IsNoSpace(message))
         {
             _hasFailed = true;
         }
@@ -35,8 +35,6 @@ internal sealed class EngineDisk
         _hasFailed = _hasFailed && await CannotCreateAsync(nodeId, services, stop);
         return _hasFailed;
     }
-
-    private static bool IsNoSpace(string message) => message.Contains("no space left on device", StringComparison.OrdinalIgnoreCase);
 
     // The folder is missing if the node runs in a container, or the engine in a virtual machine.
     private static bool IsNearlyFull(string? folder)
@@ -71,7 +69,7 @@ internal sealed class EngineDisk
         }
         catch (DockerApiException e)
         {
-            return IsNoSpace(EngineAccess.GetMessage(e));
+            return EngineTexts.IsNoSpace(EngineAccess.GetMessage(e));
         }
         catch (TaskControllerException)
         {

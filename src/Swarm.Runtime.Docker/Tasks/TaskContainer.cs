@@ -197,7 +197,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
                 throw ContainerExitStatus.Removed(Name);
             }
 
-            throw new TaskControllerException($"{StatusMarkers.ContainerNotStarted}: {EngineAccess.GetMessage(e)}", e);
+            throw new TaskControllerException($"{SwarmKitTexts.ContainerNotStarted}: {EngineAccess.GetMessage(e)}", e);
         }
         finally
         {
@@ -228,7 +228,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         {
             // The container does not run.
         }
-        catch (DockerApiException e) when (EngineAccess.GetMessage(e).Contains("is not running", StringComparison.Ordinal))
+        catch (DockerApiException e) when (EngineTexts.IsNotRunning(EngineAccess.GetMessage(e)))
         {
             // Older engines return this error instead.
         }

@@ -235,7 +235,7 @@ internal sealed partial class ProcessRun : IDisposable
         int code = _exitCode;
         if (code == 0 && _record?.BootId is { } boot && boot != ProcessTable.BootId)
         {
-            throw new TaskControllerException(StatusMarkers.TaskEndedWithMachine);
+            throw TaskControllerException.Create(StatusReason.TaskEndedWithMachine);
         }
 
         if (code == 0)

@@ -68,7 +68,7 @@ internal sealed class InProcessTaskController(
         ThrowIfClosed();
         if (!run.Started)
         {
-            throw new TaskControllerException(StatusMarkers.TaskEndedWithNode);
+            throw TaskControllerException.Create(StatusReason.TaskEndedWithNode);
         }
 
         await run.WaitEndAsync(null, cancellationToken);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Runtime.Internal;
 
@@ -11,6 +12,9 @@ namespace Swarm.Runtime.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcomeKind Kind, string Error = "")
 {
+    /// <summary>Gets the reason of a permanent failure.</summary>
+    internal StatusReason Reason { get; init; }
+
     /// <summary>Creates the result of a successful operation.</summary>
     /// <returns>The result.</returns>
     internal static TaskOutcome Success(TaskOperation operation) => new(operation, TaskOutcomeKind.Succeeded);
@@ -35,6 +39,7 @@ public readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcomeKi
                 TaskOutcomeKind.Temporary,
                 error.Message
             ),
+            TaskControllerException fatal => new(operation, TaskOutcomeKind.Failed, error.Message) { Reason = fatal.Reason },
             _ => new(operation, TaskOutcomeKind.Failed, error.Message),
         };
 }

@@ -2,6 +2,7 @@
 using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Runtime.Internal;
 
@@ -99,8 +100,8 @@ public static class TaskStateMachine
                 return Next(observed, desired) with { Delay = RetryDelay };
             default:
                 return observed < TaskState.Starting
-                    ? new TaskDecision(TaskState.Rejected, "rejected", outcome.Error, TaskOperation.None)
-                    : new TaskDecision(TaskState.Failed, "failed", outcome.Error, TaskOperation.None);
+                    ? new TaskDecision(TaskState.Rejected, StatusText.Create("rejected", outcome.Reason), outcome.Error, TaskOperation.None)
+                    : new TaskDecision(TaskState.Failed, StatusText.Create("failed", outcome.Reason), outcome.Error, TaskOperation.None);
         }
     }
 

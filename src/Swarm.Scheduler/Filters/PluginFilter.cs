@@ -30,8 +30,11 @@ public sealed class PluginFilter : IFilterPlugin
     public string Explain(PlacementContext context, string reason, int nodes)
     {
         ArgumentNullException.ThrowIfNull(context);
-        return $"{Rejections.Describe(reason, nodes)}: {context.Requirements.Drivers.DescribeMissing()}";
+        return AddMissing(context, Rejections.Describe(reason, nodes));
     }
+
+    internal static string AddMissing(PlacementContext context, string reason) =>
+        $"{reason}: {context.Requirements.Drivers.DescribeMissing()}";
 }
 
 /// <summary>The runtime of a task, and its drivers for volumes, networks and logs. Nodes list them as plugins.</summary>

@@ -237,7 +237,7 @@ public sealed class NodeSet
         if (
             !TryGetNode(task.NodeId, out NodeInfo? node)
             || task.ObservedState() is not (TaskState.Failed or TaskState.Rejected)
-            || task.Status.Err is StatusMarkers.TaskEndedWithNode or StatusMarkers.TaskEndedWithMachine
+            || task.Status.HasEndedWithHost()
             || TaskDemands.VersionOf(task) is not { } version
         )
         {

@@ -25,26 +25,41 @@ public static class PendingReason
     /// <summary>The value if the task waits for networks.</summary>
     public const string Networks = "networks";
 
+    /// <summary>The subject of a task whose local volume no longer exists on its node.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string DeletedVolume = "deleted-volume";
+
+    /// <summary>The label that says for what a pending task waits: the id of a network, or <see cref="DeletedVolume"/>.</summary>
+    internal const string SubjectLabel = "swarm.ext.v1.waiting-for";
+
     /// <summary>Sets the reason why a task is pending.</summary>
     /// <param name="task">The task.</param>
     /// <param name="reason">The value of the label. An empty value removes the label.</param>
+    /// <param name="subject">The result of <see cref="SubjectOf"/>.</param>
     /// <returns>A copy of the task, or the task itself if nothing changes.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public static ClusterTask With(ClusterTask task, string reason)
+    public static ClusterTask With(ClusterTask task, string reason, string subject = "")
     {
         ArgumentNullException.ThrowIfNull(task);
         ArgumentNullException.ThrowIfNull(reason);
-        if (Of(task) == reason)
+        ArgumentNullException.ThrowIfNull(subject);
+        if (Of(task) == reason && SubjectOf(task) == subject)
         {
             return task;
         }
 
         Annotations before = task.Annotations ?? new Annotations();
-        var labels = before.Labels.Where(static l => l.Key != Label).ToList();
+        var labels = before.Labels.Where(static l => l.Key is not (Label or SubjectLabel)).ToList();
         if (reason.Length > 0)
         {
             labels.Add(new(Label, reason));
+        }
+
+        if (subject.Length > 0)
+        {
+            labels.Add(new(SubjectLabel, subject));
         }
 
         Annotations after = before.WithLabels(labels);
@@ -58,6 +73,15 @@ public static class PendingReason
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.Annotations?.Labels.TryGetValue(Label, out string? reason) == true ? reason : "";
+    }
+
+    /// <summary>Gets for what a pending task waits: the id of a network, or <see cref="DeletedVolume"/>. Empty for other reasons.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string SubjectOf(ClusterTask task)
+    {
+        ArgumentNullException.ThrowIfNull(task);
+        return task.Annotations?.Labels.TryGetValue(SubjectLabel, out string? subject) == true ? subject : "";
     }
 
     /// <summary>Gets the main reason why a task is pending, without the number of nodes.</summary>

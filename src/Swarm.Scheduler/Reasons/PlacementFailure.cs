@@ -42,6 +42,9 @@ public sealed class PlacementFailure
     /// <summary>Gets the kinds of node changes that can help the task. A new node can always help.</summary>
     public NodeChangeKinds Remedies { get; }
 
+    /// <summary>The value of <see cref="PendingReason.SubjectLabel"/>. Usually empty.</summary>
+    internal string WaitsFor { get; init; } = "";
+
     /// <inheritdoc/>
     public override string ToString() => Text;
 

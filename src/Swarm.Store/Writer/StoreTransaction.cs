@@ -3,6 +3,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store.Internal;
 using Swarm.Store.Tables;
 
@@ -173,7 +174,7 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
         ulong stored = old.Meta?.Version?.Index ?? 0;
         if (o.Meta is null || (o.Meta.Version?.Index ?? 0) != stored || (stored == EntryIndex && !ReferenceEquals(o.Meta, old.Meta)))
         {
-            throw new SwarmException(SwarmErrorCode.OutOfSequence, "update out of sequence");
+            throw new SwarmException(SwarmErrorCode.OutOfSequence, SwarmKitTexts.OutOfSequence);
         }
     }
 

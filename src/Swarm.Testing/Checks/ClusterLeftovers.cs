@@ -73,7 +73,7 @@ public static class ClusterLeftovers
         ulong attempts = service.Spec.Task?.Restart?.MaxAttempts ?? 0;
         ulong keep = attempts > 0 ? attempts + 1 : (ulong)Math.Max(limit, 1);
         IEnumerable<IGrouping<(ulong, string), ClusterTask>> tasksBySlot = tasks
-            .Where(t => t.DesiredState < TaskState.Remove && !StatusMarkers.NamesTask(service.UpdateStatus, t.Id))
+            .Where(t => t.DesiredState < TaskState.Remove && t.Id != service.UpdateStatus.GetFailedTaskId())
             .GroupBy(static t => (t.Slot, t.Slot == 0 ? t.NodeId : ""));
         foreach (IGrouping<(ulong, string), ClusterTask> slot in tasksBySlot)
         {

@@ -120,14 +120,18 @@ public sealed class EventTests
     }
 
     [Theory]
-    [InlineData(StatusMarkers.CanariesStart, StatusMarkers.CanariesWait, "canary-waits")]
-    [InlineData(StatusMarkers.CanariesWait, StatusMarkers.CanariesPromoted, "canary-promoted")]
-    public void Describe_Canaries_ReportsTheWaitAndThePromotion(string before, string after, string action)
+    [InlineData(StatusReason.CanariesStart, StatusReason.CanariesWait, "canary-waits")]
+    [InlineData(StatusReason.CanariesWait, StatusReason.CanariesPromoted, "canary-promoted")]
+    public void Describe_Canaries_ReportsTheWaitAndThePromotion(StatusReason before, StatusReason after, string action)
     {
         Service old = TestObjects.Service();
-        old.UpdateStatus = new UpdateStatus { State = UpdateStatus.Types.UpdateState.Updating, Message = before };
+        old.UpdateStatus = new UpdateStatus
+        {
+            State = UpdateStatus.Types.UpdateState.Updating,
+            Message = StatusText.Create("any words", before),
+        };
         Service now = old.Clone();
-        now.UpdateStatus.Message = after;
+        now.UpdateStatus.Message = StatusText.Create("any words", after);
 
         Assert.Equal(action, Assert.Single(Describe(old, now)).Action);
     }

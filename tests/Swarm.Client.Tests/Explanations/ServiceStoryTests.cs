@@ -132,13 +132,10 @@ public sealed class ServiceStoryTests
     }
 
     [Theory]
-    [InlineData("unauthorized: authentication required", "run \"docker login\"")]
-    [InlineData(
-        "pull access denied for web, repository does not exist or may require 'docker login'",
-        "service update web --with-registry-auth"
-    )]
-    [InlineData("manifest unknown", "Push the image")]
-    public void Of_ImageCannotBePulled_AdvisesWhatHelpsForTheError(string error, string advice)
+    [InlineData(StatusReason.ImageDenied, "run \"docker login\"")]
+    [InlineData(StatusReason.ImageDenied, "service update web --with-registry-auth")]
+    [InlineData(StatusReason.ImageMissing, "Push the image")]
+    public void Of_ImageCannotBePulled_AdvisesWhatHelpsForTheError(StatusReason reason, string advice)
     {
         Service service = TestObjects.Service(replicas: 1);
         ClusterTask failed = TestObjects.Ended(
@@ -146,10 +143,8 @@ public sealed class ServiceStoryTests
                 "a",
                 service,
                 state: TaskState.Rejected,
-                err: $"image web:1 does not exist on this node and cannot be pulled: {error}"
-            ),
-            60
-        );
+                err: "any words"), 60);
+        failed.Status.Message = StatusText.Create("rejected", reason);
         failed.ServiceAnnotations = service.Spec.Annotations;
         ClusterTask next = TestObjects.Created(TestObjects.Task("b", service, state: TaskState.Preparing), 2);
 
@@ -165,7 +160,7 @@ public sealed class ServiceStoryTests
     public void Of_NodeRepeatsAStep_ShowsItsError(TaskState state, TaskState desired, string summary)
     {
         Service service = TestObjects.Service(replicas: 1);
-        ClusterTask task = TestObjects.Task("a", service, state: state, err: NodeProblems.WaitingPrefix + "the disk is full");
+        ClusterTask task = TestObjects.Task("a", service, state: state, err: "the disk is full");
         task.DesiredState = desired;
 
         Assert.Equal(summary, Assert.Single(ServiceStory.Of(service, [task], [CreateNode("n1", GiB)], _now).Slots).Summary);

@@ -7,7 +7,6 @@ namespace Swarm.Client.Tests.Networks;
 
 public sealed class NetworkCheckRoundsTests
 {
-    private const string Waiting = "waiting for networks: ";
     private const string NoAddress = "has no free address. Remove tasks from this network, or use a network with more addresses";
 
     private static readonly Network _small = new()
@@ -27,12 +26,10 @@ public sealed class NetworkCheckRoundsTests
         {
             string[] joined = [.. networks.Append(current.Ingress).OfType<Network>().Select(static n => n.Spec.Annotations.Name)];
             rounds.Add(string.Join(' ', joined));
-            string? full = joined.FirstOrDefault(static n => n != "front");
+            Network? full = networks.Append(current.Ingress).FirstOrDefault(static n => n is not null && n.Id != Front.Id);
 
             // One node can still get the last address.
-            NodeCheckResults second = full is null
-                ? Results(current, 2)
-                : new NodeCheckResults(current.Nodes[1], $"{Waiting}network {full} {NoAddress}", []) { IsWaiting = true };
+            NodeCheckResults second = full is null ? Results(current, 2) : Wait(current.Nodes[1], full);
             return Task.FromResult<IReadOnlyList<NodeCheckResults>>([Results(current, 1), second]);
         });
 
@@ -60,7 +57,7 @@ public sealed class NetworkCheckRoundsTests
     public async Task RunAsync_OnlyFullNetworks_EndsWithoutResults()
     {
         NetworkSnapshot state = Create(1);
-        var waiting = new NodeCheckResults(state.Nodes[0], $"{Waiting}network front {NoAddress}", []) { IsWaiting = true };
+        NodeCheckResults waiting = Wait(state.Nodes[0], Front);
 
         NetworkCheckOutcome outcome = await NetworkCheckRounds.RunAsync(state, [Front], (_, _) =>
             Task.FromResult<IReadOnlyList<NodeCheckResults>>([waiting])
@@ -69,4 +66,7 @@ public sealed class NetworkCheckRoundsTests
         Assert.Empty(outcome.Nodes);
         Assert.Equal(Front, Assert.Single(outcome.Skipped).Network);
     }
+
+    private static NodeCheckResults Wait(Node node, Network network) =>
+        new(node, "any words", []) { IsWaiting = true, Missing = (network.Id, $"network {network.Spec.Annotations.Name} {NoAddress}") };
 }

@@ -177,7 +177,11 @@ public sealed class PlannedWorkCommandTests
         await using TestManager manager = await TestManager.StartAsync();
         await manager.Client.Services.CreateAsync(TestObjects.Spec("web"));
         (await manager.CtlAsync("service", "update", "web", "--update-canary", "1", "--force")).Succeeded();
-        var waits = new UpdateStatus { State = UpdateStatus.Types.UpdateState.Updating, Message = StatusMarkers.CanariesWait };
+        var waits = new UpdateStatus
+        {
+            State = UpdateStatus.Types.UpdateState.Updating,
+            Message = StatusText.Create(StatusReason.CanariesWait),
+        };
         await manager.WriteAsync(tx => tx.Update(tx.GetByName<Service>("web")!.WithUpdateStatus(waits)));
 
         Assert.Contains("canary waits for promotion", (await manager.CtlAsync("service", "ls")).Output, StringComparison.Ordinal);

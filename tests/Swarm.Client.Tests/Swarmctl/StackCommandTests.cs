@@ -289,7 +289,11 @@ public sealed class StackCommandTests : IDisposable
             (await manager.CtlAsync(deploy)).Succeeded();
         }
 
-        var waits = new UpdateStatus { State = UpdateStatus.Types.UpdateState.Updating, Message = StatusMarkers.CanariesWait };
+        var waits = new UpdateStatus
+        {
+            State = UpdateStatus.Types.UpdateState.Updating,
+            Message = StatusText.Create(StatusReason.CanariesWait),
+        };
         await manager.WriteAsync(tx => tx.Update(tx.GetByName<Service>("st_web")!.WithUpdateStatus(waits)));
         Write("site.conf", "3");
 

@@ -35,7 +35,11 @@ public sealed class RowTests
     {
         Service next = _service.WithSpec(_service.Spec.WithTask(_service.Spec.Task.WithForceUpdate(1)));
         ClusterTask[] tasks = [Samples.Task(next, 1).WithSpec(next.Spec.Task), Samples.Task(_service, 2).WithSpec(_service.Spec.Task)];
-        var waits = new UpdateStatus { State = UpdateStatus.Types.UpdateState.Updating, Message = StatusMarkers.CanariesWait };
+        var waits = new UpdateStatus
+        {
+            State = UpdateStatus.Types.UpdateState.Updating,
+            Message = StatusText.Create(StatusReason.CanariesWait),
+        };
 
         Assert.Equal([true, false], TaskRows.Create(next.WithUpdateStatus(waits), tasks).Select(static r => r.IsCanary));
         Assert.DoesNotContain(TaskRows.Create(next, tasks), static r => r.IsCanary);

@@ -38,7 +38,7 @@ export default {
   },
 
   'says when the next lost manager ends the quorum'() {
-    const cluster = create([{ role: 'manager' }, { role: 'manager' }, { role: 'manager', state: 'down', problem: 'heartbeat failure' }], []);
+    const cluster = create([{ role: 'manager' }, { role: 'manager' }, { role: 'manager', state: 'down', problem: 'any words', isSilent: true }], []);
     equal(['bad node-3: does not respond. If one more manager fails, the cluster accepts no changes'], names(cluster));
   },
 

@@ -35,12 +35,12 @@ public sealed class DockerTextsTests
         AssertText(
             400,
             "InvalidArgument desc = malformed config reference, no target provided",
-            SpecRules.SecretReference.Rejection("config", "no target provided")
+            SpecRules.SecretTargetPresent.Rejection("config")
         );
         AssertText(
             400,
             "InvalidArgument desc = malformed file secret reference, invalid target file name provided",
-            SpecRules.SecretReference.Rejection("secret", "no file target name provided")
+            SpecRules.SecretFileName.Rejection("secret")
         );
     }
 

@@ -14,7 +14,7 @@ public sealed class TaskMappingTests
     [InlineData(TaskState.Running, "started", "", "")]
     [InlineData(
         TaskState.Failed,
-        "failed",
+        "failed [swarm.reason=container-unhealthy]",
         "unhealthy container: its check ended with exit code 1",
         "dockerexec: unhealthy container: its check ended with exit code 1"
     )]
@@ -32,6 +32,7 @@ public sealed class TaskMappingTests
         );
 
         Assert.Equal(shown, TaskMapping.ToDocker(task).Status.Err);
+        Assert.DoesNotContain("[swarm.", TaskMapping.ToDocker(task).Status.Message, StringComparison.Ordinal);
     }
 
     // Otherwise, 'docker service create' shows no reason if a task fails again and again.

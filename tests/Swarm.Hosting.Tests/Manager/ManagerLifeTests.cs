@@ -157,7 +157,10 @@ public sealed class ManagerLifeTests : IAsyncDisposable
 
             await _kit.WaitUntilAsync("another manager leads", () => others.Any(n => n.Manager!.Writer.IsLeading), others);
             NodeStatus status = others.First(n => n.Manager!.Writer.IsLeading).Manager!.Writer.Committed.Get<Node>(id)!.Status;
-            Assert.Equal((NodeStatus.Types.State.Disconnected, StatusMarkers.NodeRestarting), (status.State, status.Message));
+            Assert.Equal(
+                (NodeStatus.Types.State.Disconnected, StatusText.Create(StatusReason.NodeRestarting)),
+                (status.State, status.Message)
+            );
         });
 
     [Fact]

@@ -108,12 +108,22 @@ public sealed class ContainerSpecRuleTests
     {
         SpecRules.SecretReference.Rejects(static () => Specs.CheckContainer(static c => c.Secrets.Add(Secret("", "name", "file"))));
         SpecRules.SecretReference.Rejects(static () => Specs.CheckContainer(static c => c.Secrets.Add(Secret("id", "", "file"))));
-        SpecRules.SecretReference.Rejects(static () => Specs.CheckContainer(static c => c.Secrets.Add(Secret("id", "name", ""))));
-        SpecRules.SecretReference.Rejects(static () => Specs.CheckContainer(static c => c.Secrets.Add(Secret("id", "name", "a/.."))));
-        SpecRules.SecretReference.Rejects(static () =>
+    }
+
+    [Fact]
+    public void SecretFileName_Rejected()
+    {
+        SpecRules.SecretFileName.Rejects(static () => Specs.CheckContainer(static c => c.Secrets.Add(Secret("id", "name", ""))));
+        SpecRules.SecretFileName.Rejects(static () => Specs.CheckContainer(static c => c.Secrets.Add(Secret("id", "name", "a/.."))));
+    }
+
+    [Fact]
+    public void SecretTargetPresent_Rejected()
+    {
+        SpecRules.SecretTargetPresent.Rejects(static () =>
             Specs.CheckContainer(static c => c.Secrets.Add(new SecretReference { SecretId = "id", SecretName = "name" }))
         );
-        SpecRules.SecretReference.Rejects(static () =>
+        SpecRules.SecretTargetPresent.Rejects(static () =>
             Specs.CheckContainer(static c => c.Configs.Add(new ConfigReference { ConfigId = "id", ConfigName = "name" }))
         );
     }

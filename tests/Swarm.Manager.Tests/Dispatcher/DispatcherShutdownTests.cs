@@ -39,9 +39,9 @@ public sealed class DispatcherShutdownTests
 
         _h.Machine.OnStreamClosed(stream, _h.Now);
         _h.ExecuteOutputs();
-        Assert.Equal((State.Down, StatusMarkers.NodeStopping), (Stored.Status.State, Stored.Status.Message));
+        Assert.Equal((State.Down, StatusText.Create(StatusReason.NodeStopping)), (Stored.Status.State, Stored.Status.Message));
         _h.Advance(TimeSpan.FromMinutes(1));
-        Assert.Equal((State.Down, StatusMarkers.NodeStopping), (Stored.Status.State, Stored.Status.Message));
+        Assert.Equal((State.Down, StatusText.Create(StatusReason.NodeStopping)), (Stored.Status.State, Stored.Status.Message));
     }
 
     [Fact]
@@ -79,7 +79,7 @@ public sealed class DispatcherShutdownTests
         (_, string session) = Lead();
         Announce(session);
         _h.Advance(TimeSpan.FromMinutes(1));
-        Assert.Equal((State.Down, StatusMarkers.NodeStopping), (Stored.Status.State, Stored.Status.Message));
+        Assert.Equal((State.Down, StatusText.Create(StatusReason.NodeStopping)), (Stored.Status.State, Stored.Status.Message));
     }
 
     [Fact]
@@ -140,7 +140,7 @@ public sealed class DispatcherShutdownTests
         _h.Machine.OnStreamClosed(stream, _h.Now);
         _h.ExecuteOutputs();
         _h.Advance(TimeSpan.FromSeconds(59));
-        Assert.Equal((State.Disconnected, StatusMarkers.NodeRestarting), (Stored.Status.State, Stored.Status.Message));
+        Assert.Equal((State.Disconnected, StatusText.Create(StatusReason.NodeRestarting)), (Stored.Status.State, Stored.Status.Message));
         Assert.False(Stored.IsLeaving());
 
         _h.Advance(TimeSpan.FromSeconds(1));

@@ -179,7 +179,8 @@ public sealed class LeaderReportsTests
         Respond();
         _h.Machine.OnLinkResponse(new ServedNodeChangesResponse { MovedNodeIds = { "n1" } }, 0, _h.Now);
         _h.State.Put(
-            _h.State.Get<Node>("n1")!.WithStatus(new NodeStatus { State = State.Disconnected, Message = StatusMarkers.NodeStopping })
+            _h.State.Get<Node>("n1")!
+                .WithStatus(new NodeStatus { State = State.Disconnected, Message = StatusText.Create(StatusReason.NodeStopping) })
         );
         _h.Commit();
 
@@ -187,7 +188,7 @@ public sealed class LeaderReportsTests
         Respond();
 
         ServedNodeChange last = Reports.SelectMany(static r => r.Changes).Last();
-        Assert.Equal((Phase.Connected, StatusMarkers.NodeStopping), (last.Phase, last.Status.Message));
+        Assert.Equal((Phase.Connected, StatusText.Create(StatusReason.NodeStopping)), (last.Phase, last.Status.Message));
     }
 
     [Fact]

@@ -76,7 +76,7 @@ public sealed class NewLeaderTests
     public void LeavingNode_ContinuesToSendHeartbeats_StaysLeavingOnlyIfItAnnouncesAgain(bool announces, State expected)
     {
         Node node = TestObjects.Node("n1", State.Disconnected);
-        node.Status.Message = StatusMarkers.NodeStopping;
+        node.Status.Message = StatusText.Create("any words", StatusReason.NodeStopping);
         _h.State.Put(node);
         _h.Lead();
         string session = _ids.NewId();
@@ -100,7 +100,7 @@ public sealed class NewLeaderTests
     public void LeavingNode_ContinuesItsSession_StaysLeaving()
     {
         Node node = TestObjects.Node("n1", State.Disconnected);
-        node.Status.Message = StatusMarkers.NodeStopping;
+        node.Status.Message = StatusText.Create("any words", StatusReason.NodeStopping);
         _h.State.Put(node);
         _h.Lead();
 
@@ -109,7 +109,7 @@ public sealed class NewLeaderTests
         _h.Advance(TimeSpan.FromMinutes(1));
 
         NodeStatus status = _h.State.Get<Node>("n1")!.Status;
-        Assert.Equal((State.Down, StatusMarkers.NodeStopping), (status.State, status.Message));
+        Assert.Equal((State.Down, StatusText.Create(StatusReason.NodeStopping)), (status.State, status.Message));
     }
 
     [Fact]
@@ -135,7 +135,7 @@ public sealed class NewLeaderTests
     public void RestartingNode_AllOthersConnect_HasOneMinute()
     {
         Node node = TestObjects.Node("n1", State.Disconnected);
-        node.Status.Message = StatusMarkers.NodeRestarting;
+        node.Status.Message = StatusText.Create("any words", StatusReason.NodeRestarting);
         _h.State.Put(node);
         _h.State.Put(TestObjects.Node("n2", State.Ready));
         _h.Lead();

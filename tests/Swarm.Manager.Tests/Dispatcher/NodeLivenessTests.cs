@@ -103,7 +103,7 @@ public sealed class NodeLivenessTests
             {
                 NodeId = "n1",
                 Phase = phase,
-                Status = new() { State = state, Message = StatusMarkers.NodeStopping },
+                Status = new() { State = state, Message = StatusText.Create(StatusReason.NodeStopping) },
             }
         );
 
@@ -113,7 +113,7 @@ public sealed class NodeLivenessTests
         Wait(60, Second);
 
         Assert.Equal(
-            (State.Down, StatusMarkers.NodeStopping, 0L),
+            (State.Down, StatusText.Create(StatusReason.NodeStopping), 0L),
             (Stored, _h.State.Get<Node>("n1")!.Status.Message, _h.Machine.LostNodes)
         );
     }

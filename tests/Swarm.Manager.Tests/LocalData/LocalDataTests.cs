@@ -5,6 +5,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Tests.ControlApi;
 using Swarm.Manager.Tests.Orchestration.Support;
+using Swarm.Scheduler;
 using Swarm.Store;
 using static Swarm.Manager.Tests.Orchestration.Support.TestSpecs;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
@@ -450,8 +451,9 @@ public sealed partial class LocalDataTests : IAsyncDisposable
         _world.Do(static tx => tx.Update(tx.Get<Service>(Db)!.WithSpec(Database())));
 
         Assert.Equal("l1", DataLocationRecords.GetExpectedIdentity(_world.MustRunIn(Db, 1), "rows"));
-        SetStatus(TaskState.Rejected, "rejected", $"the volume rows {StatusMarkers.DataIsGone}");
+        SetStatus(TaskState.Rejected, StatusText.Create("rejected", StatusReason.DataGone), "any words");
         AssertWaits("its data was on n1, but the volume rows no longer exists there: it was deleted, and another one has its name");
+        Assert.Equal(PendingReason.DeletedVolume, PendingReason.SubjectOf(_world.MustRunIn(Db, 1)));
 
         void SetStatus(TaskState state, string message, string error)
         {

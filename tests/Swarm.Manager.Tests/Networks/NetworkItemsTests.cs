@@ -46,7 +46,11 @@ public sealed class NetworkItemsTests
     [Fact]
     public void Task_OnANodeThatStops_IsDraining()
     {
-        var leaving = new NodeStatus { State = NodeState.Disconnected, Message = StatusMarkers.NodeStopping };
+        var leaving = new NodeStatus
+        {
+            State = NodeState.Disconnected,
+            Message = StatusText.Create("any words", StatusReason.NodeStopping),
+        };
         Node drained = NetworkSamples.Node("n1");
         drained.Spec.Availability = NodeSpec.Types.Availability.Drain;
 

@@ -154,7 +154,7 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
     {
         ClusterTask task = _world.MustRunIn(id, 1);
         Assert.Equal((node, TaskState.Assigned), (task.NodeId, task.ObservedState()));
-        _world.Do(tx => tx.Update(task.WithStatus(task.Status.WithErr("waiting: disk is full"))));
+        _world.Do(tx => tx.Update(task.WithStatus(task.Status.WithErr("disk is full"))));
         Assert.Equal(task.Id, _world.MustRunIn(id, 1).Id); // The scheduler would choose the same node again.
         _world.ChangeNode(node, static n =>
             n.WithDescription(n.Description.WithEngine(new EngineDescription { Labels = { [NodeProblems.Label] = "disk is full" } }))

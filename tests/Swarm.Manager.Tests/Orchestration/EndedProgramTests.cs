@@ -35,7 +35,9 @@ public sealed class EndedProgramTests
 
         world.TakeDown("n1", NodeState.Disconnected);
         world.ChangeNode("n1", static n =>
-            n.WithStatus(new NodeStatus { State = NodeState.Disconnected, Message = StatusMarkers.NodeEnded })
+            n.WithStatus(
+                new NodeStatus { State = NodeState.Disconnected, Message = StatusText.Create("any words", StatusReason.NodeEnded) }
+            )
         );
         world.RunAgents();
 

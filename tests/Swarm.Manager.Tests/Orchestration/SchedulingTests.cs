@@ -43,7 +43,7 @@ public sealed class SchedulingTests : IAsyncDisposable
             }));
         ClusterTask task = Assert.Single(_world.Tasks(id));
         Assert.Equal(TaskState.New, task.ObservedState());
-        Assert.StartsWith($"{NetworkAllocator.WaitingMessage}: {reason}", task.Status.Message, StringComparison.Ordinal);
+        Assert.StartsWith($"{NetworkAllocator.WaitingMessage}: {reason}", task.Status.Err, StringComparison.Ordinal);
         int writes = _world.Writes;
         _world.Advance(60);
         Assert.Equal(writes, _world.Writes);

@@ -50,7 +50,7 @@ public sealed class TaskReaperTests : IAsyncDisposable
         _world.Advance(600);
 
         UpdateStatus status = _world.Service(id).UpdateStatus;
-        ClusterTask cause = Assert.Single(_world.Tasks(id), t => StatusMarkers.NamesTask(status, t.Id));
+        ClusterTask cause = Assert.Single(_world.Tasks(id), t => t.Id == status.GetFailedTaskId());
         Assert.Equal(6, _world.Tasks(id).Count);
 
         _world.Edit(id, static s => s.Task.ForceUpdate = 2);

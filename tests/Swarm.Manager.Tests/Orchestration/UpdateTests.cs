@@ -127,7 +127,7 @@ public sealed partial class UpdateTests : IAsyncDisposable
         string task = _world.MustRunIn(id, 1).Id;
         _world.Do(tx => tx.Update(tx.Get<ClusterTask>(task)!.WithStatus(failed)));
 
-        Assert.EndsWith($"{task}: exit code 4", _world.Service(id).UpdateStatus.Message, StringComparison.Ordinal);
+        Assert.EndsWith($"{task}: exit code 4", StatusText.WithoutTags(_world.Service(id).UpdateStatus.Message), StringComparison.Ordinal);
     }
 
     [Fact]

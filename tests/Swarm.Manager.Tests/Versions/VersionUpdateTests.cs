@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
@@ -89,7 +90,11 @@ public sealed class VersionUpdateTests : IAsyncDisposable
 
         Service service = _world.Service(id);
         Assert.Equal(State.Paused, service.UpdateStatus.State);
-        Assert.EndsWith("It cannot be rolled back: secret not found: password", service.UpdateStatus.Message, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "It cannot be rolled back: secret not found: password",
+            StatusText.WithoutTags(service.UpdateStatus.Message),
+            StringComparison.Ordinal
+        );
         Assert.Equal("password-2", service.Spec.Task.Container.Secrets[0].SecretId);
     }
 

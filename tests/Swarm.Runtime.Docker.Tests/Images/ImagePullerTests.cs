@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Tests.Engine;
 
 namespace Swarm.Runtime.Docker.Tests.Images;
@@ -49,6 +50,23 @@ public class ImagePullerTests
             await ErrorAsync(fake, Stall)
         );
     }
+
+    [Fact]
+    public async Task Prepare_PullFails_ReportsAMissingImage()
+    {
+        await using FakeEngine fake = Engine(FailAsync, isLocal: false);
+
+        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => PrepareAsync(fake));
+
+        Assert.Equal(StatusReason.ImageMissing, error.Reason);
+    }
+
+    [Theory]
+    [InlineData("unauthorized: authentication required", true)]
+    [InlineData("pull access denied for web, repository does not exist or may require 'docker login'", true)]
+    [InlineData("manifest unknown", false)]
+    public void IsLoginRequired_ErrorsOfRegistries_AreRecognized(string error, bool expected) =>
+        Assert.Equal(expected, Docker.Engine.EngineTexts.IsLoginRequired(error));
 
     [Fact]
     public async Task Prepare_ErrorInTheMiddleOfAPull_IsTheReason()

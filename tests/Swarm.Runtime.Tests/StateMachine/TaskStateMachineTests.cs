@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Tests;
@@ -17,6 +19,19 @@ public sealed class TaskStateMachineTests
         TaskOperation.Shutdown,
         TaskOperation.Terminate,
     ];
+
+    [Theory]
+    [InlineData(TaskState.Preparing, TaskOperation.Prepare)]
+    [InlineData(TaskState.Running, TaskOperation.Wait)]
+    public void After_FatalErrorWithAReason_HasItInTheMessage_AndKeepsTheError(TaskState observed, TaskOperation operation)
+    {
+        var error = new TaskControllerException("any words") { Reason = StatusReason.DataGone };
+
+        TaskDecision decision = TaskStateMachine.After(observed, TaskState.Running, TaskOutcome.From(operation, error));
+
+        Assert.Equal(StatusReason.DataGone, new ClusterTaskStatus { Message = decision.Message }.GetReason());
+        Assert.Equal("any words", decision.Error);
+    }
 
     // Each row is a desired state. Each letter is an observed state in the order of its value, from NEW to ORPHANED.
     // Letters: . none, a advance, p prepare, s start, w wait, x shutdown.

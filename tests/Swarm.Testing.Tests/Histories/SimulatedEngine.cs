@@ -85,7 +85,7 @@ internal sealed class SimulatedEngine(EngineDisk disk, TimeProvider time, Action
                     || VolumeIdentity.Differ(disk.GetIdentity(volume), DataLocationRecords.GetExpectedIdentity(task, volume))
                 )
                 {
-                    throw new TaskControllerException($"the volume {volume} {StatusMarkers.DataIsGone}");
+                    throw new TaskControllerException($"the volume {volume} is gone") { Reason = StatusReason.DataGone };
                 }
             }
 

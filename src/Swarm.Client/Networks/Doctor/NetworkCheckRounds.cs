@@ -62,18 +62,12 @@ internal static class NetworkCheckRounds
     )
     {
         Network[] joined = state.Ingress is { } ingress ? [.. networks, ingress] : [.. networks];
-        foreach (string error in nodes.Where(static n => n.IsWaiting).Select(static n => n.Error))
-        {
-            foreach (Network network in joined)
-            {
-                if (StatusMarkers.FindNetworkProblem(error, network.Spec?.Annotations?.Name) is { } problem)
-                {
-                    return new SkippedNetwork(network, problem);
-                }
-            }
-        }
-
-        return null;
+        IEnumerable<SkippedNetwork> obstacles =
+            from node in nodes
+            from network in joined
+            where node.Missing?.NetworkId == network.Id
+            select new SkippedNetwork(network, node.Missing!.Value.Problem);
+        return obstacles.FirstOrDefault();
     }
 }
 
@@ -91,6 +85,9 @@ internal sealed record NodeCheckResults(Node Node, string Error, IReadOnlyList<N
     /// node.
     /// </summary>
     public bool IsWaiting { get; init; }
+
+    /// <summary>Gets the network for which the task of the check waits, with its problem. Null if it waits for none.</summary>
+    public (string NetworkId, string Problem)? Missing { get; init; }
 
     /// <summary>
     /// Gets whether the node reports that it cannot encrypt traffic, for example without ESP in its kernel. Its tasks then do not reach

@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Scheduler;
 
 namespace Swarm.Client;
 
@@ -119,6 +120,7 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
                         ? new NodeCheckResults(node, GetError(task, timeout), [.. results[task.Id]])
                         {
                             IsWaiting = task.ObservedState() < TaskState.Assigned && TaskReasons.Of(task).Length > 0,
+                            Missing = PendingReason.SubjectOf(task) is { Length: > 0 } id ? (id, task.Status.Message) : null,
                         }
                         : new NodeCheckResults(node, "the managers created no task for it", [])
                 ),

@@ -72,7 +72,7 @@ internal static class ContainerSpecValidator
         foreach (SecretReference secret in spec.Secrets)
         {
             Reference("secret", secret.SecretId, secret.SecretName, acceptNames);
-            SpecRules.SecretReference.Require(secret.File is not null, "secret", "no target provided");
+            SpecRules.SecretTargetPresent.Require(secret.File is not null, "secret");
             Target("secret", secret.SecretName, secret.File!, files);
         }
 
@@ -80,7 +80,7 @@ internal static class ContainerSpecValidator
         foreach (ConfigReference config in spec.Configs)
         {
             Reference("config", config.ConfigId, config.ConfigName, acceptNames);
-            SpecRules.SecretReference.Require(config.TargetCase != ConfigReference.TargetOneofCase.None, "config", "no target provided");
+            SpecRules.SecretTargetPresent.Require(config.TargetCase != ConfigReference.TargetOneofCase.None, "config");
             if (config.File is not null)
             {
                 Target("config", config.ConfigName, config.File, files);
@@ -97,11 +97,7 @@ internal static class ContainerSpecValidator
     private static void Target(string kind, string name, FileTarget file, Dictionary<string, string> files)
     {
         // Paths such as ../x are valid, as in Docker, but not paths of directories.
-        SpecRules.SecretReference.Require(
-            file.Name.TrimEnd('/').Split('/')[^1] is not ("" or "." or ".."),
-            kind,
-            "no file target name provided"
-        );
+        SpecRules.SecretFileName.Require(file.Name.TrimEnd('/').Split('/')[^1] is not ("" or "." or ".."), kind);
         SpecRules.SecretTarget.Require(files.TryAdd(file.Name, name), kind, files.GetValueOrDefault(file.Name), name, file.Name);
     }
 }

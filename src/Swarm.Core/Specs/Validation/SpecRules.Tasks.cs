@@ -104,6 +104,20 @@ public static partial class SpecRules
     /// <summary>A reference to a secret or config is complete. Arguments: the kind, and the missing part.</summary>
     public static readonly SpecRule SecretReference = new("secret-reference", InvalidArgument, "malformed {0} reference: {1}");
 
+    /// <summary>A reference to a secret or a config has a target. Arguments: the kind.</summary>
+    public static readonly SpecRule SecretTargetPresent = new(
+        "secret-target-present",
+        InvalidArgument,
+        "malformed {0} reference: no target provided"
+    );
+
+    /// <summary>The target of a secret or a config is the name of a file. Arguments: the kind.</summary>
+    public static readonly SpecRule SecretFileName = new(
+        "secret-file-name",
+        InvalidArgument,
+        "malformed {0} reference: no file target name provided"
+    );
+
     /// <summary>Each file in the container has only one source. Arguments: the kind, the names of the two objects, and the file.</summary>
     public static readonly SpecRule SecretTarget = new(
         "secret-target",

@@ -2,6 +2,7 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
@@ -14,7 +15,6 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed class LeaderForwardingCall
 {
-    private const string TwoRedirects = "more than one redirect to leader from";
     private readonly LeaderForwarding _owner;
     private readonly ServerCallContext _context;
     private readonly bool _forwarded;
@@ -63,7 +63,7 @@ internal sealed class LeaderForwardingCall
                 // The manager that forwarded this call will find the new leader itself. Forwarding again could create a loop.
                 throw new SwarmException(
                     SwarmErrorCode.ResourceExhausted,
-                    $"{TwoRedirects}: {ForwardedIdentity.RedirectedFrom(_context.RequestHeaders)}"
+                    $"{SwarmKitTexts.SecondRedirect}: {ForwardedIdentity.RedirectedFrom(_context.RequestHeaders)}"
                 );
             }
 
@@ -155,10 +155,7 @@ internal sealed class LeaderForwardingCall
         bool isRejected =
             RpcErrors.WasNotSent(failure)
             || (!RpcErrors.IsTransportError(failure) && RpcErrors.ToSwarmException(failure).Code == SwarmErrorCode.NotLeader)
-            || (
-                failure.StatusCode == StatusCode.ResourceExhausted
-                && failure.Status.Detail.StartsWith(TwoRedirects, StringComparison.Ordinal)
-            );
+            || SwarmKitTexts.IsSecondRedirect(RpcErrors.ToErrorCode(failure.StatusCode), failure.Status.Detail);
         bool isLost =
             RpcErrors.IsTransportError(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsEnd.IsCancellationRequested);
         if (isRejected || (isLost && isIdempotent))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 
@@ -27,11 +28,9 @@ internal sealed record GrpcPeerConnection(RaftTransport Transport, RaftPeer Peer
         {
             // A removed member gets this information from the group. If its node was removed, too, its certificate is rejected before that.
             Status status = rejected.Status;
-            bool withNode = RpcErrors.IsNodeRemovedError(RpcErrors.ToErrorCode(status.StatusCode), status.Detail);
-            if (
-                withNode
-                || (status.StatusCode == StatusCode.NotFound && status.Detail.Contains("member was removed", StringComparison.Ordinal))
-            )
+            SwarmErrorCode code = RpcErrors.ToErrorCode(status.StatusCode);
+            bool withNode = RpcErrors.IsNodeRemovedError(code, status.Detail);
+            if (withNode || SwarmKitTexts.IsMemberRemoved(code, status.Detail))
             {
                 Transport.Peers.ReportRemoved(Peer.Id, withNode);
             }

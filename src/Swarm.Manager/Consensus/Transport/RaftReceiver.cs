@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Raft;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
@@ -163,7 +164,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
         if (peers.IsRemoved(message.From))
         {
             transport.OnRemovedMember(message.From, context.GetCaller().NodeId);
-            throw new SwarmException(SwarmErrorCode.NotFound, "raft: member was removed from the cluster");
+            throw new SwarmException(SwarmErrorCode.NotFound, SwarmKitTexts.MemberRemoved);
         }
 
         if (peers.Find(message.From) is null or { IsOnlyReported: true })

@@ -45,7 +45,7 @@ internal sealed class AbsentNodeTimers(DispatcherOptions options, string manager
         {
             StartOrphanTimer(node, now);
         }
-        else if (node.Status?.Message == StatusMarkers.NodeRestarting)
+        else if (node.Status.GetReason() == StatusReason.NodeRestarting)
         {
             _absent.Set(node.Id, now + heartbeats.GetRestartTime(options.NewLeaderGraceMultiplier));
         }

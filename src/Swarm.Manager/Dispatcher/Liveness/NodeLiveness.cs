@@ -107,11 +107,11 @@ internal sealed class NodeLiveness
             if (view.Get<Node>(nodeId)?.IsLeaving() == true)
             {
                 _absentNodes.Remove(nodeId);
-                SetDown(nodeId, StatusMarkers.NodeStopping, now);
+                SetDown(nodeId, hasLeft: true, now);
             }
             else
             {
-                _statuses.Add(nodeId, State.Disconnected, StatusMarkers.NodeReconnecting);
+                _statuses.Add(nodeId, State.Disconnected, StatusText.Create(StatusReason.NodeReconnecting));
                 _closed.Add(nodeId, mayHaveEnded: true, now);
             }
         }
@@ -158,12 +158,12 @@ internal sealed class NodeLiveness
 
         foreach (string nodeId in _absentNodes.OnTimer(view, now))
         {
-            SetDown(nodeId, view.Get<Node>(nodeId)?.IsLeaving() == true ? StatusMarkers.NodeStopping : NodeSession.SilentMessage, now);
+            SetDown(nodeId, view.Get<Node>(nodeId)?.IsLeaving() == true, now);
         }
 
         foreach (string nodeId in _closed.OnTimer(_connected, now).Where(id => HasWorkInside(view.Get<Node>(id))))
         {
-            _statuses.Add(nodeId, State.Disconnected, StatusMarkers.NodeEnded);
+            _statuses.Add(nodeId, State.Disconnected, StatusText.Create(StatusReason.NodeEnded));
         }
 
         _statuses.OnTimer(view, now);
@@ -188,6 +188,7 @@ internal sealed class NodeLiveness
         // node then connects again, and so corrects the error. Until then, the node does not count as lost.
         string nodeId = change.NodeId;
         NodeStatus status = change.Status;
+        StatusReason reason = status.GetReason();
         bool isConnected = change.Phase == Phase.Connected;
         Served? before = _nodes.GetValueOrDefault(nodeId);
         if (before?.Link != link && !(change.IsNew && (isConnected || before is not { IsConnected: true })))
@@ -219,24 +220,24 @@ internal sealed class NodeLiveness
         _statuses.Add(nodeId, status.State, status.Message, change.IsNew ? status.Addr : null, change.Description);
         if (change.Phase == Phase.Silent)
         {
-            SetDown(nodeId, status.Message, now);
+            SetDown(nodeId, reason == StatusReason.NodeStopping, now);
             return;
         }
 
-        _nodes.Add(nodeId, new Served(link, isConnected, status.Message, doubtUntil));
+        _nodes.Add(nodeId, new Served(link, isConnected, reason, doubtUntil));
         link.Nodes.Add(nodeId);
         _connected += isConnected ? 1 : 0;
-        if (!isConnected && status.Message == StatusMarkers.NodeReconnecting)
+        if (!isConnected && reason == StatusReason.NodeReconnecting)
         {
             _closed.Add(nodeId, mayHaveEnded: change.Phase == Phase.Broken && !(now < doubtUntil), now);
         }
     }
 
-    private void SetDown(string nodeId, string message, DateTimeOffset now)
+    private void SetDown(string nodeId, bool hasLeft, DateTimeOffset now)
     {
-        LostNodes += message == StatusMarkers.NodeStopping ? 0 : 1;
+        LostNodes += hasLeft ? 0 : 1;
         _closed.Remove(nodeId, now);
-        _statuses.Add(nodeId, State.Down, message);
+        _statuses.Add(nodeId, State.Down, StatusText.Create(hasLeft ? StatusReason.NodeStopping : StatusReason.NodeSilent));
     }
 
     private Served? Forget(string nodeId)
@@ -259,15 +260,15 @@ internal sealed class NodeLiveness
         var connected = new List<string>();
         foreach (string nodeId in link.Nodes.ToArray())
         {
-            (_, bool isConnected, string message, _) = Forget(nodeId)!;
+            (_, bool isConnected, StatusReason reason, _) = Forget(nodeId)!;
 
             // A node that has left after its announcement is already DOWN.
-            if (isConnected || message != StatusMarkers.NodeStopping)
+            if (isConnected || reason != StatusReason.NodeStopping)
             {
-                _absentNodes.OnManagerLost(nodeId, message == StatusMarkers.NodeRestarting, alive < now ? alive : now, now);
+                _absentNodes.OnManagerLost(nodeId, reason == StatusReason.NodeRestarting, alive < now ? alive : now, now);
             }
 
-            if (isConnected && message != StatusMarkers.NodeRestarting)
+            if (isConnected && reason != StatusReason.NodeRestarting)
             {
                 connected.Add(nodeId);
             }
@@ -276,7 +277,7 @@ internal sealed class NodeLiveness
         return connected;
     }
 
-    private sealed record Served(Link Link, bool IsConnected, string Message, DateTimeOffset? DoubtUntil);
+    private sealed record Served(Link Link, bool IsConnected, StatusReason Reason, DateTimeOffset? DoubtUntil);
 
     private sealed class Link(string managerId)
     {

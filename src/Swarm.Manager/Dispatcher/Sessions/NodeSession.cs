@@ -10,9 +10,6 @@ namespace Swarm.Manager;
 /// <summary>The session of one node. A node keeps this object as long as this manager serves nodes, also without a session.</summary>
 internal sealed class NodeSession(string nodeId)
 {
-    /// <summary>The message in the status of a node that has missed its heartbeats.</summary>
-    public const string SilentMessage = "heartbeat failure";
-
     // Less than the time for which a node waits for a response.
     private static readonly TimeSpan MaxHeartbeatDelay = TimeSpan.FromSeconds(2);
 
@@ -39,17 +36,17 @@ internal sealed class NodeSession(string nodeId)
     /// <summary>True if the stream can have ended because the program of the node has ended.</summary>
     public bool MayHaveEnded { get; set; }
 
-    /// <summary>The message for what the node has announced. Null if it has announced nothing.</summary>
-    public string? Announcement
+    /// <summary>What the node has announced. Null if it has announced nothing.</summary>
+    public StatusReason? Announcement
     {
         get
         {
             if (IsLeaving)
             {
-                return StatusMarkers.NodeStopping;
+                return StatusReason.NodeStopping;
             }
 
-            return IsRestarting ? StatusMarkers.NodeRestarting : null;
+            return IsRestarting ? StatusReason.NodeRestarting : null;
         }
     }
 
@@ -103,12 +100,12 @@ internal sealed class NodeSession(string nodeId)
             phase = Phase.Closed;
         }
 
-        (State state, string message) = phase switch
+        (State state, StatusReason reason) = phase switch
         {
-            Phase.Connected => Announcement is { } announced ? (State.Disconnected, announced) : (State.Ready, Problem),
-            _ when IsLeaving => (State.Down, StatusMarkers.NodeStopping),
-            Phase.Silent => (State.Down, SilentMessage),
-            _ => (State.Disconnected, Announcement ?? StatusMarkers.NodeReconnecting),
+            Phase.Connected => Announcement is { } announced ? (State.Disconnected, announced) : (State.Ready, StatusReason.None),
+            _ when IsLeaving => (State.Down, StatusReason.NodeStopping),
+            Phase.Silent => (State.Down, StatusReason.NodeSilent),
+            _ => (State.Disconnected, Announcement ?? StatusReason.NodeReconnecting),
         };
         var change = new ServedNodeChange
         {
@@ -118,7 +115,7 @@ internal sealed class NodeSession(string nodeId)
             Status = new NodeStatus
             {
                 State = state,
-                Message = message,
+                Message = reason == StatusReason.None ? StatusText.Create(Problem) : StatusText.Create(reason),
                 Addr = IsReported ? "" : Address,
             },
             Description = IsReported ? null : Description,

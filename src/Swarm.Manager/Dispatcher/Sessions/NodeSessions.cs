@@ -102,7 +102,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
             throw LeaderErrors.NotRegistered();
         }
 
-        return session.Id == sessionId ? session : throw new SwarmException(SwarmErrorCode.InvalidArgument, "session invalid");
+        return session.Id == sessionId ? session : throw new SwarmException(SwarmErrorCode.InvalidArgument, SwarmKitTexts.SessionInvalid);
     }
 
     /// <summary>A stream ended. The session stays valid, so the node can open a new stream for it.</summary>
@@ -166,7 +166,10 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     /// <summary>Responds to the announcements of a node if its stored status contains them.</summary>
     public void CompleteAnnouncements(Node stored)
     {
-        if (_byNode.GetValueOrDefault(stored.Id) is { Announcements.Count: > 0 } session && stored.Status?.Message == session.Announcement)
+        if (
+            _byNode.GetValueOrDefault(stored.Id) is { Announcements.Count: > 0 } session
+            && stored.Status.GetReason() == session.Announcement
+        )
         {
             CompleteAnnouncements(session, null);
         }

@@ -44,10 +44,7 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
             Network? network = head.Get<Network>(target) ?? head.GetByName<Network>(target);
             if (network is null || networks.Find(network.Id) is not { } entry)
             {
-                return new Shortage(
-                    target,
-                    StatusMarkers.NetworkProblem(target, "does not exist. Create the network, or update the service")
-                );
+                return new Shortage(target, $"network {target} does not exist. Create the network, or update the service");
             }
 
             if (!found.Exists(f => f.Entry == entry))
@@ -61,8 +58,8 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
             ? null
             : new Shortage(
                 missing.Id,
-                waiting.Find(new NumberOwner(ObjectKind.Network, missing.Id))?.Message
-                    ?? StatusMarkers.NetworkProblem(missing.Name, "has no addresses yet")
+                waiting.Find(new NumberOwner(ObjectKind.Network, missing.Id))?.Message ?? $"network {missing.Name} has no addresses yet",
+                missing.Id
             );
     }
 
@@ -99,10 +96,8 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
                 {
                     return new Shortage(
                         key,
-                        StatusMarkers.NetworkProblem(
-                            entry.Name,
-                            "has no free address. Remove tasks from this network, or use a network with more addresses"
-                        )
+                        $"network {entry.Name} has no free address. Remove tasks from this network, or use a network with more addresses",
+                        entry.Id
                     );
                 }
 

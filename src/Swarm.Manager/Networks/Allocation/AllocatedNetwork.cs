@@ -126,7 +126,7 @@ internal sealed class AllocatedNetwork(string id)
             // The total is not in the text: 'network inspect' also counts the gateway.
             UInt128 free = total - used;
             _warning =
-                StatusMarkers.NetworkProblem(Name, $"has only {free} free {(free == UInt128.One ? "address" : "addresses")}. ")
+                $"network {Name} has only {free} free {(free == UInt128.One ? "address" : "addresses")}. "
                 + "Use another network for new services, or remove tasks";
         }
 
@@ -139,10 +139,7 @@ internal sealed class AllocatedNetwork(string id)
     {
         HasConflict = hasConflict;
         _warning = hasConflict
-            ? StatusMarkers.NetworkProblem(
-                Name,
-                "has the same addresses or VXLAN number as another network. Create a new network, and move the services to it"
-            )
+            ? $"network {Name} has the same addresses or VXLAN number as another network. Create a new network, and move the services to it"
             : null;
     }
 

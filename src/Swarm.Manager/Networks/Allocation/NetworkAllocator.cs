@@ -19,9 +19,6 @@ namespace Swarm.Manager;
 /// </remarks>
 internal sealed class NetworkAllocator : IController
 {
-    /// <summary>The status message of a task that waits for a node.</summary>
-    public const string PendingMessage = "pending task scheduling";
-
     /// <summary>The start of the status message of a task that waits for networks. The reason follows.</summary>
     public const string WaitingMessage = "waiting for networks";
 
@@ -202,7 +199,7 @@ internal sealed class NetworkAllocator : IController
         }
 
         task.Status.State = TaskState.Pending;
-        task.Status.Message = PendingMessage;
+        task.Status.Message = SwarmKitTexts.TaskPending;
         task = WithHostPorts(task);
         task.Endpoint = GatewayPort.AddTo(task.Endpoint, task);
         return task;

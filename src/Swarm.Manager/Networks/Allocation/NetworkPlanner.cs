@@ -119,10 +119,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         new(network, tx => tx.Update(network.WithIpam(ipam).WithDriverState(state)));
 
     private static AllocationStep Wait(Network network, AllocatedNetwork entry, string problem) =>
-        new(
-            network,
-            Shortage: new Shortage(NetworkIndex.AnyNetwork, StatusMarkers.NetworkProblem(entry.Name, $"cannot be used: {problem}"))
-        );
+        new(network, Shortage: new Shortage(NetworkIndex.AnyNetwork, $"network {entry.Name} cannot be used: {problem}"));
 
     private string? PlanVxlanIds(string networkId, string requested, int count, List<uint> chosen)
     {

@@ -48,7 +48,7 @@ internal sealed class TaskAddressPlanner(NetworkIndex networks, AddressPlanner a
 
             if (waiting.Find(new NumberOwner(ObjectKind.Service, service.Id)) is { } reason)
             {
-                return Wait(task, new Shortage(service.Id, reason.Message));
+                return Wait(task, reason with { Key = service.Id });
             }
         }
 
@@ -82,7 +82,7 @@ internal sealed class TaskAddressPlanner(NetworkIndex networks, AddressPlanner a
                     new ClusterTaskStatus
                     {
                         State = TaskState.Pending,
-                        Message = NetworkAllocator.PendingMessage,
+                        Message = SwarmKitTexts.TaskPending,
                         Timestamp = tx.Now,
                     }
                 );
@@ -92,21 +92,24 @@ internal sealed class TaskAddressPlanner(NetworkIndex networks, AddressPlanner a
 
     private static AllocationStep Wait(ClusterTask task, Shortage shortage)
     {
-        string message = $"{NetworkAllocator.WaitingMessage}: {shortage.Message}";
-        bool isReported = task.Status?.Err == message && PendingReason.Of(task) == PendingReason.Networks;
+        string error = $"{NetworkAllocator.WaitingMessage}: {shortage.Message}";
+        bool isReported =
+            task.Status?.Err == error
+            && PendingReason.Of(task) == PendingReason.Networks
+            && PendingReason.SubjectOf(task) == shortage.NetworkId;
         return new AllocationStep(task, isReported ? null : Write, shortage);
 
         // Docker's clients show only the error.
         void Write(IStoreTransaction tx) =>
             tx.Update(
                 PendingReason
-                    .With(task, PendingReason.Networks)
+                    .With(task, PendingReason.Networks, shortage.NetworkId)
                     .WithStatus(
                         new ClusterTaskStatus
                         {
                             State = TaskState.New,
-                            Message = message,
-                            Err = message,
+                            Message = shortage.Message,
+                            Err = error,
                             Timestamp = tx.Now,
                         }
                     )

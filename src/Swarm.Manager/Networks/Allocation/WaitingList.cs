@@ -109,4 +109,5 @@ internal sealed class WaitingList
 /// <param name="Message">
 /// The reason for people, in one line: what is missing, then what to do. It must not change while nothing changes.
 /// </param>
-internal sealed record Shortage(string Key, string Message);
+/// <param name="NetworkId">The network that can give no address to any object. Empty for other reasons.</param>
+internal sealed record Shortage(string Key, string Message, string NetworkId = "");

@@ -56,9 +56,9 @@ internal sealed class TaskReaper : IController
             {
                 EnqueueAll(head.TasksByService(service.Id), head);
             }
-            else if (HasFailedUpdate(before) && before.UpdateStatus.Message != service.UpdateStatus?.Message)
+            else if (HasFailedUpdate(before) && before.UpdateStatus.GetFailedTaskId() is { } id && id != service.UpdateStatus.GetFailedTaskId())
             {
-                EnqueueAll(head.TasksByService(service.Id).Where(t => StatusMarkers.NamesTask(before.UpdateStatus, t.Id)), head);
+                EnqueueAll(head.TasksByService(service.Id).Where(t => t.Id == id), head);
             }
         }
         else if (change.New is Cluster)
@@ -171,6 +171,7 @@ internal sealed class TaskReaper : IController
         }
 
         IEnumerable<ClusterTask> oldest = slot.All.Where(t => t.Id != slot.Newest?.Id && ServiceCompletion.HasStopped(t)).Take((int)excess);
-        return [.. oldest.Where(t => !HasFailedUpdate(service) || !StatusMarkers.NamesTask(service.UpdateStatus, t.Id))];
+        string? failedId = HasFailedUpdate(service) ? service.UpdateStatus.GetFailedTaskId() : null;
+        return [.. oldest.Where(t => t.Id != failedId)];
     }
 }

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
+
 namespace Swarm.Manager;
 
 /// <summary>The progress of a service update. Its size is limited by the number of slots.</summary>
@@ -21,7 +23,7 @@ internal sealed class UpdateProgress
     public Dictionary<SlotKey, DateTimeOffset?> Canaries { get; } = [];
 
     /// <summary>The slots whose new task failed, with the reason.</summary>
-    public SortedDictionary<SlotKey, string> Failed { get; } = [];
+    public SortedDictionary<SlotKey, UpdateFailure> Failed { get; } = [];
 
     /// <summary>The slots that keep their old task, because no node is suitable for the new task. The value is the time to check again.</summary>
     public Dictionary<SlotKey, DateTimeOffset> WithoutNode { get; } = [];
@@ -65,4 +67,13 @@ internal sealed class UpdateProgress
             _dirtyAndUpdated++;
         }
     }
+}
+
+/// <summary>The reason why the update of a slot has failed.</summary>
+/// <param name="Text">The reason for people.</param>
+/// <param name="TaskId">The new task that has failed. Null if the update could not create one.</param>
+internal sealed record UpdateFailure(string Text, string? TaskId = null)
+{
+    public string CreateMessage(string state, string more = "") =>
+        StatusText.CreateFailure(state + SwarmKitTexts.UpdateCause + Text + more, TaskId);
 }

@@ -68,7 +68,11 @@ internal sealed class UpdateSupervisor(
         if (!UpdateRules.IsActive(service))
         {
             return progress.Dirty.Count > 0 && !UpdateRules.IsPaused(service)
-                ? Write(service, State.Updating, Canaries.GetCount(service.Spec) > 0 ? StatusMarkers.CanariesStart : "update in progress")
+                ? Write(
+                    service,
+                    State.Updating,
+                    Canaries.GetCount(service.Spec) > 0 ? StatusText.Create(StatusReason.CanariesStart) : "update in progress"
+                )
                 : default;
         }
 
@@ -94,7 +98,8 @@ internal sealed class UpdateSupervisor(
     // Separate methods. Otherwise each call of the others would allocate memory for the lambdas, even without a write.
     private static Step Write(Service service, State state, string message) => new(tx => SetStatus(tx, service.Id, state, message));
 
-    private Step Fail(Service service, UpdateRules rules, string failure) => new(tx => HandleFailure(tx, service.Id, rules, failure));
+    private Step Fail(Service service, UpdateRules rules, UpdateFailure failure) =>
+        new(tx => HandleFailure(tx, service.Id, rules, failure));
 
     // All canaries exist. A canary that restarts or moves starts the times again.
     private static Step WatchCanaries(Service service, UpdateProgress progress, UpdateRules rules, DateTimeOffset now)
@@ -105,12 +110,12 @@ internal sealed class UpdateSupervisor(
         bool areReady = monitored <= now;
         if (rules.CanaryCount == 0 || (areReady && promotion <= now))
         {
-            return Write(service, State.Updating, StatusMarkers.CanariesPromoted);
+            return Write(service, State.Updating, StatusText.Create(StatusReason.CanariesPromoted));
         }
 
         if (areReady != Canaries.AreWaiting(service))
         {
-            return Write(service, State.Updating, areReady ? StatusMarkers.CanariesWait : StatusMarkers.CanariesStart);
+            return Write(service, State.Updating, StatusText.Create(areReady ? StatusReason.CanariesWait : StatusReason.CanariesStart));
         }
 
         return new Step(Write: null, areReady ? promotion : monitored);
@@ -165,7 +170,7 @@ internal sealed class UpdateSupervisor(
             bool waitsForApplication = WaitsForApplication(service, failure);
             if (!waitsForApplication)
             {
-                progress.Failed.TryAdd(key, failure.Text);
+                progress.Failed.TryAdd(key, new UpdateFailure(failure.Text));
                 if (GetFailure(progress, rules) is { } reason)
                 {
                     return Fail(service, rules, reason) with { Due = due };
@@ -253,7 +258,7 @@ internal sealed class UpdateSupervisor(
                 // A service that scales automatically can lose the task and its error at any time.
                 bool keepsError = entry.Service.Spec.HasChosenReplicas() && task.Status.Err.Length > 0;
                 string error = keepsError ? ": " + ForeignText.Clean(task.Status.Err) : "";
-                progress.Failed.TryAdd(key, $"failure or early termination of task {task.Id}{error}");
+                progress.Failed.TryAdd(key, new UpdateFailure($"{SwarmKitTexts.TaskFailure}{task.Id}{error}", task.Id));
             }
 
             if (task.ObservedState() == TaskState.Running || RestartSupervisor.EndedByItself(task))
@@ -276,7 +281,10 @@ internal sealed class UpdateSupervisor(
                 return limit;
             }
 
-            progress.Failed.TryAdd(key, $"task {starting.Id}, which did not run within {options.UpdateStartTimeout}");
+            progress.Failed.TryAdd(
+                key,
+                new UpdateFailure($"task {starting.Id}, which did not run within {options.UpdateStartTimeout}", starting.Id)
+            );
             return null;
         }
 
@@ -341,7 +349,7 @@ internal sealed class UpdateSupervisor(
     public static bool CompletedAsExpected(ClusterTask task) =>
         task.ObservedState() == TaskState.Complete && task.Spec?.Restart is { Condition: not RestartPolicy.Types.RestartCondition.Any };
 
-    private static string? GetFailure(UpdateProgress progress, UpdateRules rules)
+    private static UpdateFailure? GetFailure(UpdateProgress progress, UpdateRules rules)
     {
         if (progress.Failed.Count == 0 || rules.OnFailure == UpdateConfig.Types.FailureAction.Continue)
         {
@@ -352,29 +360,28 @@ internal sealed class UpdateSupervisor(
         return progress.Failed.Count > rules.MaxFailureRatio * slots ? progress.Failed.First().Value : null;
     }
 
-    private void HandleFailure(IStoreTransaction tx, string serviceId, UpdateRules rules, string failure)
+    private void HandleFailure(IStoreTransaction tx, string serviceId, UpdateRules rules, UpdateFailure failure)
     {
         Service service = tx.Get<Service>(serviceId)!;
-        string cause = StatusMarkers.UpdateCause + failure;
         if (UpdateRules.IsRollback(service))
         {
-            SetStatus(tx, serviceId, State.RollbackPaused, $"rollback paused{cause}");
+            SetStatus(tx, serviceId, State.RollbackPaused, failure.CreateMessage("rollback paused"));
         }
         else if (rules.OnFailure == UpdateConfig.Types.FailureAction.Rollback && service.PreviousSpec is not null)
         {
             var rollback = new SpecRequest(SpecCause.AutomaticRollback, service, service.PreviousSpec)
             {
                 Version = service.PreviousSpecVersion,
-                Message = $"update rolled back{cause}",
+                Message = failure.CreateMessage("update rolled back"),
             };
             if (!options.Admission.TryWrite(tx, rollback, out string? reason))
             {
-                SetStatus(tx, serviceId, State.Paused, $"update paused{cause}. It cannot be rolled back: {reason}");
+                SetStatus(tx, serviceId, State.Paused, failure.CreateMessage("update paused", $". It cannot be rolled back: {reason}"));
             }
         }
         else
         {
-            SetStatus(tx, serviceId, State.Paused, $"update paused{cause}");
+            SetStatus(tx, serviceId, State.Paused, failure.CreateMessage("update paused"));
         }
     }
 

@@ -25,7 +25,7 @@ public sealed class FullDiskTests
     public void FullDisk_IsReportedForTheNodeAndItsWaitingTasks()
     {
         _world.Until(() => Problem() == "disk full", "the description of the node");
-        _world.Until(() => _manager.Session.Last("t1")?.Err == "waiting: disk full", "the status of the task");
+        _world.Until(() => _manager.Session.Last("t1")?.Err == "disk full", "the status of the task");
 
         Assert.Equal("disk full", _world.Agent.Problem);
         Assert.Equal(TaskState.Assigned, _manager.Session.Last("t1")!.State);

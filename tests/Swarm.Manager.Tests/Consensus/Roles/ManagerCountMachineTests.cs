@@ -42,7 +42,7 @@ public sealed class ManagerCountMachineTests
             {
                 n.Description.Engine.Labels[PeerNodes.Label] = PeerNodes.Ephemeral;
                 n.Status.State = id == "c" ? NodeStatus.Types.State.Ready : NodeStatus.Types.State.Disconnected;
-                n.Status.Message = id == "c" ? "" : StatusMarkers.NodeStopping;
+                n.Status.Message = id == "c" ? "" : StatusText.Create("any words", StatusReason.NodeStopping);
             });
         }
 

@@ -228,7 +228,7 @@ public sealed class PeerLinkTests
 
     [Theory]
     [InlineData(StatusCode.PermissionDenied, "Permission denied: node node1 was removed from swarm", true, true)]
-    [InlineData(StatusCode.PermissionDenied, "Permission denied: it is for managers; node node1 was removed from the cluster", true, true)]
+    [InlineData(StatusCode.PermissionDenied, "Permission denied: it is for managers; any words [swarm.removed-node=node1]", true, true)]
     [InlineData(StatusCode.NotFound, "raft: member was removed from the cluster", true, false)]
     [InlineData(StatusCode.PermissionDenied, "Permission denied: remote certificate not part of organization: c2", false, false)]
     public void Member_ThatRejects_SaysWhetherThisOneWasRemoved(StatusCode code, string text, bool isRemoved, bool withNode)

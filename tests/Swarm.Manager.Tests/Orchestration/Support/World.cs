@@ -245,7 +245,7 @@ internal sealed class World : IAsyncDisposable
 
     /// <summary>The node reports that its host is shutting down. Its agent continues.</summary>
     public void Leave(string id) =>
-        ChangeNode(id, n => n.WithStatus(new NodeStatus { State = NodeState.Disconnected, Message = StatusMarkers.NodeStopping }));
+        ChangeNode(id, n => n.WithStatus(new NodeStatus { State = NodeState.Disconnected, Message = StatusText.Create("any words", StatusReason.NodeStopping) }));
 
     /// <summary>The node loses the connection to its manager. The node gets the given state, and its agent reports nothing.</summary>
     public void TakeDown(string id, NodeState state = NodeState.Down)

@@ -62,7 +62,7 @@ export function findNotices(cluster, work = {}) {
 }
 
 function describe(cluster, node) {
-  const text = node.problem === 'heartbeat failure' ? 'does not respond' : node.problem ?? nodeState(node).text;
+  const text = node.isSilent ? 'does not respond' : node.problem ?? nodeState(node).text;
   if (node.role !== 'manager' || node.state !== 'down') return text;
   const managers = [...cluster.nodes.values()].filter(({ role }) => role === 'manager');
   const isLast = managers.filter(({ state }) => state !== 'down').length === Math.floor(managers.length / 2) + 1;

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Frozen;
+using System.ComponentModel;
+using Swarm.Api;
+using Swarm.Api.Objects;
+
+namespace Swarm.Core.Internal;
+
+/// <summary>Writes and reads the codes in the message of a status. Pure functions.</summary>
+/// <remarks>
+/// In SwarmKit's API, a status has a state and a message, but no field for a code. So tags follow the sentence for people:
+/// <c>the host is stopping [swarm.reason=node-stopping]</c>. Decisions read only the tags, so each sentence can change. A message without a
+/// tag can come from SwarmKit: see <see cref="SwarmKitTexts"/>.
+/// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class StatusText
+{
+    private const string TagStart = " [swarm.";
+    private const string ReasonTag = "reason";
+    private const string TaskTag = "task";
+
+    // The codes are on disks, and nodes of other versions read them. Never change one.
+    private static readonly FrozenDictionary<StatusReason, string> Codes = new Dictionary<StatusReason, string>
+    {
+        [StatusReason.NodeStopping] = "node-stopping",
+        [StatusReason.NodeRestarting] = "node-restarting",
+        [StatusReason.NodeEnded] = "node-ended",
+        [StatusReason.TaskEndedWithMachine] = "task-ended-with-machine",
+        [StatusReason.TaskEndedWithNode] = "task-ended-with-node",
+        [StatusReason.DataGone] = "data-gone",
+        [StatusReason.ImageMissing] = "image-missing",
+        [StatusReason.ImageDenied] = "image-denied",
+        [StatusReason.ContainerUnhealthy] = "container-unhealthy",
+        [StatusReason.CanariesStart] = "canaries-start",
+        [StatusReason.CanariesWait] = "canaries-wait",
+        [StatusReason.CanariesPromoted] = "canaries-promoted",
+        [StatusReason.UpdateFromZero] = "update-from-zero",
+        [StatusReason.RolledBackBeforeBackup] = "rolled-back-before-backup",
+    }.ToFrozenDictionary();
+
+    private static readonly FrozenDictionary<string, StatusReason> Reasons = Codes.ToFrozenDictionary(
+        static entry => entry.Value,
+        static entry => entry.Key,
+        StringComparer.Ordinal
+    );
+
+    /// <summary>Creates the message for the reason of a node or an update, or for <see cref="StatusReason.TaskRejected"/>.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The reason has no sentence of its own.</exception>
+    public static string Create(StatusReason reason) => Create(Describe(reason), reason);
+
+    /// <summary>Creates a message from a text and a reason. The text can come from others: it cannot forge a tag.</summary>
+    public static string Create(string text, StatusReason reason = StatusReason.None)
+    {
+        string safe = text.Replace(TagStart, " [swarm ", StringComparison.Ordinal);
+        return Codes.TryGetValue(reason, out string? code) ? safe + CreateTag(ReasonTag, code) : safe;
+    }
+
+    /// <summary>Creates the message of a failed update.</summary>
+    /// <param name="text">What happened.</param>
+    /// <param name="taskId">The task because of which the update has failed, or null.</param>
+    public static string CreateFailure(string text, string? taskId) => Create(text) + (taskId is null ? "" : CreateTag(TaskTag, taskId));
+
+    /// <summary>Creates a tag to append to a message. Empty without values.</summary>
+    public static string CreateTag(string name, params IReadOnlyList<string> values) =>
+        values.Count == 0 ? "" : $"{TagStart}{name}={string.Join(',', values.Select(Escape))}]";
+
+    /// <summary>Gets the values of a tag. Empty if the message does not have it.</summary>
+    public static string[] ReadTag(string? message, string name)
+    {
+        if (message is null || !message.Contains(TagStart, StringComparison.Ordinal))
+        {
+            return [];
+        }
+
+        string prefix = $"{TagStart}{name}=";
+        int start = message.LastIndexOf(prefix, StringComparison.Ordinal);
+        int end = start < 0 ? -1 : message.IndexOf(']', start);
+        return end < 0 ? [] : Array.ConvertAll(message[(start + prefix.Length)..end].Split(','), Uri.UnescapeDataString);
+    }
+
+    /// <summary>Gets the reason for the status of a node.</summary>
+    public static StatusReason GetReason(this NodeStatus? status) => FindReason(status?.Message) ?? SwarmKitTexts.GetReason(status);
+
+    /// <summary>Gets the reason for the status of a task.</summary>
+    public static StatusReason GetReason(this ClusterTaskStatus? status) => FindReason(status?.Message) ?? SwarmKitTexts.GetReason(status);
+
+    /// <summary>Gets the reason for the status of an update.</summary>
+    public static StatusReason GetReason(this UpdateStatus? status) => FindReason(status?.Message) ?? StatusReason.None;
+
+    /// <summary>Gets the id of the task because of which an update has failed. Null if the status names none.</summary>
+    public static string? GetFailedTaskId(this UpdateStatus? status) =>
+        ReadTag(status?.Message, TaskTag) is [string id] ? id : SwarmKitTexts.FindFailedTaskId(status);
+
+    /// <summary>Gets a message without its tags, for people.</summary>
+    public static string WithoutTags(string? message)
+    {
+        // Other code can have added a sentence after a tag.
+        string[] parts = (message ?? "").Split(TagStart);
+        return parts[0] + string.Concat(parts.Skip(1).Select(static part => part[(part.IndexOf(']', StringComparison.Ordinal) + 1)..]));
+    }
+
+    /// <summary>Gets whether a task has ended because its machine or the program of its node has restarted.</summary>
+    public static bool HasEndedWithHost(this ClusterTaskStatus? status) =>
+        status.GetReason() is StatusReason.TaskEndedWithNode or StatusReason.TaskEndedWithMachine;
+
+    /// <summary>Gets whether the rollback of a service followed a failed update. Only a rollback that a user requests keeps a previous spec.</summary>
+    public static bool HasAutomaticRollback(this Service service) =>
+        service.PreviousSpec is null && service.UpdateStatus.GetReason() != StatusReason.RolledBackBeforeBackup;
+
+    /// <summary>Gets the sentence for a reason.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The reason has no sentence of its own, because its text contains details.</exception>
+    public static string Describe(StatusReason reason) =>
+        reason switch
+        {
+            StatusReason.NodeStopping => "the host is stopping",
+            StatusReason.NodeRestarting => "the node is restarting",
+            StatusReason.NodeReconnecting => SwarmKitTexts.NodeReconnecting,
+            StatusReason.NodeEnded => "the program of the node seems to have ended",
+            StatusReason.NodeSilent => SwarmKitTexts.NodeSilent,
+            StatusReason.TaskRejected => SwarmKitTexts.TaskRejected,
+            StatusReason.TaskEndedWithMachine => "the task does not run, because its machine has restarted",
+            StatusReason.TaskEndedWithNode => "the work does not run, because the program of its node has restarted",
+            StatusReason.CanariesStart => "update in progress: the canaries start",
+            StatusReason.CanariesWait => "update in progress: the canaries run, and wait for their promotion",
+            StatusReason.CanariesPromoted => "update in progress: the canaries were promoted",
+            StatusReason.UpdateFromZero => "update in progress: the first tasks test the new spec",
+            StatusReason.RolledBackBeforeBackup => "rollback completed before the backup",
+            _ => throw new ArgumentOutOfRangeException(nameof(reason)),
+        };
+
+    private static StatusReason? FindReason(string? message) =>
+        ReadTag(message, ReasonTag) is [string code] ? Reasons.GetValueOrDefault(code) : null;
+
+    private static string Escape(string value) =>
+        string.Concat(value.Select(static c => c is '%' or ',' or '[' or ']' ? Uri.HexEscape(c) : c.ToString()));
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Runtime.Docker.Engine;
+
+/// <summary>Recognizes the texts of a Docker Engine that have no code. Only this class reads them. Pure functions.</summary>
+internal static class EngineTexts
+{
+    // Registries use these words if the credentials are missing, wrong or expired. Some of them also do so if the image does not exist.
+    private static readonly string[] LoginWords = ["unauthorized", "authentication", "basic auth", "denied", "forbidden"];
+
+    public static bool IsLoginRequired(string error) =>
+        Array.Exists(LoginWords, w => error.Contains(w, StringComparison.OrdinalIgnoreCase));
+
+    public static bool IsRemovalInProgress(string error) => error.Contains("already in progress", StringComparison.Ordinal);
+
+    public static bool IsNotRunning(string error) => error.Contains("is not running", StringComparison.Ordinal);
+
+    public static bool IsNoSpace(string error) => error.Contains("no space left on device", StringComparison.OrdinalIgnoreCase);
+
+    public static bool IsTlsRequired(string error) => error.Contains("HTTPS server", StringComparison.OrdinalIgnoreCase);
+
+    public static bool NamesDriver(string error, string driver) => error.Contains(driver, StringComparison.Ordinal);
+
+    public static bool IsPluginMissing(string error, string driver) =>
+        NamesDriver(error, driver) && error.Contains("plugin", StringComparison.Ordinal);
+
+    public static bool IsContainerdUnreachable(string error) =>
+        error.Contains("transport is closing", StringComparison.Ordinal)
+        || error.Contains("connection error: desc", StringComparison.Ordinal)
+        || error.Contains("context canceled", StringComparison.Ordinal)
+        || error.Contains("containerd.sock", StringComparison.Ordinal);
+
+    public static bool IsDesktop(string? platform) => platform?.StartsWith("Docker Desktop", StringComparison.Ordinal) == true;
+
+    public static string? FindLoadedName(string line) => FindRest(line, "Loaded image: ");
+
+    public static string? FindLoadedId(string line) => FindRest(line, "Loaded image ID: ");
+
+    public static bool IsLoadIncomplete(string line) => line.StartsWith("Error unpacking image ", StringComparison.Ordinal);
+
+    private static string? FindRest(string line, string start) =>
+        line.StartsWith(start, StringComparison.Ordinal) ? line[start.Length..] : null;
+}
