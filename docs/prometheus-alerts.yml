@@ -52,7 +52,7 @@ groups:
         expr: max by (service) (swarm_cluster_problems{problem="schedule"}) > 0
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "The job {{ $labels.service }} has failed, or does not run at its planned times." }
+        annotations: { summary: "A planned run of {{ $labels.service }} has failed, or has not started at its time." }
       - alert: SwarmQueueFull
         expr: max by (service) (swarm_cluster_problems{problem="queue-full"}) > 0
         for: 1m

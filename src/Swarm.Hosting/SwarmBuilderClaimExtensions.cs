@@ -172,7 +172,7 @@ public static class SwarmBuilderClaimExtensions
         where T : BackgroundService
     {
         var schedule = new CronSchedule { Expression = ClaimArguments.CheckKey(cron), TimeZone = ClaimArguments.CheckKey(timeZone) };
-        if (!JobSchedule.TryRead(JobSchedule.CreateLabels(cron, timeZone), out _, out string? error))
+        if (!CronRule.TryCreate(cron, timeZone, out _, out string? error))
         {
             throw new ArgumentException($"The schedule of the job '{name}' is not valid: {error}.");
         }

@@ -112,7 +112,7 @@ public sealed class SwarmManager : IAsyncDisposable
         new VolumeFeature(),
         new LocalDataFeature(),
         new BackupFeature(),
-        new JobFeature(),
+        new BatchJobFeature(),
         new RebalanceFeature(),
         new ClaimFeature(),
         new ScalingFeature(),

@@ -59,7 +59,10 @@ public interface IControllerContext
     /// <param name="message">What happened, then what to do, without the last full stop.</param>
     void ReportWarning(string message);
 
-    /// <summary>Logs an event of a user's work as a warning, for example a run of a job that has failed. Each call is logged. None counts as an error.</summary>
+    /// <summary>
+    /// Logs an event of a user's work as a warning, for example a run of a batch job that has failed. Each call is logged. None counts as
+    /// an error.
+    /// </summary>
     /// <param name="message">What happened, without the last full stop.</param>
     void Log(string message)
     {

@@ -102,7 +102,9 @@ public sealed class ClusterTests : IAsyncLifetime
             }
         );
         await using DashboardApp app = await DashboardApp.StartAsync(own.Client);
-        ServiceHandle job = await own.Client.Services.CreateAsync(ServiceBuilder.ReplicatedJob("import").Work("import").NeverRestart());
+        ServiceHandle job = await own.Client.Services.CreateAsync(
+            ServiceBuilder.ReplicatedBatchJob("import").Work("import").NeverRestart()
+        );
         await job.WaitAsync().WaitAsync(TestLimits.Hang);
         job = await own.Client.Services.EditAsync(job.Id, static spec => spec.Task.ForceUpdate++);
         await Assert.ThrowsAsync<SwarmException>(() => job.WaitAsync().WaitAsync(TestLimits.Hang));
@@ -287,7 +289,7 @@ public sealed class ClusterTests : IAsyncLifetime
     public async Task Overview_ShowsTheCertificatesByTheirEnd_AndTheNextRunOfAJob()
     {
         await _cluster.Client.Clients.CreateAsync("alice");
-        ServiceSpec spec = ServiceBuilder.ReplicatedJob("report").Work("report").Schedule("0 0 29 2 *");
+        ServiceSpec spec = ServiceBuilder.ReplicatedBatchJob("report").Work("report").Schedule("0 0 29 2 *");
         string job = (await _cluster.Client.Services.CreateAsync(spec)).Id;
 
         Overview overview = (await App.GetAsync("api/overview")).Json.Deserialize(DashboardJson.Default.Overview)!;
@@ -295,7 +297,7 @@ public sealed class ClusterTests : IAsyncLifetime
         Assert.Equal(["client", "node", "root"], overview.Certificates.Select(static c => c.Kind).Order());
         Assert.Equal(overview.Certificates.OrderBy(static c => c.ExpiresAt), overview.Certificates);
         Assert.All(overview.Certificates, c => Assert.True(c.ExpiresAt > overview.Now));
-        NextRun next = Assert.Single(overview.Jobs);
+        NextRun next = Assert.Single(overview.BatchJobs);
         Assert.Equal((job, 2, 29), (next.Service, next.At?.Month, next.At?.Day));
     }
 

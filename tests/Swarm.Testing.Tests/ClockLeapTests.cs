@@ -49,7 +49,7 @@ public sealed class ClockLeapTests
     {
         var options = new TestClusterOptions { Time = _machine, Advance = _machine.Hands.Advance };
         await using TestCluster cluster = await TestCluster.StartAsync(options);
-        ServiceSpec spec = Swarm.Core.ServiceBuilder.ReplicatedJob("night").Work("night").Schedule("30 3 * * *");
+        ServiceSpec spec = Swarm.Core.ServiceBuilder.ReplicatedBatchJob("night").Work("night").Schedule("30 3 * * *");
         string id = (await cluster.Client.Services.CreateAsync(spec)).Id;
 
         _machine.Leap(new TimeSpan(3, 29, 50));

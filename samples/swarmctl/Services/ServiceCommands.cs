@@ -180,7 +180,7 @@ internal static class ServiceCommands
         IReadOnlyDictionary<string, string> references = await ReferenceNames.ReadAsync(run, [service.Spec?.Task]);
         ServiceStatus status = (await run.Client.Services.GetStatusesAsync([service.Id], run.Cancellation)).SingleOrDefault()
             ?? new ServiceStatus();
-        Api.Ext.ScheduleStatus planned = service.IsJob()
+        Api.Ext.ScheduleStatus planned = service.IsBatchJob()
             ? (await run.Client.Services.GetHistoryAsync(service.Id, run.Cancellation)).Schedule
             : new();
         ServiceFields.Of(service, status, tasks, names, references, planned, run.Now).WriteTo(run.Output);

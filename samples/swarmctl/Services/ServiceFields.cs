@@ -20,7 +20,7 @@ internal static class ServiceFields
     /// <param name="tasks">The tasks of the service, including ended tasks.</param>
     /// <param name="names">The names of nodes.</param>
     /// <param name="references">The names of the secrets, configs and volumes of processes, by id.</param>
-    /// <param name="planned">The planned times of a job with a schedule.</param>
+    /// <param name="planned">The planned times of a batch job with a schedule.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The fields.</returns>
     public static FieldList Of(
@@ -40,7 +40,7 @@ internal static class ServiceFields
         fields.Add("Replicas", Replicas(service, status));
         fields.AddIfSet("Scaling", ScalingFlags.Describe(service.Spec));
         fields.AddIfSet("Start After", string.Join(", ", StartOrder.GetServices(service.Spec?.Annotations)));
-        JobFields.Add(fields, service, tasks, planned, now);
+        BatchJobFields.Add(fields, service, tasks, planned, now);
         if (service.UpdateStatus is { } update && update.State != UpdateState.Unknown)
         {
             fields.AddHeading("Update Status");
@@ -100,7 +100,8 @@ internal static class ServiceFields
     }
 
     /// <summary>
-    /// Formats the number of running and desired tasks, for example "3/5". For a job, the text has the numbers of completed and of all tasks.
+    /// Formats the number of running and desired tasks, for example "3/5". For a batch job, the text has the numbers of completed and of
+    /// all tasks.
     /// </summary>
     /// <param name="service">The service.</param>
     /// <param name="status">The numbers of its tasks.</param>
@@ -108,7 +109,7 @@ internal static class ServiceFields
     public static string Replicas(Service service, ServiceStatus status) =>
         service.Spec?.ModeCase switch
         {
-            ServiceSpec.ModeOneofCase.ReplicatedJob when !JobRuns.HasStarted(service) && service.GetRun() == 0 => "no run yet",
+            ServiceSpec.ModeOneofCase.ReplicatedJob when !BatchJobRuns.HasStarted(service) && service.GetRun() == 0 => "no run yet",
             ServiceSpec.ModeOneofCase.ReplicatedJob => string.Create(
                 CultureInfo.InvariantCulture,
                 $"{status.CompletedTasks}/{service.Spec.ReplicatedJob.TotalCompletions} completed"

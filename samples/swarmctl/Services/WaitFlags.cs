@@ -121,7 +121,7 @@ internal sealed class WaitFlags
             ServicePhase.Stopped => $"stopped: {progress.Reason}",
             _ => progress.Reason.Length == 0 ? "converging" : $"converging ({progress.Reason})",
         };
-        if (progress.IsJob)
+        if (progress.IsBatchJob)
         {
             string detail = progress.Phase == ServicePhase.Converged ? progress.Reason : state;
             string counts = $"{progress.Name}: {progress.Updated}/{progress.Desired} completed, {progress.Running} running";

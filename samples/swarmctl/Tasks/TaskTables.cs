@@ -17,7 +17,7 @@ internal static class TaskTables
 
     /// <summary>Gets whether a table without --all contains a task.</summary>
     /// <param name="task">The task.</param>
-    /// <returns>True if the task runs or should run, or if it is the completed task of a job.</returns>
+    /// <returns>True if the task runs or should run, or if it is the completed task of a batch job.</returns>
     public static bool IsCurrent(ClusterTask task) => task.DesiredState <= TaskState.Complete;
 
     /// <summary>Creates the table of <c>ls</c>.</summary>

@@ -180,11 +180,11 @@ internal sealed class ServiceWriter(
     private JsonObject WriteDeployment(IResource resource, bool isExclusive)
     {
         // If another resource waits until this one has completed, it is work that ends.
-        bool isJob = services
+        bool isBatchJob = services
             .Resources.SelectMany(static r => r.Annotations.OfType<WaitAnnotation>())
             .Any(w => w.WaitType == WaitType.WaitForCompletion && w.Resource.Name == resource.Name);
         var deployment = new JsonObject { ["replicas"] = resource.GetReplicaCount() };
-        if (isJob)
+        if (isBatchJob)
         {
             deployment["mode"] = "replicated-job";
             return deployment;

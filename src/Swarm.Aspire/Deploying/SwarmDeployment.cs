@@ -107,7 +107,7 @@ internal sealed class SwarmDeployment(SwarmEnvironmentResource environment, Pipe
                 .Where(static p => p.PublishedPort > 0)
                 .Select(p => $"{host}:{p.PublishedPort.ToString(CultureInfo.InvariantCulture)}");
             string text = string.Join(", ", addresses);
-            string state = service.IsJob() ? "has completed" : "runs";
+            string state = service.IsBatchJob() ? "has completed" : "runs";
             context.Summary.Add(service.Spec.Annotations.Name, text.Length > 0 ? text : state);
         }
     }

@@ -120,7 +120,7 @@ internal sealed class DrainPlanner
         }
         else
         {
-            _warnings.Add($"{name} stops last. If this job has not completed by then, it starts again on another node.");
+            _warnings.Add($"{name} stops last. If this batch job has not completed by then, it starts again on another node.");
         }
     }
 

@@ -11,7 +11,7 @@ namespace Swarm.Client;
 /// <summary>Finds the reasons why a service does not converge, in its update status and its tasks. Pure.</summary>
 internal static class ServiceFailures
 {
-    /// <summary>The reason of a global service or job that has no task on any node.</summary>
+    /// <summary>The reason of a global service or batch job that has no task on any node.</summary>
     public const string NoTasks = "no node has a task of it";
 
     /// <summary>Gets the reason why an update or a rollback failed.</summary>

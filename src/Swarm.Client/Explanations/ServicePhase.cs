@@ -7,7 +7,7 @@ public enum ServicePhase
     /// <summary>Tasks are missing or not running yet, or there are too many tasks, or some tasks have an older spec.</summary>
     Converging,
 
-    /// <summary>Exactly the desired tasks are running, all with the newest spec. For a job: all its tasks have completed.</summary>
+    /// <summary>Exactly the desired tasks are running, all with the newest spec. For a batch job: all its tasks have completed.</summary>
     Converged,
 
     /// <summary>An update or rollback is paused after failures. The service does not change until someone updates it.</summary>

@@ -12,12 +12,12 @@ namespace Swarm.Client;
 /// <param name="ServiceId">The id of the service.</param>
 /// <param name="Name">The name of the service.</param>
 /// <param name="Desired">
-/// The number of tasks that must run: the replicas, or one for each node on which a global service has a task. For a job, the number of
-/// tasks that must complete.
+/// The number of tasks that must run: the replicas, or one for each node on which a global service has a task. For a batch job, the number
+/// of tasks that must complete.
 /// </param>
 /// <param name="Running">The number of tasks that are running and must keep running.</param>
 /// <param name="Updated">
-/// The number of tasks in <paramref name="Running"/> that have the newest spec. For a job, the number of tasks that have completed.
+/// The number of tasks in <paramref name="Running"/> that have the newest spec. For a batch job, the number of tasks that have completed.
 /// </param>
 /// <param name="Phase">The phase of the service.</param>
 /// <param name="Reason">
@@ -34,8 +34,8 @@ public sealed record ServiceProgress(
     string Reason
 )
 {
-    /// <summary>Gets whether the service is a job. Then the progress is that of its current run.</summary>
-    public bool IsJob { get; init; }
+    /// <summary>Gets whether the service is a batch job. Then the progress is that of its current run.</summary>
+    public bool IsBatchJob { get; init; }
 
     /// <summary>Gets the time without failures after which the leader promotes canaries. Null if only a user promotes them.</summary>
     public TimeSpan? PromoteAfter { get; init; }
@@ -51,9 +51,9 @@ public sealed record ServiceProgress(
     {
         ArgumentNullException.ThrowIfNull(service);
         ArgumentNullException.ThrowIfNull(tasks);
-        if (service.IsJob())
+        if (service.IsBatchJob())
         {
-            return JobRunProgress.Of(service, tasks);
+            return BatchJobRunProgress.Of(service, tasks);
         }
 
         // The restart policy allows the work of these tasks to end, so they count as updated.

@@ -36,13 +36,15 @@ public sealed record ServiceStory(
     /// </summary>
     public IReadOnlyList<string> Data { get; init; } = [];
 
-    /// <summary>Gets the last runs of a job in words, newest first: at most 20 texts without the last full stop. Default: empty.</summary>
+    /// <summary>
+    /// Gets the last runs of a batch job in words, newest first: at most 20 texts without the last full stop. Default: empty.
+    /// </summary>
     public IReadOnlyList<string> Runs { get; init; } = [];
 
     /// <summary>Gets the last decisions and the problem of automatic scaling. Only <see cref="ServiceOperations.ExplainAsync"/> reads them.</summary>
     public Api.Ext.ScalingStatus Scaling { get; init; } = new();
 
-    /// <summary>Gets what became of the planned times of a job. Only <see cref="ServiceOperations.ExplainAsync"/> reads it.</summary>
+    /// <summary>Gets what became of the planned times of a batch job. Only <see cref="ServiceOperations.ExplainAsync"/> reads it.</summary>
     public Api.Ext.ScheduleStatus Schedule { get; init; } = new();
 
     /// <summary>Creates the story of a service from the state of the cluster. Pure.</summary>
@@ -67,7 +69,7 @@ public sealed record ServiceStory(
         ArgumentNullException.ThrowIfNull(service);
         ArgumentNullException.ThrowIfNull(tasks);
         ArgumentNullException.ThrowIfNull(nodes);
-        ClusterTask[] own = [.. tasks.Where(t => t.ServiceId == service.Id && (!service.IsJob() || t.GetRun() == service.GetRun()))];
+        ClusterTask[] own = [.. tasks.Where(t => t.ServiceId == service.Id && (!service.IsBatchJob() || t.GetRun() == service.GetRun()))];
         var explainer = new SlotExplainer(service, new NodeExplainer(nodes, tasks, now), new StartExplainer(services, tasks), now);
         ServiceProgress progress = ServiceProgress.Of(service, own);
         SlotStory[] slots = [.. ServiceFailures.SlotsOf(service, own).Where(SlotExplainer.IsCurrent).Select(explainer.Explain)];
@@ -82,7 +84,7 @@ public sealed record ServiceStory(
         {
             PortProblems = PortReports.Find(service, nodes),
             NodeProblems = FindNodeProblems(own, nodes),
-            Runs = service.IsJob() ? JobRunProgress.DescribeRuns(service, tasks) : [],
+            Runs = service.IsBatchJob() ? BatchJobRunProgress.DescribeRuns(service, tasks) : [],
         };
     }
 
@@ -103,7 +105,7 @@ public sealed record ServiceStory(
         IReadOnlyCollection<Service>? services = null
     )
     {
-        // Each run of a job has its own story.
+        // Each run of a batch job has its own story.
         IEnumerable<ClusterTask> slot = tasks.Where(t =>
             service is not null
             && t.ServiceId == task.ServiceId
@@ -117,13 +119,13 @@ public sealed record ServiceStory(
         );
     }
 
-    /// <summary>Adds what the leader plans for a job with a schedule.</summary>
-    internal ServiceStory WithSchedule(Service job, Api.Ext.ScheduleStatus schedule)
+    /// <summary>Adds what the leader plans for a batch job with a schedule.</summary>
+    internal ServiceStory WithSchedule(Service batchJob, Api.Ext.ScheduleStatus schedule)
     {
         string plan;
-        if (JobSchedule.IsPaused(job.Spec.Annotations))
+        if (BatchJobSchedule.IsPaused(batchJob.Spec.Annotations))
         {
-            plan = $"The schedule is paused. Continue it with \"swarmctl service update {job.Spec.Annotations.Name} --cron-resume\"";
+            plan = $"The schedule is paused. Continue it with \"swarmctl service update {batchJob.Spec.Annotations.Name} --cron-resume\"";
         }
         else if (schedule.Next is { } next)
         {
@@ -251,9 +253,9 @@ public sealed record ServiceStory(
 
     private static string Summarize(Service service, ServiceProgress progress)
     {
-        if (service.IsJob())
+        if (service.IsBatchJob())
         {
-            return SummarizeJob(service, progress);
+            return SummarizeBatchJob(service, progress);
         }
 
         string update = progress.Phase switch
@@ -268,26 +270,26 @@ public sealed record ServiceStory(
         return $"{progress.Running} of {Tasks(progress.Desired)}{update}";
     }
 
-    private static string SummarizeJob(Service job, ServiceProgress progress)
+    private static string SummarizeBatchJob(Service batchJob, ServiceProgress progress)
     {
         string count = progress.Desired == 1 ? "1 task has" : $"{progress.Desired} tasks have";
         string run;
-        if (JobRuns.HasStarted(job))
+        if (BatchJobRuns.HasStarted(batchJob))
         {
-            run = $"{progress.Updated} of {count} completed in run {job.GetRun()}, and {Tasks(progress.Running)}";
+            run = $"{progress.Updated} of {count} completed in run {batchJob.GetRun()}, and {Tasks(progress.Running)}";
         }
-        else if (JobRuns.HasCompletedBeforeBackup(job))
+        else if (BatchJobRuns.HasCompletedBeforeBackup(batchJob))
         {
-            run = "the job was complete when its backup was made";
+            run = "the batch job was complete when its backup was made";
         }
         else
         {
-            run = "the job has not started its first run";
+            run = "the batch job has not started its first run";
         }
 
-        return JobRuns.HasStarted(job) || JobSchedule.Has(job.Spec)
+        return BatchJobRuns.HasStarted(batchJob) || BatchJobSchedule.Has(batchJob.Spec)
             ? run
-            : $"{run}. Start it with \"swarmctl service update {job.Spec?.Annotations?.Name} --force\"";
+            : $"{run}. Start it with \"swarmctl service update {batchJob.Spec?.Annotations?.Name} --force\"";
     }
 
     private static string Tasks(ulong count) => count == 1 ? "1 task is running" : $"{count} tasks are running";

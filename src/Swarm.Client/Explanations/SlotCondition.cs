@@ -16,7 +16,7 @@ public enum SlotCondition
     /// <summary>The tasks of this slot end again and again. The newest task is not healthy yet.</summary>
     CrashLoop,
 
-    /// <summary>The task of a job has completed.</summary>
+    /// <summary>The task of a batch job has completed.</summary>
     Completed,
 
     /// <summary>The task must end, and no other task replaces it.</summary>

@@ -140,10 +140,10 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     {
         string node = nodes.NameOf(task.NodeId);
         TaskState state = task.ObservedState();
-        bool isJob = service?.IsJob() == true;
+        bool isBatchJob = service?.IsBatchJob() == true;
         return state switch
         {
-            TaskState.Complete when isJob => (SlotCondition.Completed, $"has completed on {node}"),
+            TaskState.Complete when isBatchJob => (SlotCondition.Completed, $"has completed on {node}"),
             _ when state.IsTerminal() => DescribeEnd(slot, task, node),
             _ when task.DesiredState > TaskState.Complete => (
                 SlotCondition.Stopping,
@@ -246,8 +246,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     }
 
     // The node repeats a step after an error that can be temporary.
-    private static string ErrorOf(ClusterTask task) =>
-        (task.Status?.Err ?? "").TrimEnd('.');
+    private static string ErrorOf(ClusterTask task) => (task.Status?.Err ?? "").TrimEnd('.');
 
     private static string DescribeStart(ClusterTask task, string node) =>
         task.ObservedState() switch

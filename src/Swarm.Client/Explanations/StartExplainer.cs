@@ -38,19 +38,19 @@ internal sealed class StartExplainer(IReadOnlyCollection<Service>? services, IRe
         ServiceProgress progress = ServiceProgress.Of(other, [.. tasks.Where(t => t.ServiceId == other.Id)]);
         return progress switch
         {
-            { IsJob: true, Phase: ServicePhase.Stopped } => (
-                $"job {name}, which has failed: {progress.Reason}",
-                $"Correct the job {name}, and run it again with \"swarmctl service update {name} --force\""
+            { IsBatchJob: true, Phase: ServicePhase.Stopped } => (
+                $"batch job {name}, which has failed: {progress.Reason}",
+                $"Correct the batch job {name}, and run it again with \"swarmctl service update {name} --force\""
             ),
-            { IsJob: false, Running: 0, Phase: ServicePhase.Stopped } => (
+            { IsBatchJob: false, Running: 0, Phase: ServicePhase.Stopped } => (
                 $"service {name}, which has stopped: {progress.Reason}",
                 $"Correct the service {name}, and start it again with \"swarmctl service update {name} --force\""
             ),
-            { IsJob: false, Running: 0 } when other.Spec?.Replicated is { Replicas: 0 } => (
+            { IsBatchJob: false, Running: 0 } when other.Spec?.Replicated is { Replicas: 0 } => (
                 $"service {name}, which has 0 replicas",
                 $"Start the service {name} with \"swarmctl service scale {name}=1\""
             ),
-            { IsJob: false, Running: 0, Reason.Length: > 0 } => (
+            { IsBatchJob: false, Running: 0, Reason.Length: > 0 } => (
                 $"service {name}, which has no running task",
                 $"Find the reason with \"swarmctl service why {name}\""
             ),

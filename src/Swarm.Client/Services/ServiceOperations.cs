@@ -144,7 +144,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
 
     /// <summary>
     /// Changes a service, unless it already has the new spec. Managers store the spec before each update for a rollback. An update without a
-    /// change would replace it. Jobs and paused updates are always updated: as in Docker, this starts them again.
+    /// change would replace it. Batch jobs and paused updates are always updated: as in Docker, this starts them again.
     /// After an automatic rollback, the same spec is written, too. This removes the status of the failed update.
     /// </summary>
     /// <param name="service">The service as stored.</param>
@@ -165,7 +165,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         bool isPaused =
             service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
         bool isRolledBack = service is { PreviousSpec: null, UpdateStatus.State: UpdateStatus.Types.UpdateState.RollbackCompleted };
-        if (desired.Equals(service.Spec) && !service.IsJob() && !isPaused && !isRolledBack)
+        if (desired.Equals(service.Spec) && !service.IsBatchJob() && !isPaused && !isRolledBack)
         {
             return false;
         }
@@ -452,7 +452,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         }
 
         story = story with { Data = [.. story.Data, .. notes] };
-        if (JobSchedule.Has(service.Spec))
+        if (BatchJobSchedule.Has(service.Spec))
         {
             return story.WithSchedule(service, (await ReadHistoryAsync(service, cancellationToken)).Schedule);
         }
@@ -576,7 +576,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         );
     }
 
-    // An update with the same spec starts a job again.
+    // An update with the same spec starts a batch job again.
     private static object GetSettings(Service service) => (service.Spec, service.SpecVersion, service.JobStatus);
 
     // A name with 25 lower-case letters and digits looks like an id, and is not found here. For such a service, callers must pass the id.

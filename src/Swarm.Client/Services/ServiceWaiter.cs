@@ -166,8 +166,8 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         }
 
         reason = reason.Length == 0 ? "" : $" ({reason})";
-        string goal = seen.IsJob ? "have completed" : "are running";
-        goal += !seen.IsJob && seen.Running > seen.Updated ? " with the new spec" : "";
+        string goal = seen.IsBatchJob ? "have completed" : "are running";
+        goal += !seen.IsBatchJob && seen.Running > seen.Updated ? " with the new spec" : "";
         return new SwarmException(
             SwarmErrorCode.DeadlineExceeded,
             $"service {seen.Name}: {seen.Updated}/{seen.Desired} tasks {goal} after {Seconds(waited)} s{reason}{advice}"

@@ -37,7 +37,9 @@ public sealed class ServiceHistory
     /// <summary>Gets the last decisions and the problem of automatic scaling. Decisions are not revisions. Do not change them.</summary>
     public ScalingStatus Scaling { get; }
 
-    /// <summary>Gets the next time of a job with a schedule, and what became of its last times. Empty for other services. Do not change it.</summary>
+    /// <summary>
+    /// Gets the next time of a batch job with a schedule, and what became of its last times. Empty for other services. Do not change it.
+    /// </summary>
     public ScheduleStatus Schedule { get; }
 
     /// <summary>Reads the history from stored objects.</summary>
@@ -67,7 +69,7 @@ public sealed class ServiceHistory
         }
 
         ScalingStatus scaling = ScalingRecords.Read(Array.Find(all, r => ScalingRecords.GetServiceId(r) == service.Id));
-        ScheduleStatus schedule = ScheduleRecords.Read(Array.Find(all, r => ScheduleRecords.GetJobId(r) == service.Id));
+        ScheduleStatus schedule = ScheduleRecords.Read(Array.Find(all, r => ScheduleRecords.GetServiceId(r) == service.Id));
         return new ServiceHistory(service, revisions, scaling, schedule);
     }
 

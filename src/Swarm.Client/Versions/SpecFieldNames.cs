@@ -13,7 +13,7 @@ public static class SpecFieldNames
         ("annotations.labels", "label"),
         ("annotations", ""),
         ("replicated", ""),
-        ("replicated_job", "job"),
+        ("replicated_job", "batch job"),
         ("endpoint.ports", "port"),
         ("task.force_update", "restarts on request"),
         ("task.resources.limits.nano_cpus", "processor limit"),

@@ -42,7 +42,7 @@ internal static class DependencyConverter
                 }
 
                 bool mustComplete = options.Text("condition") == "service_completed_successfully";
-                if (mustComplete && !JobRuns.IsJob(other))
+                if (mustComplete && !BatchJobRuns.IsBatchJob(other))
                 {
                     RequireEnd(dependency, other, scope);
                 }

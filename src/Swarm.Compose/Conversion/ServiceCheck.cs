@@ -27,7 +27,7 @@ internal static class ServiceCheck
         (SpecRules.GenericResource, "deploy.resources"),
         (SpecRules.RestartDelay, "deploy.restart_policy"),
         (SpecRules.RestartWindow, "deploy.restart_policy"),
-        (SpecRules.JobUpdate, "deploy.mode"),
+        (SpecRules.BatchJobUpdate, "deploy.mode"),
         (SpecRules.ReplicaCount, "deploy.replicas"),
         (SpecRules.ScalingLabel, "deploy.labels"),
         (SpecRules.ProcessDirectory, "working_dir"),

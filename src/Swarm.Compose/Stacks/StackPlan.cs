@@ -108,7 +108,9 @@ public static class StackPlan
     /// <returns>A new spec with the ids of existing objects, and with the values that a deployment keeps.</returns>
     internal static ServiceSpec Complete(ServiceSpec desired, ServiceSpec? stored, DeployedStack deployed)
     {
-        ServiceSpec spec = ScaledReplicas.Resolve(DeployedReplicas.Deploy(JobSchedule.KeepPause(desired, stored), stored), stored).Clone();
+        ServiceSpec spec = ScaledReplicas
+            .Resolve(DeployedReplicas.Deploy(BatchJobSchedule.KeepPause(desired, stored), stored), stored)
+            .Clone();
         ResolveNames(spec.Task, deployed);
         if (stored?.Annotations?.Labels.TryGetValue(TraceLabel.Name, out string? trace) == true)
         {

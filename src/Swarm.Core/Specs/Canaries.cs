@@ -31,7 +31,8 @@ public static class Canaries
 
     /// <summary>Gets whether the update of a service may replace only its canaries.</summary>
     public static bool AreActive(Service service) =>
-        service.UpdateStatus?.State == State.Updating && service.UpdateStatus.GetReason() is StatusReason.CanariesStart or StatusReason.CanariesWait;
+        service.UpdateStatus?.State == State.Updating
+        && service.UpdateStatus.GetReason() is StatusReason.CanariesStart or StatusReason.CanariesWait;
 
     /// <summary>Gets whether all canaries of a service run, and wait for their promotion.</summary>
     public static bool AreWaiting(Service service) =>
@@ -88,7 +89,10 @@ public static class Canaries
                 LabelValues.ParseNumber(count, MaxCount) is not null,
                 $"the label {Label} is \"{count}\": use a number of tasks, such as 1"
             );
-            LabelValues.Require(!JobRuns.IsJob(spec), "a job cannot have canaries, because it has no updates: remove the setting");
+            LabelValues.Require(
+                !BatchJobRuns.IsBatchJob(spec),
+                "a batch job cannot have canaries, because it has no updates: remove the setting"
+            );
         }
 
         if (LabelValues.Find(spec.Annotations, PromoteAfterLabel) is { } text)

@@ -11,7 +11,8 @@ public enum DrainOrder
     StopFirst,
 
     /// <summary>
-    /// The task stops after the other tasks have moved. It stays with its data, belongs to a global service or a job, or never restarts.
+    /// The task stops after the other tasks have moved. It stays with its data, belongs to a global service or a batch job, or never
+    /// restarts.
     /// </summary>
     StopLast,
 }

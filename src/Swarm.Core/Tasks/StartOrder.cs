@@ -11,7 +11,7 @@ namespace Swarm.Core;
 /// </summary>
 /// <remarks>
 /// <para>A service is ready if at least one of its tasks is running. If the tasks have a health check, the first check must have succeeded. A
-/// job is ready when its current run has completed. A task that waits is prepared, but not started: its image is on its node.</para>
+/// batch job is ready when its current run has completed. A task that waits is prepared, but not started: its image is on its node.</para>
 /// <para>With <see cref="CompletionSuffix"/>, another service is ready when the work of all its tasks has ended without an error. Then updates
 /// also wait: the tasks with the old spec continue.</para>
 /// </remarks>

@@ -26,7 +26,7 @@ public static class TaskNaming
 
     /// <summary>
     /// Gets whether the slot of a task has a number. In global services, each node is a slot without a number. As in SwarmKit, the slots of
-    /// replicated jobs start at 0, and those of other services at 1.
+    /// replicated batch jobs start at 0, and those of other services at 1.
     /// </summary>
     /// <param name="task">The task.</param>
     /// <param name="service">The service of the task. Null if it is unknown.</param>

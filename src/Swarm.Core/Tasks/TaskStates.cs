@@ -23,7 +23,8 @@ public static class TaskStates
 
     /// <summary>
     /// Gets whether a task counts as a running copy of its service: its desired state is at most <see cref="TaskState.Complete"/>, and its
-    /// work has not ended. The finished task of a job is not active. A task that runs only until its replacement is ready is not active.
+    /// work has not ended. The finished task of a batch job is not active. A task that runs only until its replacement is ready is not
+    /// active.
     /// </summary>
     /// <param name="task">The task.</param>
     /// <returns>True for an active task.</returns>

@@ -63,7 +63,7 @@ public static class DataLocationRecords
         return locations.DistinctBy(static l => l.NodeId).Count() == 1 ? locations[0] : null;
     }
 
-    /// <summary>Gets the slot of a service or a job with one replica.</summary>
+    /// <summary>Gets the slot of a service or a batch job with one replica.</summary>
     public static ulong GetFirstSlot(ServiceSpec service) => service.ReplicatedJob is null ? 1UL : 0;
 
     /// <summary>Gets the start of the ids and names of all resources of a service. Null selects all services.</summary>

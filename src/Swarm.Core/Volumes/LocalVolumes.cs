@@ -92,7 +92,7 @@ public static class LocalVolumes
     /// <summary>Gets whether the name of a volume contains a template.</summary>
     public static bool HasTemplate(string source) => source.Contains("{{", StringComparison.Ordinal);
 
-    /// <summary>Gets whether a service or a job has at most one slot.</summary>
+    /// <summary>Gets whether a service or a batch job has at most one slot.</summary>
     public static bool HasOneReplica(ServiceSpec service) => (service.Replicated?.Replicas ?? service.ReplicatedJob?.TotalCompletions) <= 1;
 
     internal static void Validate(Annotations? annotations)

@@ -28,7 +28,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{_name} is a global service or a job, so its number of tasks cannot be changed here"
+                $"{_name} is a global service or a batch job, so its number of tasks cannot be changed here"
             );
         }
 
@@ -333,9 +333,9 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         ulong? replicas = null
     )
     {
-        if (service.IsJob())
+        if (service.IsBatchJob())
         {
-            effects.Add("Stops the current run of the job, and starts the next run.");
+            effects.Add("Stops the current run of the batch job, and starts the next run.");
             return;
         }
 

@@ -25,7 +25,7 @@ internal sealed record ServiceDetails(
     /// <summary>Gets where the local volumes of the service are. Texts without the last full stop.</summary>
     public IReadOnlyList<string> Data { get; init; } = [];
 
-    /// <summary>Gets the last runs of a job in words, newest first. Texts without the last full stop.</summary>
+    /// <summary>Gets the last runs of a batch job in words, newest first. Texts without the last full stop.</summary>
     public IReadOnlyList<string> Runs { get; init; } = [];
 
     /// <summary>Gets for each published port whether the tasks see the addresses of its clients. Texts without the last full stop.</summary>

@@ -76,14 +76,15 @@ internal sealed record ServiceRow(string Id, string Name, string Mode, string Wo
     /// <summary>Gets whether the tasks are containers, so that the service has an image.</summary>
     public bool HasImage { get; init; }
 
-    /// <summary>Gets the number of tasks that must run. For a job: the number of tasks that must complete.</summary>
+    /// <summary>Gets the number of tasks that must run. For a batch job: the number of tasks that must complete.</summary>
     public ulong Desired { get; init; }
 
     /// <summary>Gets the number of tasks that run.</summary>
     public ulong Running { get; init; }
 
     /// <summary>
-    /// Gets the number of running tasks that have the newest settings: the progress of an update. For a job: the number of completed tasks.
+    /// Gets the number of running tasks that have the newest settings: the progress of an update. For a batch job: the number of completed
+    /// tasks.
     /// </summary>
     public ulong Updated { get; init; }
 

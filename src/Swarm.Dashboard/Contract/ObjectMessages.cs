@@ -80,13 +80,13 @@ internal sealed record ChangeRow(
 /// <param name="Now">The time of the server.</param>
 /// <param name="Load">The load of the last day, oldest first. Times without a measurement are missing.</param>
 /// <param name="Certificates">The certificates, with problems first, then by their expiry.</param>
-/// <param name="Jobs">The next run of each job with a schedule, earliest first.</param>
+/// <param name="BatchJobs">The next run of each batch job with a schedule, earliest first.</param>
 /// <param name="Scaling">The state of each service that scales by itself, with its last decision. Problems are first, then new decisions.</param>
 internal sealed record Overview(
     DateTimeOffset Now,
     IReadOnlyList<LoadRow> Load,
     IReadOnlyList<CertificateRow> Certificates,
-    IReadOnlyList<NextRun> Jobs,
+    IReadOnlyList<NextRun> BatchJobs,
     IReadOnlyList<ScalingRow> Scaling
 );
 
@@ -120,10 +120,10 @@ internal sealed record CertificateRow(string Kind, string Name, DateTimeOffset? 
     public string? Problem { get; init; }
 }
 
-/// <summary>The next run of a job.</summary>
-/// <param name="Service">The id of the job.</param>
+/// <summary>The next run of a batch job.</summary>
+/// <param name="Service">The id of the batch job.</param>
 /// <param name="At">The planned time. Null if the schedule is paused, or if the leader cannot read it.</param>
 /// <param name="Schedule">The schedule, for example <c>0 3 * * *</c>.</param>
-/// <param name="Problem">Why the job does not do its work, or null.</param>
+/// <param name="Problem">Why the batch job does not do its work, or null.</param>
 /// <param name="History">What became of the last planned times, newest first.</param>
 internal sealed record NextRun(string Service, DateTimeOffset? At, string Schedule, string? Problem, IReadOnlyList<string> History);

@@ -73,20 +73,20 @@ internal sealed class ClusterReader(SwarmClient client)
         }
     }
 
-    /// <summary>Reads the certificates and the next runs of jobs.</summary>
+    /// <summary>Reads the certificates and the next runs of batch jobs.</summary>
     public async Task<Overview> ReadOverviewAsync(DateTimeOffset now, IReadOnlyList<LoadRow> load, CancellationToken cancel)
     {
         IReadOnlyList<Service> services = await client.Services.ListAsync(null, cancel);
-        IEnumerable<NextRun> jobs =
+        IEnumerable<NextRun> batchJobs =
             from resource in await ListAsync(ScheduleRecords.Kind, [], cancel)
-            join service in services on ScheduleRecords.GetJobId(resource) equals service.Id
+            join service in services on ScheduleRecords.GetServiceId(resource) equals service.Id
             let status = ScheduleRecords.Read(resource)
-            let next = JobSchedule.IsPaused(service.Spec.Annotations) ? null : status.Next.ToTime()
+            let next = BatchJobSchedule.IsPaused(service.Spec.Annotations) ? null : status.Next.ToTime()
             orderby status.Problem.Length == 0, next is null, next
             select new NextRun(
                 service.Id,
                 next,
-                JobSchedule.Describe(service.Spec),
+                BatchJobSchedule.Describe(service.Spec),
                 Texts.OrNull(status.Problem),
                 [.. status.History.Reverse().Select(ScheduleRecords.Describe)]
             );
@@ -99,7 +99,7 @@ internal sealed class ClusterReader(SwarmClient client)
         )
             .OrderBy(static s => s.Problem is null)
             .ThenByDescending(static s => s.Decisions is [var last] ? last.At : null);
-        return new Overview(now, load, [.. certificates], [.. jobs], [.. scaling]);
+        return new Overview(now, load, [.. certificates], [.. batchJobs], [.. scaling]);
     }
 
     /// <summary>Reads whether the tasks of a service see the addresses of their clients. Ports with the same result have one text.</summary>

@@ -64,7 +64,7 @@ internal static class TaskRows
     private static bool IsCurrent(ClusterTask task) => task.DesiredState <= TaskState.Complete || !task.ObservedState().IsTerminal();
 
     // The restart policy can prevent a replacement. Then the slot stays without a current task. A slot above the number of replicas is no
-    // longer needed, and a task of an earlier run of a job is history.
+    // longer needed, and a task of an earlier run of a batch job is history.
     private static ClusterTask? FindFinal(Service? service, ClusterTask[] slot)
     {
         ClusterTask newest = slot.MaxBy(static t => (t.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue, t.Id))!;
@@ -74,7 +74,7 @@ internal static class TaskRows
             && endedByItself
             && newest.DesiredState < TaskState.Remove
             && !(newest.Slot > service.Spec.Replicated?.Replicas)
-            && (!service.IsJob() || newest.GetRun() == service.GetRun())
+            && (!service.IsBatchJob() || newest.GetRun() == service.GetRun())
             ? newest
             : null;
     }

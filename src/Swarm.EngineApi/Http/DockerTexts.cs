@@ -25,7 +25,7 @@ internal static class DockerTexts
         ["secret-reference"] = (StatusCode.InvalidArgument, "malformed {0} reference"),
         ["secret-target-present"] = (StatusCode.InvalidArgument, "malformed {0} reference, no target provided"),
         ["secret-file-name"] = (StatusCode.InvalidArgument, "malformed file {0} reference, invalid target file name provided"),
-        ["job-update"] = (StatusCode.InvalidArgument, "Jobs may not have an update config"),
+        ["batch-job-update"] = (StatusCode.InvalidArgument, "Jobs may not have an update config"),
         ["network-ingress-in-use"] = (StatusCode.FailedPrecondition, "ingress network cannot be removed because service {0} depends on it"),
         ["node-demote-quorum"] = (
             StatusCode.FailedPrecondition,

@@ -31,7 +31,7 @@ internal static class ServiceMapping
             PreviousSpec = service.PreviousSpec is { } previous ? ServiceSpecMapping.ToDocker(previous) : null,
             Endpoint = EndpointMapping.ToDocker(service.Endpoint ?? new Endpoint()),
             UpdateStatus = service.UpdateStatus is { } update ? ToDocker(update) : null,
-            JobStatus = service.JobStatus is { } job ? ToDocker(job) : null,
+            JobStatus = service.JobStatus is { } batchJob ? ToDocker(batchJob) : null,
         }.WithIdAndTimes(service);
     }
 

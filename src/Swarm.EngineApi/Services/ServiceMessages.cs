@@ -50,7 +50,7 @@ internal sealed record DockerServiceStatus
     public ulong CompletedTasks { get; set; }
 }
 
-/// <summary>The current run of a job.</summary>
+/// <summary>The current run of a batch job.</summary>
 internal sealed record DockerJobStatus
 {
     public DockerObjectVersion JobIteration { get; set; } = new();

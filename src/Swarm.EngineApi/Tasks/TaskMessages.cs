@@ -38,7 +38,7 @@ internal sealed record DockerTask : DockerObject
     [OmitEmpty]
     public List<DockerGenericResource>? GenericResources { get; set; }
 
-    /// <summary>Gets or sets the run of the job. Tasks of other services have none.</summary>
+    /// <summary>Gets or sets the run of the batch job. Tasks of other services have none.</summary>
     [OmitEmpty]
     public DockerObjectVersion? JobIteration { get; set; }
 

@@ -48,7 +48,7 @@ internal static class ClusterProblems
                 state
                     .All<Service>()
                     .Where(s =>
-                        s.IsJob() && ScheduleRecords.Read(state.GetByName<Resource>(ScheduleRecords.GetName(s.Id))).Problem.Length > 0
+                        s.IsBatchJob() && ScheduleRecords.Read(state.GetByName<Resource>(ScheduleRecords.GetName(s.Id))).Problem.Length > 0
                     )
                     .Select(static s => new ClusterProblem("schedule", "", s.Spec.Annotations.Name))
             )

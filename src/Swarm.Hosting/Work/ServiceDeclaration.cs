@@ -144,8 +144,8 @@ internal sealed class ServiceDeclaration
     private void Overwrite(ServiceSpec stored, ApplicationStart start)
     {
         // This counter shows how often an operator has forced a run. Another value would start a run.
-        TaskSpec task = JobRuns.IsJob(Spec) ? Spec.Task.WithForceUpdate(stored.Task.ForceUpdate) : Spec.Task;
-        ServiceSpec deployed = JobSchedule.KeepPause(DeployedReplicas.Deploy(CreateSpec(start), stored), stored);
+        TaskSpec task = BatchJobRuns.IsBatchJob(Spec) ? Spec.Task.WithForceUpdate(stored.Task.ForceUpdate) : Spec.Task;
+        ServiceSpec deployed = BatchJobSchedule.KeepPause(DeployedReplicas.Deploy(CreateSpec(start), stored), stored);
         stored.Annotations = deployed.Annotations;
         stored.Task = task;
         stored.Endpoint = Spec.Endpoint;

@@ -40,16 +40,16 @@ internal static class SpecVersions
             Spec = spec,
             SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
         };
-        if (!service.IsJob())
+        if (!service.IsBatchJob())
         {
             return service;
         }
 
-        // The first run of a job with a schedule starts at its first planned time.
-        service.JobStatus = JobRuns.CreateWaiting(run: 0);
-        if (!JobSchedule.Has(spec))
+        // The first run of a batch job with a schedule starts at its first planned time.
+        service.JobStatus = BatchJobRuns.CreateWaiting(run: 0);
+        if (!BatchJobSchedule.Has(spec))
         {
-            service.JobStatus = JobRuns.StartNext(service, tx.Now);
+            service.JobStatus = BatchJobRuns.StartNext(service, tx.Now);
         }
 
         return service;
@@ -77,10 +77,7 @@ internal static class SpecVersions
         else if (LeavesZero(stored, spec))
         {
             // No task is outdated, so the orchestrator would start no update, and notice no failure.
-            updated.UpdateStatus = StartUpdate(
-                tx,
-                Canaries.GetCount(spec) > 0 ? StatusReason.CanariesStart : StatusReason.UpdateFromZero
-            );
+            updated.UpdateStatus = StartUpdate(tx, Canaries.GetCount(spec) > 0 ? StatusReason.CanariesStart : StatusReason.UpdateFromZero);
         }
         else if (spec.Global is not null && Canaries.GetCount(spec) > 0 && !spec.HasSameTasks(stored.Spec))
         {
@@ -104,8 +101,7 @@ internal static class SpecVersions
 
     // A change of the replicas or the labels must not lose what these updates have stored in their status.
     private static bool ContinuesUpdate(SpecRequest change) =>
-        (change.Service.TestsAllNewTasks() || Canaries.ArePromoted(change.Service))
-        && change.Spec.HasSameTasks(change.Service.Spec);
+        (change.Service.TestsAllNewTasks() || Canaries.ArePromoted(change.Service)) && change.Spec.HasSameTasks(change.Service.Spec);
 
     // Who scales a service during a canary needs this number of replicas also after a rollback.
     private static Service Continue(Service stored, ServiceSpec spec)
@@ -138,8 +134,8 @@ internal static class SpecVersions
             StartedAt = tx.Now,
         };
 
-        // The tasks of a job are not updated: the next run uses the new spec.
-        updated.UpdateStatus = updated.IsJob() ? null : status;
+        // The tasks of a batch job are not updated: the next run uses the new spec.
+        updated.UpdateStatus = updated.IsBatchJob() ? null : status;
         return updated;
     }
 
@@ -152,8 +148,8 @@ internal static class SpecVersions
         return updated;
     }
 
-    // Versions are log indexes. An index of the old log could refer to a different version in the new log. A job must not do its work again
-    // only because it was restored. The number of its next run shows whether it was complete.
+    // Versions are log indexes. An index of the old log could refer to a different version in the new log. A batch job must not do its work
+    // again only because it was restored. The number of its next run shows whether it was complete.
     private static Service Restore(Service service, ulong index)
     {
         Service restored = service.WithSpecVersion(new ObjectVersion { Index = index });
@@ -164,19 +160,20 @@ internal static class SpecVersions
             restored.UpdateStatus = status.WithMessage(StatusText.Create(StatusReason.RolledBackBeforeBackup));
         }
 
-        if (service.IsJob())
+        if (service.IsBatchJob())
         {
-            restored.JobStatus = JobRuns.CreateWaiting(JobRuns.HasStarted(service) ? 0 : service.GetRun());
+            restored.JobStatus = BatchJobRuns.CreateWaiting(BatchJobRuns.HasStarted(service) ? 0 : service.GetRun());
         }
 
         return restored;
     }
 
-    // Each change of a job starts a run, as in SwarmKit. Other jobs wait for their schedule or a request, unless the user forces a run.
+    // Each change of a batch job starts a run, as in SwarmKit. Other batch jobs wait for their schedule or a request, unless the user
+    // forces a run.
     private static JobStatus? GetJobStatus(IStoreTransaction tx, SpecRequest change)
     {
         Service stored = change.Service;
-        if (!stored.IsJob())
+        if (!stored.IsBatchJob())
         {
             return stored.JobStatus;
         }
@@ -184,7 +181,7 @@ internal static class SpecVersions
         bool isForced = change.Spec.Task.ForceUpdate != stored.Spec.Task.ForceUpdate;
 
         // A person who removes a schedule wants no more runs.
-        bool starts = !JobSchedule.Has(change.Spec) && !JobSchedule.Has(stored.Spec);
-        return isForced || starts ? JobRuns.StartNext(stored, tx.Now) : stored.JobStatus;
+        bool starts = !BatchJobSchedule.Has(change.Spec) && !BatchJobSchedule.Has(stored.Spec);
+        return isForced || starts ? BatchJobRuns.StartNext(stored, tx.Now) : stored.JobStatus;
     }
 }

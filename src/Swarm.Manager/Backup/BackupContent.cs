@@ -135,10 +135,11 @@ internal static class BackupContent
         };
     }
 
-    // Only the tasks of a job show that it is complete, and a backup does not contain them. So a complete job waits for its next run there.
+    // Only the tasks of a batch job show that it is complete, and a backup does not contain them. So a complete batch job waits for its
+    // next run there.
     private static Service GetService(Service service, IStoreReader state) =>
-        service.IsJob() && JobRuns.HasStarted(service) && JobProgress.Of(service, state).HasSucceeded
-            ? service.WithJobStatus(JobRuns.CreateWaiting(service.GetRun() + 1))
+        service.IsBatchJob() && BatchJobRuns.HasStarted(service) && BatchJobProgress.Of(service, state).HasSucceeded
+            ? service.WithJobStatus(BatchJobRuns.CreateWaiting(service.GetRun() + 1))
             : service;
 
     private static Node GetNodeSummary(Node node) =>

@@ -30,7 +30,7 @@ internal static class DeclaredServices
             return new RestoreMerge(Difference: $"the application declares the service {name} in another version or with other settings");
         }
 
-        // Another counter would start a run of a job, and an earlier start would let an earlier application win.
+        // Another counter would start a run of a batch job, and an earlier start would let an earlier application win.
         ServiceSpec spec = restored.Spec.Clone();
         spec.Task.ForceUpdate = stored.Spec.Task.ForceUpdate;
         spec.Annotations.Labels.Remove(DeployedReplicas.DeclarationStartLabel);

@@ -50,7 +50,7 @@ internal static class ServiceStatuses
                 status.RunningTasks++;
             }
 
-            // A slot of a job can have two completed tasks if its first node was lost for some time. The tasks are ordered by slot.
+            // A slot of a batch job can have two completed tasks if its first node was lost for some time. The tasks are ordered by slot.
             bool isCounted = service.Spec?.ModeCase == ServiceSpec.ModeOneofCase.ReplicatedJob && completedSlot == task.Slot;
             if (observed == TaskState.Complete && !isCounted)
             {
@@ -62,7 +62,7 @@ internal static class ServiceStatuses
         status.DesiredTasks = service.Spec switch
         {
             { Replicated: { } replicated } => replicated.Replicas,
-            { ReplicatedJob: { } job } => job.MaxConcurrent == 0 ? job.TotalCompletions : job.MaxConcurrent,
+            { ReplicatedJob: { } batchJob } => batchJob.MaxConcurrent == 0 ? batchJob.TotalCompletions : batchJob.MaxConcurrent,
             { ModeCase: ServiceSpec.ModeOneofCase.Global } => meantToRun,
             _ => unfinished,
         };

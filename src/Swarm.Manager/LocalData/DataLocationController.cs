@@ -209,7 +209,7 @@ internal sealed class DataLocationController : IController
         return true;
     }
 
-    // A slot can have a newer task after start-first, and after the next run of a job.
+    // A slot can have a newer task after start-first, and after the next run of a batch job.
     private static bool IsSuperseded(ClusterTask task, ulong slot, IStoreReader head) =>
         head.TasksBySlot(task.ServiceId, slot)
             .Any(other =>

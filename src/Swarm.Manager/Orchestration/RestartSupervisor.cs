@@ -18,7 +18,7 @@ internal static class RestartSupervisor
     public static bool EndedByItself(ClusterTask task) =>
         task.ObservedState() switch
         {
-            // When a machine shuts down, many containers exit with 0. A job does not run again, because it can really be complete.
+            // When a machine shuts down, many containers exit with 0. A batch job does not run again, because it can really be complete.
             TaskState.Complete => task.JobIteration is not null || !NodeReturn.HasContinued(task),
             TaskState.Failed => !NodeReturn.HasContinued(task),
             TaskState.Rejected => !task.IsRejectedByManager(),

@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>Decides whether a service or the run of a job has finished its work. Thread-safe.</summary>
+/// <summary>Decides whether a service or the run of a batch job has finished its work. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ServiceCompletion
 {
@@ -16,8 +16,8 @@ public static class ServiceCompletion
     /// </summary>
     /// <remarks>
     /// The restart policy can cause this, for example the condition <c>none</c>. A service with 0 replicas has also finished when its last
-    /// task has stopped. A job has finished when its run has ended. A job with a schedule or with requests never finishes. The result is
-    /// exact, because the orchestrator ends a task and creates its replacement in one transaction.
+    /// task has stopped. A batch job has finished when its run has ended. A batch job with a schedule or with requests never finishes. The
+    /// result is exact, because the orchestrator ends a task and creates its replacement in one transaction.
     /// </remarks>
     /// <returns>True if no task of the service runs or will run.</returns>
     internal static bool HasFinished(Service service, IStoreReader state)
@@ -35,9 +35,9 @@ public static class ServiceCompletion
             tasks.Add(task);
         }
 
-        if (service.IsJob())
+        if (service.IsBatchJob())
         {
-            return !JobSchedule.Has(service.Spec) && HasRunEnded(service, state);
+            return !BatchJobSchedule.Has(service.Spec) && HasRunEnded(service, state);
         }
 
         var finished = tasks
@@ -59,10 +59,10 @@ public static class ServiceCompletion
         };
     }
 
-    /// <summary>Gets whether the current run of a job has ended: no task of the run will run any more.</summary>
+    /// <summary>Gets whether the current run of a batch job has ended: no task of the run will run any more.</summary>
     /// <remarks>Tasks that must stop do not count. For example, a task on a lost node can be replaced and never report its end.</remarks>
-    /// <returns>True also if tasks have failed and are not restarted, or if the job has not started a run.</returns>
-    public static bool HasRunEnded(Service job, IStoreReader state) => JobProgress.Of(job, state).HasEnded;
+    /// <returns>True also if tasks have failed and are not restarted, or if the batch job has not started a run.</returns>
+    public static bool HasRunEnded(Service batchJob, IStoreReader state) => BatchJobProgress.Of(batchJob, state).HasEnded;
 
     /// <summary>Gets whether a task has ended, or will never run because no agent has it.</summary>
     /// <returns>True if the task has stopped and no decision about a replacement is pending.</returns>
@@ -70,7 +70,7 @@ public static class ServiceCompletion
     {
         ArgumentNullException.ThrowIfNull(task);
 
-        // The task of a job keeps the desired state COMPLETE after it has completed.
+        // The task of a batch job keeps the desired state COMPLETE after it has completed.
         return task.DesiredState > TaskState.Complete
             ? task.ObservedState() is < TaskState.Assigned or >= TaskState.Complete
             : task.DesiredState == TaskState.Complete && task.ObservedState() == TaskState.Complete;

@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The base class of the orchestrators for services and jobs. Not thread-safe.</summary>
+/// <summary>The base class of the orchestrators for services and batch jobs. Not thread-safe.</summary>
 /// <remarks>
 /// It checks the slots that changed, restarts tasks that ended, and replaces outdated tasks. The derived class decides which slots a
 /// service needs.

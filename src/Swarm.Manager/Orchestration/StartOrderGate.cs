@@ -59,9 +59,9 @@ internal static class StartOrderGate
 
     private static bool IsReady(Service service, bool mustComplete, IStoreReader state)
     {
-        if (service.IsJob())
+        if (service.IsBatchJob())
         {
-            return JobProgress.Of(service, state).HasSucceeded;
+            return BatchJobProgress.Of(service, state).HasSucceeded;
         }
 
         // A service that has scaled to zero starts for its first client.

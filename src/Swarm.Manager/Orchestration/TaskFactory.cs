@@ -26,9 +26,9 @@ internal static class TaskFactory
     /// <param name="id">The id of the task.</param>
     /// <param name="service">The service.</param>
     /// <param name="cluster">The cluster. Its log driver applies if the service has none. Null if there is no cluster yet.</param>
-    /// <param name="slot">The slot: from 1, or from 0 for a replicated job. Tasks of a global service have slot 0.</param>
+    /// <param name="slot">The slot: from 1, or from 0 for a replicated batch job. Tasks of a global service have slot 0.</param>
     /// <param name="nodeId">The node, for a task of a global service. Empty if the scheduler selects the node.</param>
-    /// <param name="desired">The desired state: RUNNING, COMPLETE for a job, or READY for a task that must wait.</param>
+    /// <param name="desired">The desired state: RUNNING, COMPLETE for a batch job, or READY for a task that must wait.</param>
     /// <param name="now">The creation time.</param>
     /// <returns>A task in the state NEW.</returns>
     public static ClusterTask Create(
@@ -49,7 +49,7 @@ internal static class TaskFactory
         task.Spec = service.Spec?.Task;
         task.SpecVersion = service.SpecVersion;
         task.Slot = slot;
-        task.JobIteration = service.IsJob() ? service.JobStatus?.JobIteration ?? new ObjectVersion() : null;
+        task.JobIteration = service.IsBatchJob() ? service.JobStatus?.JobIteration ?? new ObjectVersion() : null;
         task.NodeId = nodeId;
         task.DesiredState = desired;
         task.Status = new ClusterTaskStatus

@@ -93,7 +93,7 @@ internal static class TransactionExtensions
         var annotations = new Annotations();
         if (hasFirstSlot)
         {
-            annotations.Labels[JobRuns.FirstSlotLabel] = "true";
+            annotations.Labels[BatchJobRuns.FirstSlotLabel] = "true";
         }
 
         if (restarts > 0)

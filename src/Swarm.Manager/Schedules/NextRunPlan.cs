@@ -8,7 +8,7 @@ using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
 namespace Swarm.Manager;
 
-/// <summary>The next step for a job with a schedule. It depends only on the store and the time.</summary>
+/// <summary>The next step of a schedule. It depends only on the store and the time.</summary>
 internal sealed class NextRunPlan
 {
     private const string PreviousRuns = "the previous run had not ended";
@@ -16,14 +16,14 @@ internal sealed class NextRunPlan
     // The clocks of two managers differ by less than this. It is not a problem if the new leader is a little behind.
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(1);
 
-    private readonly IScheduledJob _job;
+    private readonly ICronTarget _target;
     private readonly ScheduleStatus _stored;
     private readonly DateTimeOffset _now;
 
     /// <summary>Decides the next step.</summary>
-    public NextRunPlan(IScheduledJob job, ScheduleStatus stored, DateTimeOffset now)
+    public NextRunPlan(ICronTarget target, ScheduleStatus stored, DateTimeOffset now)
     {
-        _job = job;
+        _target = target;
         _stored = stored;
         _now = now;
         Status = stored.Clone();
@@ -54,7 +54,7 @@ internal sealed class NextRunPlan
     public bool WaitsForEnd { get; private set; }
 
     /// <summary>Counts the new entries of the history, and logs the problems. Call it after the write.</summary>
-    public void Report(IControllerContext context, string jobName)
+    public void Report(IControllerContext context, string targetName)
     {
         List<string> warnings = [];
         foreach (PlannedRun entry in Status.History.Where(entry => !_stored.History.Contains(entry)))
@@ -73,20 +73,20 @@ internal sealed class NextRunPlan
 
         if (warnings.Count > 0)
         {
-            context.Log($"the schedule of the job {jobName}: {ForeignText.Clean(string.Join("; ", warnings))}");
+            context.Log($"the schedule of {targetName}: {ForeignText.Clean(string.Join("; ", warnings))}");
         }
     }
 
-    private JobSchedule? ReadSchedule(out string? problem)
+    private CronRule? ReadSchedule(out string? problem)
     {
-        if (JobSchedule.TryRead(_job.Labels, out JobSchedule? schedule, out problem))
+        if (_target.TryReadRule(zone: null, out CronRule? schedule, out problem))
         {
             return schedule;
         }
 
-        // The leader that has accepted the job knew its time zone. Its last offset is right until the next change of daylight saving time.
+        // The leader that has accepted the schedule knew its time zone. Its last offset is right until the next change of daylight saving time.
         TimeZoneInfo offset = TimeZoneInfo.CreateCustomTimeZone("offset", TimeSpan.FromMinutes(Status.UtcOffsetMinutes), null, null);
-        if (Status.Rule == JobSchedule.DescribeLabels(_job.Labels) && JobSchedule.TryRead(_job.Labels, out schedule, out _, offset))
+        if (Status.Rule == _target.Rule && _target.TryReadRule(offset, out schedule, out _))
         {
             problem = $"the leader starts the runs with the last known offset from UTC, because {problem}";
             return schedule;
@@ -100,13 +100,13 @@ internal sealed class NextRunPlan
 
     private void EndRun(ScheduleHistory history)
     {
-        if (history.Running is { } entry && _job.HasEnded(entry, out string? error))
+        if (history.Running is { } entry && _target.HasEnded(entry, out string? error))
         {
             (entry.Outcome, entry.Reason) = error is null ? (Outcome.Ran, "") : (Outcome.Failed, error);
         }
     }
 
-    private void Advance(JobSchedule schedule, ScheduleHistory history)
+    private void Advance(CronRule schedule, ScheduleHistory history)
     {
         DateTimeOffset? next = FindFirstOpen(schedule, history);
         if (next <= _now)
@@ -120,15 +120,15 @@ internal sealed class NextRunPlan
         WaitsForEnd |= history.Running is not null;
     }
 
-    private DateTimeOffset? FindFirstOpen(JobSchedule schedule, ScheduleHistory history)
+    private DateTimeOffset? FindFirstOpen(CronRule schedule, ScheduleHistory history)
     {
-        string rule = JobSchedule.DescribeLabels(_job.Labels);
+        string rule = _target.Rule;
         if (Status.Rule != rule)
         {
-            // A schedule applies from the last change of the job. So a new schedule starts no run for a time in the past.
+            // A schedule applies from the last change of its target. So a new schedule starts no run for a time in the past.
             Status.Rule = rule;
             Status.Handled.Clear();
-            return schedule.GetNext(_job.ChangedAt is { } changed && changed < _now ? changed : _now);
+            return schedule.GetNext(_target.ChangedAt is { } changed && changed < _now ? changed : _now);
         }
 
         // If the clock was set back, times before the stored one are still to come.
@@ -137,11 +137,11 @@ internal sealed class NextRunPlan
     }
 
     // Returns the first time that stays open.
-    private DateTimeOffset? HandleDueTimes(JobSchedule schedule, ScheduleHistory history, DateTimeOffset first)
+    private DateTimeOffset? HandleDueTimes(CronRule schedule, ScheduleHistory history, DateTimeOffset first)
     {
-        bool runs = _job.IsRunning;
+        bool runs = _target.IsRunning;
         DateTimeOffset busyUntil;
-        if (schedule.Overlap == JobOverlap.Replace)
+        if (schedule.Overlap == CronOverlap.Replace)
         {
             busyUntil = DateTimeOffset.MinValue;
         }
@@ -151,7 +151,7 @@ internal sealed class NextRunPlan
         }
         else
         {
-            busyUntil = _job.GetLastEnd(_now);
+            busyUntil = _target.GetLastEnd(_now);
         }
 
         DateTimeOffset tooLate = _now - schedule.Deadline;
@@ -159,10 +159,10 @@ internal sealed class NextRunPlan
         for (int count = 1; next is { } planned && planned <= _now; count++)
         {
             next = history.GetNext(planned);
-            bool wasBusy = planned <= busyUntil && (runs || !(planned < _job.LastRun?.Start));
+            bool wasBusy = planned <= busyUntil && (runs || !(planned < _target.LastRun?.Start));
 
             // The time for which a run must wait for the previous one does not make it late.
-            DateTimeOffset possible = wasBusy && schedule.Overlap == JobOverlap.Wait ? busyUntil : planned;
+            DateTimeOffset possible = wasBusy && schedule.Overlap == CronOverlap.Wait ? busyUntil : planned;
             if (FindObstacle(schedule, planned, wasBusy, isLate: possible <= tooLate || next <= _now) is ({ } outcome, { } reason))
             {
                 PlannedRun entry = history.Add(planned, outcome, reason);
@@ -172,9 +172,9 @@ internal sealed class NextRunPlan
                     next = history.GetNext(tooLate);
                 }
             }
-            else if (_job.LacksHost || (runs && schedule.Overlap == JobOverlap.Wait))
+            else if (_target.LacksHost || (runs && schedule.Overlap == CronOverlap.Wait))
             {
-                Due = !_job.LacksHost || next < possible + schedule.Deadline ? next : possible + schedule.Deadline;
+                Due = !_target.LacksHost || next < possible + schedule.Deadline ? next : possible + schedule.Deadline;
                 WaitsForEnd = true;
                 return planned;
             }
@@ -187,25 +187,25 @@ internal sealed class NextRunPlan
         return next;
     }
 
-    private (Outcome? Outcome, string? Reason) FindObstacle(JobSchedule schedule, DateTimeOffset planned, bool wasBusy, bool isLate)
+    private (Outcome? Outcome, string? Reason) FindObstacle(CronRule schedule, DateTimeOffset planned, bool wasBusy, bool isLate)
     {
-        if (JobSchedule.IsPaused(_job.Labels))
+        if (_target.IsPaused)
         {
             return (Outcome.Paused, "the schedule was paused");
         }
 
         // A person has started this run, or a SwarmKit leader, which keeps no history.
-        if (_job.LastRun is { } last && planned <= last.Start && last.Start <= _now && !IsPlanned(last.Number))
+        if (_target.LastRun is { } last && planned <= last.Start && last.Start <= _now && !IsPlanned(last.Number))
         {
             return (Outcome.Skipped, "another run has started at this time or later");
         }
 
-        if (wasBusy && (isLate || schedule.Overlap == JobOverlap.Skip))
+        if (wasBusy && (isLate || schedule.Overlap == CronOverlap.Skip))
         {
             return (Outcome.Skipped, PreviousRuns);
         }
 
-        if (isLate && _job.LacksHost)
+        if (isLate && _target.LacksHost)
         {
             return (Outcome.Missed, "no running host had the code of the job");
         }
@@ -224,10 +224,10 @@ internal sealed class NextRunPlan
         }
 
         Starting = history.Add(planned, Outcome.Running);
-        Starting.Run = _job.NextRunNumber;
+        Starting.Run = _target.NextRunNumber;
     }
 
-    private string? FindProblem(JobSchedule schedule, ScheduleHistory history)
+    private string? FindProblem(CronRule schedule, ScheduleHistory history)
     {
         if (schedule.GetNext(_now) is { } coming && history.FindHandledUntil(coming) is { } until && until > _now + MaxClockSkew)
         {
@@ -235,6 +235,6 @@ internal sealed class NextRunPlan
                 + "The clock of the leader is behind, or a clock was ahead before";
         }
 
-        return !JobSchedule.IsPaused(_job.Labels) && history.FindProblem() is { } entry ? ScheduleRecords.Describe(entry) : null;
+        return !_target.IsPaused && history.FindProblem() is { } entry ? ScheduleRecords.Describe(entry) : null;
     }
 }

@@ -6,10 +6,10 @@ using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
 namespace Swarm.Manager;
 
-/// <summary>Records what became of the planned times of a job. It does not know how a run is executed. Not thread-safe.</summary>
+/// <summary>Records what became of the planned times of a schedule. It does not know how a run is executed. Not thread-safe.</summary>
 /// <param name="status">The stored status. It changes.</param>
 /// <param name="schedule">The schedule.</param>
-internal sealed class ScheduleHistory(ScheduleStatus status, JobSchedule schedule)
+internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule)
 {
     public const int MaxEntries = 20;
 
@@ -75,7 +75,7 @@ internal sealed class ScheduleHistory(ScheduleStatus status, JobSchedule schedul
         return entry;
     }
 
-    /// <summary>Gets the entry that shows that the job does not do its work. Null if the last run has succeeded.</summary>
+    /// <summary>Gets the entry that shows that the planned work is not done. Null if the last run has succeeded.</summary>
     public PlannedRun? FindProblem()
     {
         if (Running is not null && status.History[^1] is { Outcome: Outcome.Skipped, Count: >= MaxSkipped } skipped)

@@ -266,7 +266,7 @@ public sealed class ClusterHistoryChecker : IDisposable
     private static bool MayRun(ClusterTask task) =>
         task.DesiredState is TaskState.Running or TaskState.Complete && !task.ObservedState().IsTerminal();
 
-    // The tasks of an earlier run of a job can still be stopping. A task that replaces a running task on another node starts first.
+    // The tasks of an earlier run of a batch job can still be stopping. A task that replaces a running task on another node starts first.
     private static bool ShouldRunWith(ClusterTask task, ClusterTask other) =>
         MayRun(other) && Equals(other.JobIteration, task.JobIteration) && RebalanceLabels.GetReplaced(other).Length == 0;
 

@@ -31,11 +31,11 @@ public static class ClusterInvariants
         int desired = 0;
         foreach (Service service in state.All<Service>())
         {
-            if (service.IsJob())
+            if (service.IsBatchJob())
             {
                 if (!ServiceCompletion.HasRunEnded(service, state))
                 {
-                    return $"the run of job {service.Spec.Annotations.Name} has not ended";
+                    return $"the run of batch job {service.Spec.Annotations.Name} has not ended";
                 }
 
                 continue;

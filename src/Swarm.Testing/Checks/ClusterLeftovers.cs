@@ -15,7 +15,7 @@ public static class ClusterLeftovers
 
     /// <summary>
     /// Gets the first object that should not exist any more: a task or an earlier spec of a removed service, a task or a spec beyond the
-    /// history limits, or a task of an old run of a job.
+    /// history limits, or a task of an old run of a batch job.
     /// </summary>
     /// <param name="state">
     /// The state of a cluster whose controllers are idle. While they work, they have not deleted everything yet. The managers must use the
@@ -42,7 +42,7 @@ public static class ClusterLeftovers
             {
                 found = null;
             }
-            else if (service.IsJob())
+            else if (service.IsBatchJob())
             {
                 found = FindOldRun(service, tasks, limit);
             }
@@ -88,13 +88,13 @@ public static class ClusterLeftovers
         return null;
     }
 
-    private static string? FindOldRun(Service job, IEnumerable<ClusterTask> tasks, long limit)
+    private static string? FindOldRun(Service batchJob, IEnumerable<ClusterTask> tasks, long limit)
     {
-        ulong runs = (ulong)(JobRuns.GetHistory(job.Spec.Annotations) ?? Math.Max(limit, 1));
-        ClusterTask? old = tasks.FirstOrDefault(t => t.GetRun() + runs <= job.GetRun() && HasStopped(t));
+        ulong runs = (ulong)(BatchJobRuns.GetHistory(batchJob.Spec.Annotations) ?? Math.Max(limit, 1));
+        ClusterTask? old = tasks.FirstOrDefault(t => t.GetRun() + runs <= batchJob.GetRun() && HasStopped(t));
         return old is null
             ? null
-            : $"job {job.Spec.Annotations?.Name} has a task of run {old.GetRun()}, but keeps only {runs} runs until run {job.GetRun()}";
+            : $"batch job {batchJob.Spec.Annotations?.Name} has a task of run {old.GetRun()}, but keeps only {runs} runs until run {batchJob.GetRun()}";
     }
 
     private static string? FindOldSpec(IStoreReader state)

@@ -109,7 +109,7 @@ public sealed class TestWorkload
         return task?.Failure.TrySetException(new InvalidOperationException("the test made this task fail")) ?? false;
     }
 
-    /// <summary>Ends a running task without an error, as the work of a job does.</summary>
+    /// <summary>Ends a running task without an error, as the work of a batch job does.</summary>
     /// <param name="taskId">The id of the task.</param>
     /// <returns>False if the task does not run.</returns>
     public bool Complete(string taskId)

@@ -138,12 +138,7 @@ public sealed class ServiceStoryTests
     public void Of_ImageCannotBePulled_AdvisesWhatHelpsForTheError(StatusReason reason, string advice)
     {
         Service service = TestObjects.Service(replicas: 1);
-        ClusterTask failed = TestObjects.Ended(
-            TestObjects.Task(
-                "a",
-                service,
-                state: TaskState.Rejected,
-                err: "any words"), 60);
+        ClusterTask failed = TestObjects.Ended(TestObjects.Task("a", service, state: TaskState.Rejected, err: "any words"), 60);
         failed.Status.Message = StatusText.Create("rejected", reason);
         failed.ServiceAnnotations = service.Spec.Annotations;
         ClusterTask next = TestObjects.Created(TestObjects.Task("b", service, state: TaskState.Preparing), 2);
@@ -436,18 +431,18 @@ public sealed class ServiceStoryTests
         Service job = new() { Id = "s2", Spec = TestObjects.Spec("import") };
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
         job.Spec.Task.Restart = new RestartPolicy { Condition = Condition.None };
-        job.JobStatus = JobRuns.StartNext(job, Timestamp.FromDateTimeOffset(_now));
+        job.JobStatus = BatchJobRuns.StartNext(job, Timestamp.FromDateTimeOffset(_now));
         ClusterTask failed = TestObjects.Ended(TestObjects.Task("j", job, 0, TaskState.Failed, err: "exit 3"), 60);
         failed.JobIteration = job.JobStatus.JobIteration;
 
         SlotStory slot = ExplainWaiting("import", [job], [failed]);
 
         Assert.Equal(
-            "is prepared on host-n1, but cannot start: it waits for job import, which has failed: "
+            "is prepared on host-n1, but cannot start: it waits for batch job import, which has failed: "
                 + "import.0 failed and is not restarted (its restart condition is 'none'): exit 3",
             slot.Summary
         );
-        Assert.Equal("Correct the job import, and run it again with \"swarmctl service update import --force\"", slot.Advice);
+        Assert.Equal("Correct the batch job import, and run it again with \"swarmctl service update import --force\"", slot.Advice);
         failed.Status.State = TaskState.Running;
         failed.DesiredState = TaskState.Complete;
         Assert.Equal("is prepared on host-n1, and starts after import", ExplainWaiting("import", [job], [failed]).Summary);

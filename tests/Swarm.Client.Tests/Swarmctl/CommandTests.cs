@@ -163,7 +163,9 @@ public sealed class CommandTests
     public async Task ServiceLs_JobThatNeverRan_SaysSo()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.Client.Services.CreateAsync(Swarm.Core.ServiceBuilder.ReplicatedJob("import").Work("import").Schedule("0 0 29 2 *"));
+        await manager.Client.Services.CreateAsync(
+            Swarm.Core.ServiceBuilder.ReplicatedBatchJob("import").Work("import").Schedule("0 0 29 2 *")
+        );
 
         Assert.Contains("no run yet", (await manager.CtlAsync("service", "ls")).Succeeded().Output, StringComparison.Ordinal);
     }

@@ -314,7 +314,7 @@ public sealed class DockerHabitTests : IDisposable
         await using TestManager manager = await TestManager.StartAsync();
         Service job = TestObjects.Service();
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 2, MaxConcurrent = 2 };
-        job.JobStatus = JobRuns.StartNext(job, new Google.Protobuf.WellKnownTypes.Timestamp());
+        job.JobStatus = BatchJobRuns.StartNext(job, new Google.Protobuf.WellKnownTypes.Timestamp());
         await manager.PutAsync(job);
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         ClusterTask failed = TestObjects.Task("t1", job, slot: 0, state: TaskState.Failed, node: "n2");

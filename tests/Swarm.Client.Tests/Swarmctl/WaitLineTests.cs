@@ -35,7 +35,7 @@ public sealed class WaitLineTests
     [InlineData(0, 3, ServicePhase.Stopped, "import.2 failed", "import: 3/4 completed, 0 running, stopped: import.2 failed")]
     public void Line_Job_SaysHowManyHaveCompleted(int running, int completed, ServicePhase phase, string reason, string line)
     {
-        var progress = new ServiceProgress("s1", "import", 4, (ulong)running, (ulong)completed, phase, reason) { IsJob = true };
+        var progress = new ServiceProgress("s1", "import", 4, (ulong)running, (ulong)completed, phase, reason) { IsBatchJob = true };
 
         Assert.Equal(line, WaitFlags.Line(progress));
     }

@@ -54,10 +54,10 @@ public sealed class ServiceBuilderTests
     public void Modes_AreSet()
     {
         Assert.NotNull(ServiceBuilder.Global("agent").Image("nginx").Build().Global);
-        Assert.NotNull(ServiceBuilder.GlobalJob("scan").Image("nginx").Build().GlobalJob);
+        Assert.NotNull(ServiceBuilder.GlobalBatchJob("scan").Image("nginx").Build().GlobalJob);
         Assert.Equal(
             new ReplicatedJob { TotalCompletions = 5, MaxConcurrent = 2 },
-            ServiceBuilder.ReplicatedJob("import", completions: 5, maxConcurrent: 2).Image("nginx").Build().ReplicatedJob
+            ServiceBuilder.ReplicatedBatchJob("import", completions: 5, maxConcurrent: 2).Image("nginx").Build().ReplicatedJob
         );
     }
 
@@ -65,20 +65,23 @@ public sealed class ServiceBuilderTests
     public void Labels_OfJobsAndRestarts_AreSet()
     {
         ServiceSpec job = ServiceBuilder
-            .GlobalJob("scan")
+            .GlobalBatchJob("scan")
             .Image("nginx")
-            .Schedule("30 3 * * *", "Europe/Vienna", JobOverlap.Wait, TimeSpan.FromHours(1))
+            .Schedule("30 3 * * *", "Europe/Vienna", CronOverlap.Wait, TimeSpan.FromHours(1))
             .KeepRuns(7)
             .StartAfter("database", "cache");
-        JobSchedule schedule = JobSchedule.Find(job)!;
-        Assert.Equal(("30 3 * * *", JobOverlap.Wait, 7), (schedule.Expression, schedule.Overlap, JobRuns.GetHistory(job.Annotations)));
+        CronRule schedule = BatchJobSchedule.Find(job)!;
+        Assert.Equal(
+            ("30 3 * * *", CronOverlap.Wait, 7),
+            (schedule.Expression, schedule.Overlap, BatchJobRuns.GetHistory(job.Annotations))
+        );
         Assert.Equal(["database", "cache"], StartOrder.GetServices(job.Annotations));
 
         ServiceSpec web = ServiceBuilder.Replicated("web").Image("nginx").RestartWithBackoff(TimeSpan.FromMinutes(5));
         Assert.Equal(TimeSpan.FromMinutes(5), RestartBackoff.GetMaxDelay(web.Annotations));
 
         Assert.Throws<InvalidOperationException>(static () => ServiceBuilder.Replicated("web").Schedule("@daily"));
-        Assert.Throws<SwarmException>(static () => ServiceBuilder.GlobalJob("scan").Schedule("daily"));
+        Assert.Throws<SwarmException>(static () => ServiceBuilder.GlobalBatchJob("scan").Schedule("daily"));
     }
 
     [Fact]

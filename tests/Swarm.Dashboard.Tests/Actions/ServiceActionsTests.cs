@@ -74,7 +74,7 @@ public sealed class ServiceActionsTests
     public void Scale_WithoutAnEffect_IsRejected()
     {
         AssertRejected("web already needs 2 tasks. Enter another number", () => Plan(Samples.Service("web", 2)).Scale(2));
-        AssertRejected("web is a global service or a job, so its number of tasks cannot be changed here", () =>
+        AssertRejected("web is a global service or a batch job, so its number of tasks cannot be changed here", () =>
             Plan(Samples.Service("web", null)).Scale(2)
         );
     }

@@ -124,8 +124,10 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
 
         await client.Services.CreateAsync(Create("reports_forecast", 8, "shop/forecast:1.0").Reserve(memory: "64g"));
         await client.Services.CreateAsync(Create("shop_admin", 0, "shop/admin:4.2").Network("shop_back").Publish(8080, 80));
-        await client.Services.CreateAsync(ServiceBuilder.ReplicatedJob("backup").Image("shop/backup:1").Schedule(Daily(hours: 5)));
-        await client.Services.CreateAsync(ServiceBuilder.ReplicatedJob("invoices").Image("shop/invoices:1").Schedule(Daily(hours: 13)));
+        await client.Services.CreateAsync(ServiceBuilder.ReplicatedBatchJob("backup").Image("shop/backup:1").Schedule(Daily(hours: 5)));
+        await client.Services.CreateAsync(
+            ServiceBuilder.ReplicatedBatchJob("invoices").Image("shop/invoices:1").Schedule(Daily(hours: 13))
+        );
     }
 
     private static string Daily(int hours) => $"0 {TimeProvider.System.GetUtcNow().AddHours(hours).Hour} * * *";

@@ -10,7 +10,7 @@ public sealed class DockerCliTests
     private const string Page = "docs/guides/docker-cli.md";
 
     // The node of a script must end with it.
-    private const string EndJobs = "trap 'kill $(jobs -p); wait' EXIT\n";
+    private const string EndBatchJobs = "trap 'kill $(jobs -p); wait' EXIT\n";
 
     private static readonly string WaitUntil = $$$"""
         wait_until() {
@@ -49,7 +49,7 @@ public sealed class DockerCliTests
         // The page starts the node itself, with the engine in DOCKER_HOST.
         await File.WriteAllTextAsync(Path.Combine(directory.FullName, "bin", "swarmd"), $"#!/bin/sh\nexec {Swarmd(directory)} \"$@\"\n");
         await machine.SucceedAsync(
-            EndJobs + script,
+            EndBatchJobs + script,
             ("DOCKER_HOST", machine.Engine.Endpoint.OriginalString),
             ("SWARM_SOCKET", Path.Combine(directory.FullName, "control.sock"))
         );
@@ -85,7 +85,7 @@ public sealed class DockerCliTests
         await File.WriteAllTextAsync(
             replacement,
             $$$"""
-            {{{EndJobs}}}
+            {{{EndBatchJobs}}}
             set -eu
             export DOCKER_HOST={{{dockerHost}}}
             {{{ApiNode.WaitForJoin}}}
@@ -126,7 +126,7 @@ public sealed class DockerCliTests
             wait_until '[ -n "$(containers {{{dockerHost}}})" ]'
             """;
 
-        await machine.SucceedAsync(EndJobs + script, ("DOCKER_HOST", machine.Engine.Endpoint.OriginalString));
+        await machine.SucceedAsync(EndBatchJobs + script, ("DOCKER_HOST", machine.Engine.Endpoint.OriginalString));
         directory.Delete(recursive: true);
 
         string InOwnDirectory(string block) => block.Replace(directory.FullName, own.FullName, StringComparison.Ordinal);

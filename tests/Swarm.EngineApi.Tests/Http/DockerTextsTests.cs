@@ -25,7 +25,7 @@ public sealed class DockerTextsTests
     [Fact]
     public void Find_OtherRules_HaveDockersTexts()
     {
-        AssertText(400, "InvalidArgument desc = Jobs may not have an update config", SpecRules.JobUpdate.Rejection());
+        AssertText(400, "InvalidArgument desc = Jobs may not have an update config", SpecRules.BatchJobUpdate.Rejection());
         AssertText(400, "InvalidArgument desc = invalid cpu value 1e-05: Must be at least 0.001", SpecRules.CpuFloor.Rejection(0.00001));
         AssertText(
             400,

@@ -234,7 +234,7 @@ public sealed class RestoreTests : IDisposable
             name => client.Configs.ShareAsync(name, "{}"),
             name => client.Volumes.CreateAsync(VolumeBuilder.Create(name, "plugin")),
             name => client.Services.CreateAsync(ServiceBuilder.Global(name).Image("agent")),
-            name => client.Services.CreateAsync(ServiceBuilder.ReplicatedJob(name).Image("report").Schedule("0 4 * * *")),
+            name => client.Services.CreateAsync(ServiceBuilder.ReplicatedBatchJob(name).Image("report").Schedule("0 4 * * *")),
             name => client.Services.CreateAsync(ServiceBuilder.Replicated(name).Image("web").Replicas(1, 5).ScaleOn("cpu=70%")),
             name => client.Services.CreateAsync(ServiceBuilder.Replicated(name).Image("db").Container(c => c.Volume(name, "/data"))),
             async name =>

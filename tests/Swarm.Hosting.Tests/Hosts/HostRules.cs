@@ -190,7 +190,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     private string? FindWrongTasks(StoreView state)
     {
         SimulatedApplication application = hosts.Application;
-        Service[] services = [.. state.All<Service>().Where(static s => !s.IsJob())];
+        Service[] services = [.. state.All<Service>().Where(static s => !s.IsBatchJob())];
         ClusterTask[] tasks =
         [
             .. state

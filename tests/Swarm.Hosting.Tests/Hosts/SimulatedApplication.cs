@@ -44,7 +44,7 @@ internal sealed class SimulatedApplication
         node.AddLeaderOnly<Leader>("leader")
             .AddJob<Invoices>("invoices", "* * * * *")
             .UseInProcessExecutor(executor => executor.Register(Job, ReportAsync))
-            .DeclareService(ServiceBuilder.ReplicatedJob(Job).Work(Job).RestartOnFailure(maxAttempts: 3).Schedule("* * * * *"))
+            .DeclareService(ServiceBuilder.ReplicatedBatchJob(Job).Work(Job).RestartOnFailure(maxAttempts: 3).Schedule("* * * * *"))
             .AddWork<Worker>("web", replicas: 4, configure: static s => s.Network(Network).Label(GatewayLabels.Host, HostName))
             .AddWork<Worker>("database", configure: static s => s.Work(static w => w.Name("database").ClusterVolume(Volume)))
             .AddWork<Worker>(Scaled)

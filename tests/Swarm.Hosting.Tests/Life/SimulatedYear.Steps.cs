@@ -83,7 +83,7 @@ internal sealed partial class SimulatedYear
         Create(TestWorkload.Service(Job, null, static spec =>
             {
                 spec.ReplicatedJob = new ReplicatedJob { MaxConcurrent = 1, TotalCompletions = 1 };
-                JobSchedule.Write(spec.Annotations, $"0 {JobHour} * * *");
+                BatchJobSchedule.Write(spec.Annotations, $"0 {JobHour} * * *");
             }));
     }
 

@@ -145,8 +145,8 @@ public sealed class BackupServiceTests
                 ReplicatedJob = new ReplicatedJob { TotalCompletions = 1 },
             },
         };
-        job.JobStatus = JobRuns.StartNext(job, new Google.Protobuf.WellKnownTypes.Timestamp { Seconds = 1 });
-        Assert.Equal((1UL, true), (job.GetRun(), JobRuns.HasStarted(job)));
+        job.JobStatus = BatchJobRuns.StartNext(job, new Google.Protobuf.WellKnownTypes.Timestamp { Seconds = 1 });
+        Assert.Equal((1UL, true), (job.GetRun(), BatchJobRuns.HasStarted(job)));
         await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), [job]);
         await from.Writer.SubmitAsync(
             "run",
@@ -173,7 +173,7 @@ public sealed class BackupServiceTests
         Assert.All([to, next], world =>
         {
             Service restored = world.State.Get<Service>("import")!;
-            Assert.Equal((false, isComplete), (JobRuns.HasStarted(restored), JobRuns.HasCompletedBeforeBackup(restored)));
+            Assert.Equal((false, isComplete), (BatchJobRuns.HasStarted(restored), BatchJobRuns.HasCompletedBeforeBackup(restored)));
         });
     }
 

@@ -108,11 +108,11 @@ public sealed class ServiceSpecRuleTests
     [InlineData("swarm.ext.v1.cron-overlap", "skip", true)]
     [InlineData("swarm.ext.v1.job-history", "0", true)]
     [InlineData("swarm.ext.v1.job-history", "3", false)]
-    public void JobLabel_Rejected(string label, string value, bool isJob) =>
-        SpecRules.JobLabel.Rejects(() =>
+    public void JobLabel_Rejected(string label, string value, bool isBatchJob) =>
+        SpecRules.BatchJobLabel.Rejects(() =>
             Specs.Check(s =>
             {
-                if (isJob)
+                if (isBatchJob)
                 {
                     s.GlobalJob = new GlobalJob();
                 }
@@ -134,12 +134,12 @@ public sealed class ServiceSpecRuleTests
     [InlineData(1_000_001UL, false)]
     [InlineData(1_000_001UL, true)]
     [InlineData(ulong.MaxValue, false)]
-    public void ReplicaCount_Rejected(ulong count, bool isJob) =>
+    public void ReplicaCount_Rejected(ulong count, bool isBatchJob) =>
         SpecRules.ReplicaCount.Rejects(() =>
             Specs.Check(s =>
             {
                 s.Replicated.Replicas = count;
-                if (isJob)
+                if (isBatchJob)
                 {
                     s.ReplicatedJob = new ReplicatedJob { TotalCompletions = count };
                 }
@@ -182,7 +182,7 @@ public sealed class ServiceSpecRuleTests
 
     [Fact]
     public void JobUpdate_Rejected() =>
-        SpecRules.JobUpdate.Rejects(static () =>
+        SpecRules.BatchJobUpdate.Rejects(static () =>
             Specs.Check(static s =>
             {
                 s.ReplicatedJob = new ReplicatedJob();

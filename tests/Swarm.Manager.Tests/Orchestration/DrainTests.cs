@@ -173,7 +173,7 @@ public sealed class DrainTests : IAsyncDisposable
     [Fact]
     public void Job_RunsOnTheNode_StartsAgainAfterTheOthersHaveMoved()
     {
-        Start(_world, Replicated("web", 2), ReplicatedJob("job", 1, 1));
+        Start(_world, Replicated("web", 2), ReplicatedBatchJob("job", 1, 1));
         _world.Drain("n1");
         _world.Advance(10);
         Assert.Equal(3, CountRunning("n2"));

@@ -56,7 +56,7 @@ public sealed class FlatCostTests
     {
         await using var world = new World();
         world.AddNodes(1);
-        string id = world.CreateService(TestSpecs.ReplicatedJob("job", completions: 1_000, concurrent: 100));
+        string id = world.CreateService(TestSpecs.ReplicatedBatchJob("job", completions: 1_000, concurrent: 100));
         while (world.View.Count<ClusterTask>() < started)
         {
             world.Do(static tx =>

@@ -138,7 +138,7 @@ public sealed class PartsTests
                 "service-removal",
                 "node-removal",
                 "versions",
-                "job-schedule",
+                "batch-job-schedule",
                 "drain",
                 "replicated",
                 "global",

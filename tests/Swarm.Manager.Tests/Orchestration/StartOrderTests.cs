@@ -95,7 +95,7 @@ public sealed class StartOrderTests : IAsyncDisposable
     public void Job_MustCompleteFirst_StartsTheServiceAfterItsLastTask()
     {
         _isHealthy = true;
-        _world.CreateService(TestSpecs.ReplicatedJob("database", completions: 2, concurrent: 1));
+        _world.CreateService(TestSpecs.ReplicatedBatchJob("database", completions: 2, concurrent: 1));
         CreateWeb();
         _world.Advance(10);
         for (int done = 0; done < 2; done++)
@@ -131,7 +131,7 @@ public sealed class StartOrderTests : IAsyncDisposable
     public void GlobalJob_LastNodeIsDrained_StartsTheService()
     {
         _isHealthy = true;
-        _world.CreateService(TestSpecs.GlobalJob("database"));
+        _world.CreateService(TestSpecs.GlobalBatchJob("database"));
         CreateWeb();
         _world.Advance(10);
         ClusterTask[] tasks = [.. _world.Tasks(Database).Where(static t => t.IsActive())];
@@ -222,9 +222,9 @@ public sealed class StartOrderTests : IAsyncDisposable
                 new Service
                 {
                     Id = Database,
-                    Spec = TestSpecs.ReplicatedJob("database", completions: 1, concurrent: 1),
+                    Spec = TestSpecs.ReplicatedBatchJob("database", completions: 1, concurrent: 1),
                     SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
-                    JobStatus = JobRuns.CreateWaiting(nextRun),
+                    JobStatus = BatchJobRuns.CreateWaiting(nextRun),
                 }
             )
         );

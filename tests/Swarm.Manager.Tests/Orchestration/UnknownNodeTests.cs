@@ -198,8 +198,8 @@ public sealed class UnknownNodeTests : IAsyncDisposable
         {
             "replicated" => TestSpecs.Replicated("db", 1, Change),
             "global" => TestSpecs.Global("db", Change),
-            "job" => TestSpecs.ReplicatedJob("db", 1, 1, Change),
-            _ => TestSpecs.GlobalJob("db", Change),
+            "job" => TestSpecs.ReplicatedBatchJob("db", 1, 1, Change),
+            _ => TestSpecs.GlobalBatchJob("db", Change),
         };
         return spec;
     }

@@ -148,14 +148,14 @@ public class ContainerPlannerTests
     [Theory]
     [InlineData(true, "0")]
     [InlineData(false, "nodeid")]
-    public void Plan_SlotZero_IsTheNumberOfAJobOrTheNode(bool isJob, string slot)
+    public void Plan_SlotZero_IsTheNumberOfAJobOrTheNode(bool isBatchJob, string slot)
     {
         ClusterTask task = Tasks.Of(
             static s => s.Env.Add("PART={{.Task.Slot}}"),
             t =>
             {
                 t.Slot = 0;
-                t.Annotations = isJob ? new Annotations { Labels = { [JobRuns.FirstSlotLabel] = "true" } } : null;
+                t.Annotations = isBatchJob ? new Annotations { Labels = { [BatchJobRuns.FirstSlotLabel] = "true" } } : null;
             }
         );
 

@@ -74,7 +74,7 @@ public sealed class ClusterLeftoversTests
         {
             Id = "service",
             Spec = spec,
-            JobStatus = JobRuns.CreateWaiting(run),
+            JobStatus = BatchJobRuns.CreateWaiting(run),
         };
         ClusterTask task = Task("1", TaskState.Complete, TaskState.Complete);
         task.JobIteration = new ObjectVersion { Index = 2 };

@@ -52,7 +52,7 @@ public sealed class FeatureFailureTests
             Request = static client => client.Services.CreateAsync(TestWorkload.Service(Name, null, static s =>
                     {
                         s.ReplicatedJob = new ReplicatedJob { MaxConcurrent = 1, TotalCompletions = 1 };
-                        JobSchedule.Write(s.Annotations, "* * * * *");
+                        BatchJobSchedule.Write(s.Annotations, "* * * * *");
                     })),
             Repeated = [SwarmErrorCode.AlreadyExists],
             EachSecond = CompleteAll,

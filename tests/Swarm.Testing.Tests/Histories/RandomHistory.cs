@@ -24,7 +24,7 @@ internal static class RandomHistory
     [
         .. ServiceSteps.All,
         .. ContainerSteps.All,
-        .. JobSteps.All,
+        .. BatchJobSteps.All,
         .. DataSteps.All,
         .. VolumeSteps.All,
         .. NodeSteps.All,
@@ -111,7 +111,7 @@ internal static class RandomHistory
         VolumeSteps.ActivateAll(history);
         ClusterSteps.End(history);
         ContainerSteps.End(history);
-        JobSteps.End(history);
+        BatchJobSteps.End(history);
         Func<string?> findOldVersion = DataSteps.CreateLastVersions(history);
         try
         {

@@ -17,7 +17,7 @@ internal sealed class ScalingFlags
 
     private readonly Option<(ulong Min, ulong? Max)?> _replicas = Flag.Value(
         "--replicas",
-        "Number of replicas, or of tasks that must complete in a replicated job (default 1). With MIN..MAX, the service scales by itself",
+        "Number of replicas, or of tasks that must complete in a replicated batch job (default 1). With MIN..MAX, the service scales by itself",
         "number",
         ParseReplicas
     );

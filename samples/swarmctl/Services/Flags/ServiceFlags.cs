@@ -14,7 +14,7 @@ internal sealed class ServiceFlags
     public Option<string?> Mode { get; } =
         Flag.OneOf(
             "--mode",
-            "replicated (default), global, or a job whose tasks run until they complete: replicated-job or global-job",
+            "replicated (default), global, or a batch job whose tasks run until they complete: replicated-job or global-job",
             "replicated",
             "global",
             "replicated-job",
@@ -64,7 +64,7 @@ internal sealed class ServiceFlags
 
     public ScalingFlags Scaling { get; } = new();
 
-    public JobFlags Job { get; } = new();
+    public BatchJobFlags Job { get; } = new();
 
     public StartFlags Start { get; } = new();
 

@@ -92,7 +92,10 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         }
     }
 
-    /// <summary>Sets the number of replicas, or the number of tasks that a job must complete. Ends scaling. Returns false for the global modes.</summary>
+    /// <summary>
+    /// Sets the number of replicas, or the number of tasks that a batch job must complete. Ends scaling. Returns false for the global
+    /// modes.
+    /// </summary>
     public static bool TrySetReplicas(ServiceSpec spec, ulong replicas)
     {
         spec.Annotations?.Labels.Remove(ScalingFlags.RangeLabel);

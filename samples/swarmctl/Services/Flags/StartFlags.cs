@@ -10,7 +10,7 @@ internal sealed class StartFlags
 {
     private readonly Option<string[]> _startAfter = Flag.List(
         "--start-after",
-        "Start the tasks after these services are healthy, or after these jobs have completed",
+        "Start the tasks after these services are healthy, or after these batch jobs have completed",
         "service"
     );
 

@@ -57,7 +57,7 @@ public sealed partial class ServiceBuilder
     public ServiceBuilder RestartWithBackoff(TimeSpan maxDelay) => Label(RestartBackoff.MaxDelayLabel, RestartBackoff.Format(maxDelay));
 
     /// <summary>
-    /// Starts the tasks only after other services are ready: one of their tasks is running and healthy. A job is ready when it has
+    /// Starts the tasks only after other services are ready: one of their tasks is running and healthy. A batch job is ready when it has
     /// completed. While the tasks wait, their images are already prepared.
     /// </summary>
     /// <param name="services">The names of the services. They can be created later.</param>
@@ -123,7 +123,7 @@ public sealed partial class ServiceBuilder
     /// <exception cref="ArgumentOutOfRangeException">The time is out of range.</exception>
     public ServiceBuilder StopDelay(TimeSpan delay) => Label(Core.StopDelay.Label, Core.StopDelay.Format(delay));
 
-    /// <summary>Starts a job at planned times, and not when it is created or changed.</summary>
+    /// <summary>Starts a batch job at planned times, and not when it is created or changed.</summary>
     /// <param name="expression">
     /// The cron expression: minute, hour, day of the month, month and day of the week. Example: <c>30 3 * * *</c> for each day at 3:30.
     /// Macros such as <c>@hourly</c> are also valid.
@@ -134,29 +134,29 @@ public sealed partial class ServiceBuilder
     /// How much too late a run can start, for example after a failure of all managers: from 1 second to 7 days. Null means 5 minutes.
     /// </param>
     /// <returns>This builder.</returns>
-    /// <exception cref="InvalidOperationException">The service is not a job.</exception>
+    /// <exception cref="InvalidOperationException">The service is not a batch job.</exception>
     /// <exception cref="SwarmException">A value is invalid. The message contains the valid values.</exception>
     public ServiceBuilder Schedule(
         string expression,
         string? timeZone = null,
-        JobOverlap overlap = JobOverlap.Skip,
+        CronOverlap overlap = CronOverlap.Skip,
         TimeSpan? deadline = null
     )
     {
-        RequireJob();
-        JobSchedule.Write(_spec.Annotations ??= new Annotations(), expression, timeZone, overlap, deadline);
+        RequireBatchJob();
+        BatchJobSchedule.Write(_spec.Annotations ??= new Annotations(), expression, timeZone, overlap, deadline);
         return this;
     }
 
-    /// <summary>Sets the number of runs of a job whose tasks and logs are kept.</summary>
+    /// <summary>Sets the number of runs of a batch job whose tasks and logs are kept.</summary>
     /// <param name="runs">The number, including the current run: from 1 to 1,000. Default: the task history limit of the cluster.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The number is out of range.</exception>
-    /// <exception cref="InvalidOperationException">The service is not a job.</exception>
+    /// <exception cref="InvalidOperationException">The service is not a batch job.</exception>
     public ServiceBuilder KeepRuns(int runs)
     {
-        RequireJob();
-        return Label(JobRuns.HistoryLabel, JobRuns.FormatHistory(runs));
+        RequireBatchJob();
+        return Label(BatchJobRuns.HistoryLabel, BatchJobRuns.FormatHistory(runs));
     }
 
     /// <summary>
@@ -223,11 +223,13 @@ public sealed partial class ServiceBuilder
 
     private static UpdateConfig NewUpdateConfig() => new() { Parallelism = 1 };
 
-    private void RequireJob()
+    private void RequireBatchJob()
     {
-        if (!JobRuns.IsJob(_spec))
+        if (!BatchJobRuns.IsBatchJob(_spec))
         {
-            throw new InvalidOperationException("Only a job has runs. Create it with Service.ReplicatedJob or Service.GlobalJob.");
+            throw new InvalidOperationException(
+                "Only a batch job has runs. Create it with Service.ReplicatedBatchJob or Service.GlobalBatchJob."
+            );
         }
     }
 

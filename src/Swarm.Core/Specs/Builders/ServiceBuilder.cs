@@ -39,24 +39,26 @@ public sealed partial class ServiceBuilder
     /// <returns>A builder. Define the work next, for example with <see cref="Image"/>.</returns>
     public static ServiceBuilder Global(string name) => Create(name).Mode("global");
 
-    /// <summary>Creates a job whose tasks run until they complete. Each change of a job starts it again.</summary>
+    /// <summary>Creates a batch job whose tasks run until they complete. Each change of a batch job starts it again.</summary>
     /// <param name="name">The name: up to 63 letters, digits, '-' and '_'.</param>
     /// <param name="completions">The number of tasks that must complete. Must not be negative. Default: 1.</param>
     /// <param name="maxConcurrent">The maximum number of tasks at the same time. 0 means no limit. Default: all.</param>
     /// <returns>A builder. Define the work next, for example with <see cref="Image"/>.</returns>
     /// <exception cref="ArgumentOutOfRangeException">A number is negative.</exception>
-    public static ServiceBuilder ReplicatedJob(string name, int completions = 1, int? maxConcurrent = null)
+    public static ServiceBuilder ReplicatedBatchJob(string name, int completions = 1, int? maxConcurrent = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(completions);
         ArgumentOutOfRangeException.ThrowIfNegative(maxConcurrent ?? 0, nameof(maxConcurrent));
-        ServiceBuilder job = Create(name).Mode("replicated-job", (ulong)completions);
-        return maxConcurrent is { } max ? job.Change(spec => spec.ReplicatedJob.MaxConcurrent = (ulong)max) : job;
+        ServiceBuilder batchJob = Create(name).Mode("replicated-job", (ulong)completions);
+        return maxConcurrent is { } max ? batchJob.Change(spec => spec.ReplicatedJob.MaxConcurrent = (ulong)max) : batchJob;
     }
 
-    /// <summary>Creates a job that runs one task to its completion on each suitable node. Each change of a job starts it again.</summary>
+    /// <summary>
+    /// Creates a batch job that runs one task to its completion on each suitable node. Each change of a batch job starts it again.
+    /// </summary>
     /// <param name="name">The name: up to 63 letters, digits, '-' and '_'.</param>
     /// <returns>A builder. Define the work next, for example with <see cref="Image"/>.</returns>
-    public static ServiceBuilder GlobalJob(string name) => Create(name).Mode("global-job");
+    public static ServiceBuilder GlobalBatchJob(string name) => Create(name).Mode("global-job");
 
     /// <summary>Creates a builder that changes an existing spec. Settings that the builder does not know stay the same.</summary>
     /// <param name="spec">The spec. It does not change.</param>
@@ -91,7 +93,9 @@ public sealed partial class ServiceBuilder
 
     /// <summary>Sets the mode by its name in Docker's flags and in Compose files.</summary>
     /// <param name="mode">replicated, global, replicated-job or global-job. Null and an empty text mean replicated.</param>
-    /// <param name="replicas">The number of tasks. All tasks of a job can run at the same time. The global modes ignore this number.</param>
+    /// <param name="replicas">
+    /// The number of tasks. All tasks of a batch job can run at the same time. The global modes ignore this number.
+    /// </param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The mode has another name.</exception>
     public ServiceBuilder Mode(string? mode, ulong replicas = 1) =>

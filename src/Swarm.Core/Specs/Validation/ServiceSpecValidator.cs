@@ -29,7 +29,7 @@ internal static class ServiceSpecValidator
         TemplateValidator.Service(spec);
         if (spec.ModeCase is ServiceSpec.ModeOneofCase.ReplicatedJob or ServiceSpec.ModeOneofCase.GlobalJob)
         {
-            SpecRules.JobUpdate.Require(spec.Update is null && spec.Rollback is null);
+            SpecRules.BatchJobUpdate.Require(spec.Update is null && spec.Rollback is null);
         }
 
         Update(spec.Update, "update");
@@ -47,8 +47,8 @@ internal static class ServiceSpecValidator
         Label(SpecRules.DataLabel, () => LocalVolumes.Validate(spec.Annotations));
         Label(SpecRules.CanaryLabel, () => Canaries.Validate(spec));
         Label(SpecRules.ScalingLabel, () => ScalingSettings.Validate(spec));
-        Label(SpecRules.JobLabel, () => JobRuns.Validate(spec));
-        Label(SpecRules.JobLabel, () => JobSchedule.Validate(spec, isClient));
+        Label(SpecRules.BatchJobLabel, () => BatchJobRuns.Validate(spec));
+        Label(SpecRules.BatchJobLabel, () => BatchJobSchedule.Validate(spec, isClient));
     }
 
     private static void Label(SpecRule rule, Action validate)

@@ -10,10 +10,12 @@ public static partial class SpecRules
     public static readonly SpecRule ServiceMode = new(
         "service-mode",
         InvalidArgument,
-        "service mode must be provided: replicated, global, replicated job or global job"
+        "service mode must be provided: replicated, global, replicated-job or global-job"
     );
 
-    /// <summary>A service has at most 1,000,000 replicas, and a job as many completions. Arguments: the number and the maximum.</summary>
+    /// <summary>
+    /// A service has at most 1,000,000 replicas, and a batch job as many completions. Arguments: the number and the maximum.
+    /// </summary>
     public static readonly SpecRule ReplicaCount = new(
         "replica-count",
         InvalidArgument,
@@ -47,8 +49,8 @@ public static partial class SpecRules
     /// <summary>The label for the start order has names of other services. Arguments: the error.</summary>
     public static readonly SpecRule StartOrderLabel = new("start-order-label", InvalidArgument, "{0}");
 
-    /// <summary>The labels for the schedule and the history of a job have valid values. Arguments: the error.</summary>
-    public static readonly SpecRule JobLabel = new("job-label", InvalidArgument, "{0}");
+    /// <summary>The labels for the schedule and the history of a batch job have valid values. Arguments: the error.</summary>
+    public static readonly SpecRule BatchJobLabel = new("batch-job-label", InvalidArgument, "{0}");
 
     /// <summary>The delay of an update is not negative. Arguments: "update" or "rollback".</summary>
     public static readonly SpecRule UpdateDelay = new("update-delay", InvalidArgument, "TaskSpec: {0}-delay cannot be negative");
@@ -63,11 +65,11 @@ public static partial class SpecRules
         "TaskSpec: {0}-maxfailureratio cannot be less than 0 or bigger than 1"
     );
 
-    /// <summary>A job has no settings for updates and rollbacks.</summary>
-    public static readonly SpecRule JobUpdate = new(
-        "job-update",
+    /// <summary>A batch job has no settings for updates and rollbacks.</summary>
+    public static readonly SpecRule BatchJobUpdate = new(
+        "batch-job-update",
         InvalidArgument,
-        "update and rollback configurations are not allowed for a job"
+        "update and rollback configurations are not allowed for a batch job"
     );
 
     /// <summary>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -10,11 +11,13 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>The job of an application with a schedule. Each planned time adds a request, whose id is this time.</summary>
-internal sealed class ScheduledQueue(WorkIndex work, WorkStatus status, IStoreReader head) : IScheduledJob
+internal sealed class ScheduledQueue(WorkIndex work, WorkStatus status, IStoreReader head) : ICronTarget
 {
     private static readonly TimeSpan Retention = TimeSpan.FromHours(1);
 
-    public Annotations Labels { get; } = CreateLabels(status);
+    public string Rule => CronRule.Format(status.Cron.Expression, status.Cron.TimeZone);
+
+    public bool IsPaused => status.IsPaused;
 
     public DateTimeOffset? ChangedAt => null;
 
@@ -60,9 +63,12 @@ internal sealed class ScheduledQueue(WorkIndex work, WorkStatus status, IStoreRe
             return false;
         }
 
-        plan.Report(context, ClaimIds.GetName(work.Id));
+        plan.Report(context, $"the job {ClaimIds.GetName(work.Id)}");
         return true;
     }
+
+    public bool TryReadRule(TimeZoneInfo? zone, [NotNullWhen(true)] out CronRule? rule, [NotNullWhen(false)] out string? error) =>
+        CronRule.TryCreate(status.Cron.Expression, status.Cron.TimeZone, out rule, out error, zone);
 
     public DateTimeOffset GetLastEnd(DateTimeOffset now) => DateTimeOffset.MinValue;
 
@@ -77,13 +83,6 @@ internal sealed class ScheduledQueue(WorkIndex work, WorkStatus status, IStoreRe
             _ => null,
         };
         return request is not { State: State.Waiting or State.Running };
-    }
-
-    private static Annotations CreateLabels(WorkStatus status)
-    {
-        Annotations labels = JobSchedule.CreateLabels(status.Cron.Expression, status.Cron.TimeZone);
-        JobSchedule.SetPaused(labels, status.IsPaused);
-        return labels;
     }
 
     private static string GetKey(PlannedRun run) => ClaimIds.FormatPlannedTime(run.Times.First.ToDateTimeOffset());

@@ -26,8 +26,8 @@ internal static class RebalancePlans
     /// <param name="now">The current time.</param>
     /// <param name="placement">The options of the scheduler, with its plugins. Null means the defaults.</param>
     /// <param name="takesPart">
-    /// For a plan that no user requested: selects the nodes that can lose and get tasks. Such a plan does not count the tasks of jobs,
-    /// because other tasks would move back after each run.
+    /// For a plan that no user requested: selects the nodes that can lose and get tasks. Such a plan does not count the tasks of batch
+    /// jobs, because other tasks would move back after each run.
     /// </param>
     /// <returns>The moves, the number of tasks on each node, and the services whose tasks do not move.</returns>
     public static RebalancePlan Create(

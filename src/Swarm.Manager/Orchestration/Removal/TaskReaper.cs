@@ -11,8 +11,8 @@ namespace Swarm.Manager;
 /// <summary>Deletes tasks that are no longer needed. Not thread-safe.</summary>
 /// <remarks>
 /// These are stopped tasks with the desired state REMOVE, orphaned tasks without a service, and the oldest tasks of each slot beyond the
-/// history limit of the cluster. A job also has a limit for its runs. The task because of which an update has failed stays, so that users can
-/// read its logs.
+/// history limit of the cluster. A batch job also has a limit for its runs. The task because of which an update has failed stays, so that
+/// users can read its logs.
 /// </remarks>
 internal sealed class TaskReaper : IController
 {
@@ -46,17 +46,21 @@ internal sealed class TaskReaper : IController
         else if (change.New is Service service)
         {
             // The limit of restart attempts decides how many tasks a slot keeps. Also a new limit can allow fewer tasks than the history limit
-            // of the cluster did. A new run of a job makes the oldest run obsolete.
+            // of the cluster did. A new run of a batch job makes the oldest run obsolete.
             if (
                 change.Old is not Service before
                 || MaxAttempts(before) != MaxAttempts(service)
                 || before.GetRun() != service.GetRun()
-                || JobRuns.GetHistory(before.Spec?.Annotations) != JobRuns.GetHistory(service.Spec?.Annotations)
+                || BatchJobRuns.GetHistory(before.Spec?.Annotations) != BatchJobRuns.GetHistory(service.Spec?.Annotations)
             )
             {
                 EnqueueAll(head.TasksByService(service.Id), head);
             }
-            else if (HasFailedUpdate(before) && before.UpdateStatus.GetFailedTaskId() is { } id && id != service.UpdateStatus.GetFailedTaskId())
+            else if (
+                HasFailedUpdate(before)
+                && before.UpdateStatus.GetFailedTaskId() is { } id
+                && id != service.UpdateStatus.GetFailedTaskId()
+            )
             {
                 EnqueueAll(head.TasksByService(service.Id).Where(t => t.Id == id), head);
             }
@@ -137,7 +141,7 @@ internal sealed class TaskReaper : IController
         }
         else if (task.ServiceId.Length > 0 && (isNew || task.DesiredState is > TaskState.Running and < TaskState.Remove))
         {
-            // Only the slots of jobs depend on the mode of their service.
+            // Only the slots of batch jobs depend on the mode of their service.
             SlotKey key = task.JobIteration is null ? SlotKey.Of(task) : SlotKey.Of(task, head.Get<Service>(task.ServiceId));
             _slots.Add(new SlotAddress(task.ServiceId, key));
         }
@@ -151,9 +155,9 @@ internal sealed class TaskReaper : IController
         }
 
         ulong attempts = MaxAttempts(service);
-        if (service.IsJob())
+        if (service.IsBatchJob())
         {
-            return JobHistory.FindExcess(service, new SlotTasks(address.Key.GetTasks(service, head)), limit, attempts);
+            return BatchJobHistory.FindExcess(service, new SlotTasks(address.Key.GetTasks(service, head)), limit, attempts);
         }
 
         if (limit < 0)

@@ -39,7 +39,9 @@ internal sealed class ServiceEntry(Service service)
     public UpdateProgress Update { get; private set; } = new();
 
     /// <summary>Stores the new version of the service.</summary>
-    /// <returns>True if all slots must be checked again, because the spec changed, or an update or the run of a job started.</returns>
+    /// <returns>
+    /// True if all slots must be checked again, because the spec changed, or an update or the run of a batch job started.
+    /// </returns>
     public bool Refresh(Service now)
     {
         // The promotion stops the tasks of a global service whose nodes do not meet the new constraints.

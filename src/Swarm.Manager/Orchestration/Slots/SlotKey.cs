@@ -11,8 +11,8 @@ internal readonly record struct SlotKey(ulong Slot, string NodeId) : IComparable
     public static SlotKey Of(ClusterTask task) => task.Slot != 0 ? Numbered(task.Slot) : new(0, task.NodeId);
 
     /// <summary>
-    /// Gets the slot of a task of any service. Replicated jobs have slots from 0, as in SwarmKit. Their keys start at 1, because the number 0
-    /// means a slot without a number.
+    /// Gets the slot of a task of any service. Replicated batch jobs have slots from 0, as in SwarmKit. Their keys start at 1, because the
+    /// number 0 means a slot without a number.
     /// </summary>
     public static SlotKey Of(ClusterTask task, Service? service) =>
         service?.Spec?.ModeCase == ServiceSpec.ModeOneofCase.ReplicatedJob ? Numbered(task.Slot + 1) : Of(task);

@@ -11,7 +11,7 @@ internal sealed class SlotTasks
 {
     /// <summary>Sorts the tasks of a slot.</summary>
     /// <param name="tasks">The tasks.</param>
-    /// <param name="goal">The desired state of a task that must run: RUNNING, or COMPLETE for a job.</param>
+    /// <param name="goal">The desired state of a task that must run: RUNNING, or COMPLETE for a batch job.</param>
     public SlotTasks(IEnumerable<ClusterTask> tasks, TaskState goal = TaskState.Running)
     {
         Goal = goal;
@@ -23,13 +23,13 @@ internal sealed class SlotTasks
         Predicate<ClusterTask> isRunnable = IsRunnable;
         if (goal == TaskState.Complete)
         {
-            isRunnable = IsRunnableInJob;
+            isRunnable = IsRunnableInBatchJob;
         }
 
         Runnable = Array.TrueForAll(All, isRunnable) ? All : Array.FindAll(All, isRunnable);
     }
 
-    /// <summary>The desired state of a task that must run: RUNNING, or COMPLETE for a job.</summary>
+    /// <summary>The desired state of a task that must run: RUNNING, or COMPLETE for a batch job.</summary>
     public TaskState Goal { get; }
 
     /// <summary>All tasks of the slot. Do not modify the array.</summary>
@@ -54,7 +54,7 @@ internal sealed class SlotTasks
         return order != 0 ? order : string.CompareOrdinal(a.Id, b.Id);
     }
 
-    /// <summary>Gets the tasks that belong to one run of a job.</summary>
+    /// <summary>Gets the tasks that belong to one run of a batch job.</summary>
     public SlotTasks OfRun(ulong run) =>
         Array.TrueForAll(All, t => t.GetRun() == run) ? this : new(All.Where(t => t.GetRun() == run), Goal);
 
@@ -62,5 +62,5 @@ internal sealed class SlotTasks
 
     private static bool IsRunnable(ClusterTask task) => task.DesiredState <= TaskState.Running;
 
-    private static bool IsRunnableInJob(ClusterTask task) => task.DesiredState <= TaskState.Complete;
+    private static bool IsRunnableInBatchJob(ClusterTask task) => task.DesiredState <= TaskState.Complete;
 }

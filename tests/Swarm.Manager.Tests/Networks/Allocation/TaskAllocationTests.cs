@@ -183,8 +183,9 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         ClusterTask[] waiting = [.. _world.MustRun(web).Where(static t => t.ObservedState() == TaskState.New)];
         Assert.All(waiting, static t =>
         {
-            Assert.StartsWith("waiting for networks: network small has no free address", t.Status.Message, StringComparison.Ordinal);
-            Assert.Equal(t.Status.Message, t.Status.Err);
+            Assert.StartsWith("waiting for networks: network small has no free address", t.Status.Err, StringComparison.Ordinal);
+            Assert.Equal($"waiting for networks: {t.Status.Message}", t.Status.Err);
+            Assert.Equal("net-small", PendingReason.SubjectOf(t));
             Assert.Equal(PendingReason.Networks, PendingReason.Of(t));
         });
         SubnetUsage usage = Assert.Single(NetworkUsage.Get(_world.View, small));
@@ -393,7 +394,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         string back = _world.CreateNetwork("back");
-        string import = _world.CreateService(TestSpecs.ReplicatedJob("import", 1, 1, s => s.Join(back)));
+        string import = _world.CreateService(TestSpecs.ReplicatedBatchJob("import", 1, 1, s => s.Join(back)));
         _world.Advance(1);
 
         // The tasks of a run keep their spec.

@@ -92,7 +92,7 @@ public sealed class AutomaticMovesTests : IAsyncDisposable
         AddHost(_world, "n2");
         _world.CreateService(Work("a", 1));
         _world.CreateService(Work("b", 1));
-        _world.CreateService(TestSpecs.ReplicatedJob("import", 4, 4, static s => s.Constrain("node.id==n1")));
+        _world.CreateService(TestSpecs.ReplicatedBatchJob("import", 4, 4, static s => s.Constrain("node.id==n1")));
         _world.Advance(60);
 
         Assert.Equal(0, MovesTo("n2"));

@@ -24,7 +24,7 @@ internal static class TestSpecs
     }
 
     /// <summary>Creates a job whose tasks run until enough of them have completed.</summary>
-    public static ServiceSpec ReplicatedJob(string name, ulong completions, ulong concurrent, Action<ServiceSpec>? change = null)
+    public static ServiceSpec ReplicatedBatchJob(string name, ulong completions, ulong concurrent, Action<ServiceSpec>? change = null)
     {
         ServiceSpec spec = Plain(name);
         spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = completions, MaxConcurrent = concurrent };
@@ -33,7 +33,7 @@ internal static class TestSpecs
     }
 
     /// <summary>Creates a job with one task on each node.</summary>
-    public static ServiceSpec GlobalJob(string name, Action<ServiceSpec>? change = null)
+    public static ServiceSpec GlobalBatchJob(string name, Action<ServiceSpec>? change = null)
     {
         ServiceSpec spec = Plain(name);
         spec.GlobalJob = new GlobalJob();

@@ -245,7 +245,11 @@ internal sealed class World : IAsyncDisposable
 
     /// <summary>The node reports that its host is shutting down. Its agent continues.</summary>
     public void Leave(string id) =>
-        ChangeNode(id, n => n.WithStatus(new NodeStatus { State = NodeState.Disconnected, Message = StatusText.Create("any words", StatusReason.NodeStopping) }));
+        ChangeNode(id, n =>
+            n.WithStatus(
+                new NodeStatus { State = NodeState.Disconnected, Message = StatusText.Create("any words", StatusReason.NodeStopping) }
+            )
+        );
 
     /// <summary>The node loses the connection to its manager. The node gets the given state, and its agent reports nothing.</summary>
     public void TakeDown(string id, NodeState state = NodeState.Down)
@@ -288,7 +292,7 @@ internal sealed class World : IAsyncDisposable
     public string CreateService(ServiceSpec spec)
     {
         string id = "svc-" + spec.Annotations.Name;
-        bool isScheduled = JobSchedule.Find(spec) is not null;
+        bool isScheduled = BatchJobSchedule.Find(spec) is not null;
         Do(tx =>
             tx.Create(
                 new Service
@@ -296,7 +300,7 @@ internal sealed class World : IAsyncDisposable
                     Id = id,
                     Spec = spec,
                     SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
-                    JobStatus = !JobRuns.IsJob(spec)
+                    JobStatus = !BatchJobRuns.IsBatchJob(spec)
                         ? null
                         : new JobStatus { JobIteration = new ObjectVersion(), LastExecution = isScheduled ? null : tx.Now },
                 }
@@ -307,7 +311,7 @@ internal sealed class World : IAsyncDisposable
 
     /// <summary>Starts the next run of a job, as a forced update does.</summary>
     public void StartRun(string id) =>
-        Do(tx => tx.Update(tx.Get<Service>(id)!.WithJobStatus(JobRuns.StartNext(tx.Get<Service>(id)!, tx.Now))));
+        Do(tx => tx.Update(tx.Get<Service>(id)!.WithJobStatus(BatchJobRuns.StartNext(tx.Get<Service>(id)!, tx.Now))));
 
     public void UpdateService(string id, Func<ServiceSpec, ServiceSpec> change) =>
         Do(tx =>

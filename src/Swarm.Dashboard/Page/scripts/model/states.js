@@ -50,8 +50,8 @@ export const findRecentFailures = (slots) => slots.filter((slot) => !needsExplan
   .filter((attempt) => attempt.hasFailed && Date.now() - new Date(attempt.at) < day)
   .sort((a, b) => new Date(b.at) - new Date(a.at));
 
-/** Returns whether a service is a job: its tasks end. */
-export const isJob = (service) => service.mode.endsWith('-job');
+/** Returns whether a service is a batch job: its tasks end. */
+export const isBatchJob = (service) => service.mode.endsWith('-job');
 
 /** Describes a service. */
 export function serviceState(service) {
@@ -61,13 +61,13 @@ export function serviceState(service) {
     case 'canary': return { kind: 'busy', text: 'canary waits' };
     case 'stopped': return { kind: 'bad', text: 'stopped' };
     case 'converged':
-      if (isJob(service)) return { kind: 'idle', text: 'completed' };
+      if (isBatchJob(service)) return { kind: 'idle', text: 'completed' };
       if (service.isSleeping) return { kind: 'good', text: 'sleeping' };
       return service.desired === 0 ? { kind: 'idle', text: 'no tasks' } : { kind: 'good', text: 'running' };
     default:
       if (service.waitsForData) return { kind: 'bad', text: 'waits for its data' };
       if (service.isUpdating) return { kind: 'busy', text: 'updating' };
-      if (isJob(service)) return { kind: 'busy', text: 'running' };
+      if (isBatchJob(service)) return { kind: 'busy', text: 'running' };
       return { kind: 'busy', text: service.running > service.desired ? 'stopping tasks' : 'starting tasks' };
   }
 }
@@ -92,6 +92,6 @@ export function nodeState(node) {
 export function progressText(service) {
   if (service.isSleeping) return 'Scaled to zero. A task starts on demand';
   const tasks = service.desired === 1 ? 'task' : 'tasks';
-  if (isJob(service)) return `${service.updated} of ${service.desired} ${tasks} completed`;
+  if (isBatchJob(service)) return `${service.updated} of ${service.desired} ${tasks} completed`;
   return `${service.running} of ${service.desired} ${tasks} ${service.desired === 1 ? 'is' : 'are'} running`;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { byName, number } from '../format.js';
-import { findCrashLoop, isJob, nodeState, serviceState, taskState } from './states.js';
+import { findCrashLoop, isBatchJob, nodeState, serviceState, taskState } from './states.js';
 import { findWorkNotices } from './work.js';
 
 /** Describes a service together with its tasks. While a task is restarted again and again, most of the time it runs. */
@@ -17,7 +17,7 @@ export function summarize(cluster) {
   let running = 0;
   let desired = 0;
   for (const service of cluster.services.values()) {
-    if (isJob(service)) continue;
+    if (isBatchJob(service)) continue;
     running += service.running;
     desired += service.desired;
   }
@@ -74,11 +74,11 @@ const severities = { bad: 0, busy: 1, good: 2, idle: 3 };
 /** Orders states: problems first. */
 export const severityOf = (state) => severities[state.kind];
 
-/** Finds the stacks. A stack has the state of its worst service. The tasks of jobs do not count, because they end. */
+/** Finds the stacks. A stack has the state of its worst service. The tasks of batch jobs do not count, because they end. */
 export function findStacks(cluster) {
   const members = [...cluster.services.values()].filter((service) => service.stack).sort((a, b) => byName(a.name, b.name));
   return [...Map.groupBy(members, (service) => service.stack)].map(([name, services]) => {
-    const sum = (value) => services.filter((service) => !isJob(service)).reduce((total, service) => total + service[value], 0);
+    const sum = (value) => services.filter((service) => !isBatchJob(service)).reduce((total, service) => total + service[value], 0);
     const awakeFirst = services.toSorted((a, b) => !b.isSleeping - !a.isSleeping);
     const [state] = awakeFirst.map((service) => healthOf(cluster, service)).sort((a, b) => severityOf(a) - severityOf(b));
     return { id: name, name, services, state, mode: 'stack', running: sum('running'), desired: sum('desired'), usage: sumUsage(cluster, services) };

@@ -3,7 +3,7 @@
 
 import { h } from '../dom.js';
 import { ago, byName, bytes, count, dateTime, number, percent, processors, span } from '../format.js';
-import { isJob, progressText } from '../model/states.js';
+import { isBatchJob, progressText } from '../model/states.js';
 import { to } from '../router.js';
 
 const maxNames = 4;
@@ -45,7 +45,7 @@ export const meter = (part, title) => h('span', { class: 'meter', 'aria-hidden':
 /** Shows the running tasks of a service as a bar. During an update, the tasks with the new settings have a stronger colour. */
 export function progressBar(service) {
   const total = Math.max(service.desired, service.running, 1);
-  const parts = isJob(service) ? [['good', service.updated], ['old', service.running]]
+  const parts = isBatchJob(service) ? [['good', service.updated], ['old', service.running]]
     : service.isUpdating ? [[null, service.updated], ['old', service.running - service.updated]]
       : [['good', service.running]];
   return h('span', { class: 'progress', 'aria-hidden': 'true' },
@@ -54,7 +54,7 @@ export function progressBar(service) {
 
 /** Shows the number of running and desired tasks: 3 / 5. */
 export const taskCount = (service) => h('span', { class: 'number nowrap' },
-  h('span', { 'aria-hidden': 'true' }, service.isSleeping ? 'on demand' : `${number(isJob(service) ? service.updated : service.running)} / ${number(service.desired)}`),
+  h('span', { 'aria-hidden': 'true' }, service.isSleeping ? 'on demand' : `${number(isBatchJob(service) ? service.updated : service.running)} / ${number(service.desired)}`),
   h('span', { class: 'hidden-text' }, progressText(service)));
 
 /** Shows the use of processors by a node or service. `total` is the number of processors of the node. */

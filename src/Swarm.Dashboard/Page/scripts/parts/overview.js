@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The panels below the picture of the cluster: the load of the last day, updates, certificates, jobs, changes, restarts and scaling.
+// The panels below the picture of the cluster: the load of the last day, updates, certificates, runs, changes, restarts and scaling.
 
 import { app } from '../app.js';
 import { polled } from '../details.js';
@@ -26,7 +26,7 @@ export function overview() {
     h('section', { class: 'panel load' }, h('header', null, h('h2', null, title)), loaded(known, load)),
     panel('Updates', updates()),
     panel('Certificates', loaded(known, (data) => items(data.certificates, certificate, 'No certificate is known.'))),
-    panel('Next jobs', loaded(known, (data) => items(nextJobs(data), job, 'No job has a schedule.'))),
+    panel('Next runs', loaded(known, (data) => items(nextRuns(data), run, 'Nothing has a schedule.'))),
     h('div', { class: 'last' },
       h('section', { class: 'panel' },
         h('header', null, h('h2', null, 'Last changes'), h('a', { class: 'small', href: to('changes') }, 'All changes')),
@@ -115,15 +115,15 @@ function certificate({ kind, name, expiresAt, problem }) {
   ];
 }
 
-function nextJobs({ jobs }) {
-  const ofServices = jobs.filter(exists).map((row) => ({ ...row, link: serviceLink(row.service) }));
+function nextRuns({ batchJobs }) {
+  const ofServices = batchJobs.filter(exists).map((row) => ({ ...row, link: serviceLink(row.service) }));
   const ofApplications = (polled('work').data ?? []).filter((work) => work.schedule).map(({ id, name, isPaused, schedule }) => ({
     ...schedule, link: h('a', { href: to('work', id) }, name), at: isPaused ? null : schedule.next, schedule: schedule.rule,
   }));
   return [...ofServices, ...ofApplications].sort((a, b) => !a.problem - !b.problem || !a.at - !b.at || new Date(a.at ?? 0) - new Date(b.at ?? 0));
 }
 
-const job = ({ link, at, schedule, problem, history = [] }) => [
+const run = ({ link, at, schedule, problem, history = [] }) => [
   link,
   problem ? stateOf({ kind: 'busy', text: 'problem' })
     : at ? h('time', { class: 'muted', datetime: at, title: `${dateTime(at)}: ${schedule}` }, until(at))

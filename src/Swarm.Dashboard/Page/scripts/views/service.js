@@ -3,7 +3,7 @@ import { app } from '../app.js';
 import { polled } from '../details.js';
 import { h } from '../dom.js';
 import { count, sentence } from '../format.js';
-import { findRecentFailures, isJob, needsExplanation, progressText } from '../model/states.js';
+import { findRecentFailures, isBatchJob, needsExplanation, progressText } from '../model/states.js';
 import { healthOf } from '../model/summary.js';
 import { openAction } from '../parts/action.js';
 import { badge, empty, facts, heading, panel, progressBar, stateOf, subtabs, when } from '../parts/basics.js';
@@ -86,14 +86,14 @@ function scalingPanel({ rule, problem, decisions }) {
 }
 
 function progress(service, data) {
-  // Only the summary explains the runs of jobs, and updates that failed. Otherwise, the numbers of the live stream are newer.
-  const hasSummary = isJob(service) || service.phase === 'paused' || service.phase === 'rolledBack';
+  // Only the summary explains the runs of batch jobs, and updates that failed. Otherwise, the numbers of the live stream are newer.
+  const hasSummary = isBatchJob(service) || service.phase === 'paused' || service.phase === 'rolledBack';
   const text = (hasSummary && data?.summary) || progressText(service);
   const isExplained = !service.reason || text.includes(service.reason) || slotsWithProblems(data).length > 0;
   return h('section', { class: 'panel', key: 'progress', 'aria-label': 'Progress' },
     h('p', null, text, text.endsWith('.') ? '' : '.'),
     progressBar(service),
-    service.isUpdating && !isJob(service) && h('p', { class: 'muted' }, `${service.updated} of ${service.desired} tasks have the new settings.`),
+    service.isUpdating && !isBatchJob(service) && h('p', { class: 'muted' }, `${service.updated} of ${service.desired} tasks have the new settings.`),
     service.phase !== 'converged' && !isExplained && h('p', null, sentence(service.reason)),
     advice(app.access.canChange ? withButtons(data?.advice) : data?.advice),
     data?.problems.map((text) => h('p', { key: text, class: 'advice' }, h('strong', null, 'Problem: '), text, '.')));

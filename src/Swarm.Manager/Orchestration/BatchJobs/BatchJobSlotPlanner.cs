@@ -7,13 +7,13 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Decides the next change of a slot of a job. First the tasks of earlier runs must stop. Then one task of the current run must complete.
-/// The result depends only on the store and the time.
+/// Decides the next change of a slot of a batch job. First the tasks of earlier runs must stop. Then one task of the current run must
+/// complete. The result depends only on the store and the time.
 /// </summary>
-internal static class JobSlotPlanner
+internal static class BatchJobSlotPlanner
 {
     /// <summary>Decides the next change of a slot.</summary>
-    /// <param name="job">The job of the slot.</param>
+    /// <param name="batchJob">The batch job of the slot.</param>
     /// <param name="key">The slot.</param>
     /// <param name="slot">The tasks of the slot, of all runs.</param>
     /// <param name="mayReplace">Whether new tasks are allowed in the slot.</param>
@@ -22,7 +22,7 @@ internal static class JobSlotPlanner
     /// <param name="options">The timeouts.</param>
     /// <returns>The next change. The state is empty if the slot needs a new task.</returns>
     public static SlotDecision Plan(
-        Service job,
+        Service batchJob,
         SlotKey key,
         SlotTasks slot,
         bool mayReplace,
@@ -31,15 +31,15 @@ internal static class JobSlotPlanner
         OrchestrationOptions options
     )
     {
-        SlotTasks current = slot.OfRun(job.GetRun());
-        if (current.All.Length < slot.All.Length && PlanEarlierRuns(job, slot, head, time, options) is { } step)
+        SlotTasks current = slot.OfRun(batchJob.GetRun());
+        if (current.All.Length < slot.All.Length && PlanEarlierRuns(batchJob, slot, head, time, options) is { } step)
         {
             return step;
         }
 
         if (Array.Find(current.All, static t => t.ObservedState() == TaskState.Complete) is not { } completed)
         {
-            return SlotPlanner.Plan(job, key, current, mayReplace, head, time, options);
+            return SlotPlanner.Plan(batchJob, key, current, mayReplace, head, time, options);
         }
 
         // A node that was lost can report the end of its task after the task was replaced. Then the work must not be done twice.
@@ -54,14 +54,14 @@ internal static class JobSlotPlanner
 
     // The tasks of two runs must not run at the same time. So the slot stays in use until the tasks of earlier runs have stopped.
     private static SlotDecision? PlanEarlierRuns(
-        Service job,
+        Service batchJob,
         SlotTasks slot,
         IStoreReader head,
         ControllerTime time,
         OrchestrationOptions options
     )
     {
-        ulong run = job.GetRun();
+        ulong run = batchJob.GetRun();
         foreach (ClusterTask task in slot.Runnable)
         {
             if (task.GetRun() != run && task.ObservedState() != TaskState.Complete)
@@ -75,7 +75,7 @@ internal static class JobSlotPlanner
             }
         }
 
-        DateTimeOffset started = job.JobStatus?.LastExecution.ToTime() ?? DateTimeOffset.UnixEpoch;
+        DateTimeOffset started = batchJob.JobStatus?.LastExecution.ToTime() ?? DateTimeOffset.UnixEpoch;
         DateTimeOffset limit = time.GetStart(started).After(options.OldTaskStopTimeout);
         ClusterTask? stopping = Array.Find(slot.All, t => t.GetRun() != run && RestartSupervisor.MayStillRun(t, head));
         return stopping is null || limit <= time.Now

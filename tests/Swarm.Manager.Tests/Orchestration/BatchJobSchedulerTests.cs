@@ -7,7 +7,7 @@ using Swarm.Manager.Tests.Orchestration.Support;
 namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>The simulated time starts at midnight. The job runs every 10 minutes.</summary>
-public sealed class JobSchedulerTests : IAsyncDisposable
+public sealed class BatchJobSchedulerTests : IAsyncDisposable
 {
     private const double Minute = 60;
     private const string Id = "svc-report";
@@ -22,7 +22,7 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     public void Schedule_TimeComes_StartsOneRun()
     {
         _world.OnRun = static _ => TaskState.Complete;
-        Create(JobOverlap.Skip);
+        Create(CronOverlap.Skip);
         _world.Advance((10 * Minute) - 1);
         Assert.Empty(_world.Tasks(Id));
 
@@ -30,19 +30,19 @@ public sealed class JobSchedulerTests : IAsyncDisposable
         Assert.Equal(TaskState.Complete, Assert.Single(_world.Tasks(Id)).ObservedState());
         _world.Advance(10 * Minute);
         Assert.Equal([0UL, 1], Runs());
-        Assert.Equal(2, _world.Events.Count(static e => e == "job-schedule run"));
+        Assert.Equal(2, _world.Events.Count(static e => e == "batch-job-schedule run"));
     }
 
     [Theory]
-    [InlineData(JobOverlap.Skip, 30)]
-    [InlineData(JobOverlap.Wait, 23)]
-    [InlineData(JobOverlap.Replace, 20)]
-    public void Schedule_PreviousRunHasNotEnded_FollowsTheRule(JobOverlap overlap, int nextRun)
+    [InlineData(CronOverlap.Skip, 30)]
+    [InlineData(CronOverlap.Wait, 23)]
+    [InlineData(CronOverlap.Replace, 20)]
+    public void Schedule_PreviousRunHasNotEnded_FollowsTheRule(CronOverlap overlap, int nextRun)
     {
         Create(overlap);
         _world.Advance((20 * Minute) + 2);
-        Assert.Equal(overlap == JobOverlap.Replace ? 2 : 1, Runs().Count());
-        if (overlap != JobOverlap.Replace)
+        Assert.Equal(overlap == CronOverlap.Replace ? 2 : 1, Runs().Count());
+        if (overlap != CronOverlap.Replace)
         {
             _world.Advance(3 * Minute);
             _world.Report(Assert.Single(_world.Tasks(Id)).Id, TaskState.Complete);
@@ -58,7 +58,7 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     [InlineData(46)]
     public void Schedule_PreviousRunEndsAfterTheDeadline_TheLastPlannedRunStartsThen(int minute)
     {
-        Create(JobOverlap.Wait);
+        Create(CronOverlap.Wait);
         _world.Advance((minute * Minute) + 2);
         _world.Report(Assert.Single(_world.Tasks(Id)).Id, TaskState.Complete);
         _world.Advance(2 * Minute);
@@ -71,7 +71,7 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     [InlineData(16, false)]
     public async Task NewLeader_MissedRun_StartsUntilItsDeadline(int minute, bool starts)
     {
-        Create(JobOverlap.Skip);
+        Create(CronOverlap.Skip);
 
         await using World next = World.Continue(_world.View, Midnight.AddMinutes(minute));
         next.RunAgents();
@@ -84,13 +84,13 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     [Fact]
     public void Update_NewScheduleForAPastTime_StartsNoRun()
     {
-        Create(JobOverlap.Skip);
+        Create(CronOverlap.Skip);
         _world.Advance(5 * Minute);
         _world.Do(static tx =>
         {
             Service job = tx.Get<Service>(Id)!;
             Annotations annotations = job.Spec.Annotations.Clone();
-            JobSchedule.Write(annotations, "3 * * * *");
+            BatchJobSchedule.Write(annotations, "3 * * * *");
             tx.Update(job.WithSpec(job.Spec.WithAnnotations(annotations)));
         });
         _world.Advance(30 * Minute);
@@ -100,7 +100,7 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     [Fact]
     public void RemoveService_WithASchedule_StopsItsTimer()
     {
-        Create(JobOverlap.Skip);
+        Create(CronOverlap.Skip);
         _world.RemoveService(Id);
         int writes = _world.Writes;
         _world.Advance(30 * Minute);
@@ -111,7 +111,7 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     public void History_HasTheResultOfEachRun_AndIsBounded()
     {
         _world.OnRun = static _ => TaskState.Complete;
-        Create(JobOverlap.Skip);
+        Create(CronOverlap.Skip);
 
         _world.Advance((10 * Minute) + 2);
         Assert.Equal(["2026-01-01 00:10 UTC: ran (run 0)"], History(_world));
@@ -126,7 +126,7 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     [Fact]
     public void History_RunHangs_SkippedTimesAreOneEntryAndAProblem()
     {
-        Create(JobOverlap.Skip);
+        Create(CronOverlap.Skip);
 
         _world.Advance((40 * Minute) + 2);
 
@@ -140,19 +140,19 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     [InlineData(3650, "at least 10000 times from 2026-01-01 00:10 UTC")]
     public async Task NewLeader_AfterALongTime_ReportsTheMissedTimes(int days, string words)
     {
-        Create(JobOverlap.Skip);
+        Create(CronOverlap.Skip);
 
         await using World next = World.Continue(_world.View, Midnight.AddDays(days).AddMinutes(7));
 
         Assert.StartsWith(words, Assert.Single(History(next)), StringComparison.Ordinal);
         Assert.StartsWith(words, Status(next).Problem, StringComparison.Ordinal);
-        Assert.Contains("job-schedule missed", next.Events);
+        Assert.Contains("batch-job-schedule missed", next.Events);
     }
 
     [Fact]
     public async Task NewLeader_AfterARunInTheFuture_RunsAgain_ButNotTheSameTime()
     {
-        Create(JobOverlap.Skip);
+        Create(CronOverlap.Skip);
         await using World ahead = World.Continue(_world.View, Midnight.AddMinutes(41));
         ahead.OnRun = static _ => TaskState.Complete;
         ahead.RunAgents();
@@ -171,7 +171,7 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     [Fact]
     public async Task ClockGoesBackAndForth_TimesBeforeTheLastRun_AreMissedAndNotSkipped()
     {
-        Create(JobOverlap.Skip);
+        Create(CronOverlap.Skip);
         await using World ahead = World.Continue(_world.View, Midnight.AddMinutes(41));
         ahead.OnRun = static _ => TaskState.Complete;
         ahead.RunAgents();
@@ -186,11 +186,11 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     public void Pause_StartsNoRun_UntilTheScheduleContinues()
     {
         _world.OnRun = static _ => TaskState.Complete;
-        Create(JobOverlap.Skip);
-        ChangeLabels(static labels => JobSchedule.SetPaused(labels, isPaused: true));
+        Create(CronOverlap.Skip);
+        ChangeLabels(static labels => BatchJobSchedule.SetPaused(labels, isPaused: true));
         _world.Advance(21 * Minute);
 
-        ChangeLabels(static labels => JobSchedule.SetPaused(labels, isPaused: false));
+        ChangeLabels(static labels => BatchJobSchedule.SetPaused(labels, isPaused: false));
         _world.Advance(10 * Minute);
 
         Assert.Equal(
@@ -205,16 +205,16 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     [Fact]
     public void Schedule_ZoneIsUnknownOnTheLeader_IsAProblem()
     {
-        Create(JobOverlap.Skip);
+        Create(CronOverlap.Skip);
 
-        ChangeLabels(static labels => labels.Labels[JobSchedule.TimeZoneLabel] = "Nowhere/City");
+        ChangeLabels(static labels => labels.Labels[BatchJobSchedule.TimeZoneLabel] = "Nowhere/City");
 
         Assert.StartsWith(
             "the leader starts no runs, because the time zone \"Nowhere/City\" is unknown",
             Status(_world).Problem,
             StringComparison.Ordinal
         );
-        Assert.True(JobSchedule.Has(_world.Service(Id).Spec));
+        Assert.True(BatchJobSchedule.Has(_world.Service(Id).Spec));
     }
 
     [Theory]
@@ -224,8 +224,8 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     public void Schedule_DayAndWeekday_AreReadAsInACrontab(string expression, int day) =>
         Assert.Equal(
             day,
-            JobSchedule
-                .Find(TestSpecs.ReplicatedJob("job", 1, 1, s => JobSchedule.Write(s.Annotations, expression)))!
+            BatchJobSchedule
+                .Find(TestSpecs.ReplicatedBatchJob("job", 1, 1, s => BatchJobSchedule.Write(s.Annotations, expression)))!
                 .GetNext(Midnight)
                 ?.Day
         );
@@ -244,11 +244,11 @@ public sealed class JobSchedulerTests : IAsyncDisposable
             tx.Update(job.WithSpec(job.Spec.WithAnnotations(annotations)));
         });
 
-    private void Create(JobOverlap overlap)
+    private void Create(CronOverlap overlap)
     {
         _world.AddNodes(1);
         _world.CreateService(
-            TestSpecs.ReplicatedJob("report", 1, 1, s => JobSchedule.Write(s.Annotations, "*/10 * * * *", overlap: overlap))
+            TestSpecs.ReplicatedBatchJob("report", 1, 1, s => BatchJobSchedule.Write(s.Annotations, "*/10 * * * *", overlap: overlap))
         );
     }
 

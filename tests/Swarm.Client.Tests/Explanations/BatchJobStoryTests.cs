@@ -7,7 +7,7 @@ using Swarm.Core;
 namespace Swarm.Client.Tests.Explanations;
 
 /// <summary>Tests the explanations of <c>service why</c> for jobs.</summary>
-public sealed class JobStoryTests
+public sealed class BatchJobStoryTests
 {
     [Fact]
     public void Of_JobWithTwoTasksInASlot_SaysThatTheOlderTaskStillRuns()
@@ -43,7 +43,7 @@ public sealed class JobStoryTests
         var fields = new Samples.Swarmctl.FieldList();
         using var output = new StringWriter();
 
-        Samples.Swarmctl.JobFields.Add(fields, job, tasks, new(), TestManager.Now);
+        Samples.Swarmctl.BatchJobFields.Add(fields, job, tasks, new(), TestManager.Now);
         fields.WriteTo(output);
 
         Assert.Matches(
@@ -97,31 +97,31 @@ public sealed class JobStoryTests
     {
         Service job = TestObjects.Service();
         job.Spec.GlobalJob = new GlobalJob();
-        job.JobStatus = JobRuns.CreateWaiting(0);
-        JobSchedule.Write(job.Spec.Annotations, "30 3 * * *");
+        job.JobStatus = BatchJobRuns.CreateWaiting(0);
+        BatchJobSchedule.Write(job.Spec.Annotations, "30 3 * * *");
         var now = new DateTimeOffset(2026, 12, 21, 4, 0, 0, TimeSpan.Zero);
 
         ServiceStory story = ServiceStory.Of(job, [], [TestObjects.Node("n1", "host-n1")], now);
 
         var planned = new Api.Ext.ScheduleStatus { Next = Google.Protobuf.WellKnownTypes.Timestamp.FromDateTimeOffset(now.AddHours(1)) };
         Assert.Equal(
-            "the job has not started its first run. The next run starts at 2026-12-21 05:00 UTC",
+            "the batch job has not started its first run. The next run starts at 2026-12-21 05:00 UTC",
             story.WithSchedule(job, planned).Summary
         );
         Assert.EndsWith("The leader has planned no run", story.WithSchedule(job, new()).Summary, StringComparison.Ordinal);
-        JobSchedule.SetPaused(job.Spec.Annotations, isPaused: true);
+        BatchJobSchedule.SetPaused(job.Spec.Annotations, isPaused: true);
         Assert.Contains("--cron-resume", story.WithSchedule(job, planned).Summary, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData(0, "the job has not started its first run. Start it with \"swarmctl service update import --force\"")]
-    [InlineData(1, "the job was complete when its backup was made. Start it with \"swarmctl service update import --force\"")]
+    [InlineData(0, "the batch job has not started its first run. Start it with \"swarmctl service update import --force\"")]
+    [InlineData(1, "the batch job was complete when its backup was made. Start it with \"swarmctl service update import --force\"")]
     public void Of_JobFromABackup_SaysHowToStartIt(ulong run, string expected)
     {
         Service job = TestObjects.Service();
         job.Spec.GlobalJob = new GlobalJob();
         job.Spec.Annotations.Name = "import";
-        job.JobStatus = JobRuns.CreateWaiting(run);
+        job.JobStatus = BatchJobRuns.CreateWaiting(run);
         Assert.Equal(expected, ServiceStory.Of(job, [], [TestObjects.Node("n1", "host-n1")], TestManager.Now).Summary);
     }
 
@@ -130,7 +130,7 @@ public sealed class JobStoryTests
     {
         Service job = TestObjects.Service();
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
-        job.JobStatus = JobRuns.StartNext(job, Timestamp.FromDateTimeOffset(TestManager.Now));
+        job.JobStatus = BatchJobRuns.StartNext(job, Timestamp.FromDateTimeOffset(TestManager.Now));
         ClusterTask failed = TestObjects.Ended(TestObjects.Task("a", job, 0, TaskState.Failed, err: "exit 3"), 60);
         ClusterTask next = TestObjects.Created(TestObjects.Task("b", job, 0, node: "n2"), 2);
         ClusterTask earlierRun = TestObjects.Ended(TestObjects.Task("old", job, 0, TaskState.Complete), 90);

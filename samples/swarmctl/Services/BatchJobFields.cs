@@ -8,10 +8,10 @@ using GoDuration = Swarm.Core.GoDuration;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The output of <c>inspect</c> for the run and the schedule of a job.</summary>
-internal static class JobFields
+/// <summary>The output of <c>inspect</c> for the run and the schedule of a batch job.</summary>
+internal static class BatchJobFields
 {
-    /// <summary>Adds the last runs and the schedule of a job. Adds nothing for other services.</summary>
+    /// <summary>Adds the last runs and the schedule of a batch job. Adds nothing for other services.</summary>
     /// <param name="fields">The list of fields.</param>
     /// <param name="service">The service.</param>
     /// <param name="tasks">The tasks of the service, including ended tasks.</param>
@@ -25,13 +25,13 @@ internal static class JobFields
         DateTimeOffset now
     )
     {
-        if (!service.IsJob())
+        if (!service.IsBatchJob())
         {
             return;
         }
 
-        fields.AddHeading("Job");
-        fields.Add(" Run", JobRuns.HasStarted(service) ? service.GetRun().ToString(CultureInfo.InvariantCulture) : "not started");
+        fields.AddHeading("Batch job");
+        fields.Add(" Run", BatchJobRuns.HasStarted(service) ? service.GetRun().ToString(CultureInfo.InvariantCulture) : "not started");
         fields.AddIfSet(" Started", Human.Ago(service.JobStatus?.LastExecution, now));
         foreach (string run in ServiceStory.Of(service, tasks, [], now).Runs)
         {
@@ -40,18 +40,18 @@ internal static class JobFields
 
         ulong max = service.Spec.ReplicatedJob?.MaxConcurrent ?? 0;
         fields.AddIfSet(" Max Concurrent", max > 0 ? max.ToString(CultureInfo.InvariantCulture) : "");
-        fields.AddIfSet(" Schedule", JobSchedule.Describe(service.Spec));
+        fields.AddIfSet(" Schedule", BatchJobSchedule.Describe(service.Spec));
         string next = planned.Next?.ToDateTimeOffset().ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture) ?? "";
-        fields.AddIfSet(" Next Run", JobSchedule.IsPaused(service.Spec.Annotations) ? "none, the schedule is paused" : next);
+        fields.AddIfSet(" Next Run", BatchJobSchedule.IsPaused(service.Spec.Annotations) ? "none, the schedule is paused" : next);
         fields.AddIfSet(" Problem", planned.Problem);
         foreach (PlannedRun entry in planned.History.Reverse())
         {
             fields.Add(" Planned", ScheduleRecords.Describe(entry));
         }
 
-        if (JobSchedule.Find(service.Spec) is { } schedule)
+        if (BatchJobSchedule.Find(service.Spec) is { } schedule)
         {
-            fields.Add(" Overlap", JobSchedule.Format(schedule.Overlap));
+            fields.Add(" Overlap", BatchJobSchedule.Format(schedule.Overlap));
             fields.Add(" Deadline", GoDuration.Format(schedule.Deadline));
         }
     }

@@ -6,28 +6,30 @@ using Swarm.Manager.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Selects the tasks of a job that are no longer needed as history.</summary>
-internal static class JobHistory
+/// <summary>Selects the tasks of a batch job that are no longer needed as history.</summary>
+internal static class BatchJobHistory
 {
     /// <summary>Gets the old tasks of a slot.</summary>
     /// <remarks>
     /// The history has a number of runs, and the same number of tasks in each slot. Failed attempts also count as tasks. The result of the
     /// current run always stays: without it, the work would be done again.
     /// </remarks>
-    /// <param name="job">The job.</param>
+    /// <param name="batchJob">The batch job.</param>
     /// <param name="slot">The tasks of the slot, of all runs.</param>
-    /// <param name="limit">The number of runs and tasks to keep, if the job has no number of its own. A negative number keeps all.</param>
+    /// <param name="limit">
+    /// The number of runs and tasks to keep, if the batch job has no number of its own. A negative number keeps all.
+    /// </param>
     /// <param name="maxAttempts">The number of restarts that the restart policy counts. 0 means no limit.</param>
     /// <returns>The tasks to delete, oldest first.</returns>
-    public static IReadOnlyList<ClusterTask> FindExcess(Service job, SlotTasks slot, long limit, ulong maxAttempts)
+    public static IReadOnlyList<ClusterTask> FindExcess(Service batchJob, SlotTasks slot, long limit, ulong maxAttempts)
     {
-        limit = JobRuns.GetHistory(job.Spec?.Annotations) ?? limit;
+        limit = BatchJobRuns.GetHistory(batchJob.Spec?.Annotations) ?? limit;
         if (limit < 0)
         {
             return [];
         }
 
-        ulong run = job.GetRun();
+        ulong run = batchJob.GetRun();
         ulong runs = (ulong)Math.Max(limit, 1);
         ulong keep = Math.Max(runs, Math.Min(maxAttempts, ulong.MaxValue - 1) + 1);
         ulong count = (ulong)slot.All.Length;

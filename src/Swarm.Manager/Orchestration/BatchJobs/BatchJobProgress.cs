@@ -6,27 +6,27 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The progress of the current run of a job.</summary>
+/// <summary>The progress of the current run of a batch job.</summary>
 /// <param name="HasEnded">Whether no task of the run runs or will run.</param>
 /// <param name="HasSucceeded">
-/// Whether the run has ended and all its work is complete. A job from a backup keeps the result of its last run.
+/// Whether the run has ended and all its work is complete. A batch job from a backup keeps the result of its last run.
 /// </param>
-internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
+internal readonly record struct BatchJobProgress(bool HasEnded, bool HasSucceeded)
 {
     private const int MaxErrorLength = 1000;
 
     /// <summary>Gets whether a run has ended. The error is null if the run has succeeded, or has not ended.</summary>
-    public static bool HasRunEnded(Service job, ulong run, IStoreReader state, out string? error)
+    public static bool HasRunEnded(Service batchJob, ulong run, IStoreReader state, out string? error)
     {
         error = null;
-        bool isCurrent = run == job.GetRun();
-        JobProgress progress = Of(job, state);
+        bool isCurrent = run == batchJob.GetRun();
+        BatchJobProgress progress = Of(batchJob, state);
         if (isCurrent && !progress.HasEnded)
         {
             return false;
         }
 
-        var tasks = new SlotTasks(state.TasksByService(job.Id).Where(t => t.GetRun() == run));
+        var tasks = new SlotTasks(state.TasksByService(batchJob.Id).Where(t => t.GetRun() == run));
         if ((isCurrent && !progress.HasSucceeded) || !Array.Exists(tasks.All, static t => t.ObservedState() == TaskState.Complete))
         {
             if (!isCurrent)
@@ -48,16 +48,16 @@ internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
         return true;
     }
 
-    /// <summary>Computes the progress from the tasks of the job.</summary>
-    public static JobProgress Of(Service job, IStoreReader state)
+    /// <summary>Computes the progress from the tasks of the batch job.</summary>
+    public static BatchJobProgress Of(Service batchJob, IStoreReader state)
     {
-        if (!JobRuns.HasStarted(job))
+        if (!BatchJobRuns.HasStarted(batchJob))
         {
-            return new JobProgress(HasEnded: true, HasSucceeded: JobRuns.HasCompletedBeforeBackup(job));
+            return new BatchJobProgress(HasEnded: true, HasSucceeded: BatchJobRuns.HasCompletedBeforeBackup(batchJob));
         }
 
-        ulong run = job.GetRun();
-        if (HasWorkLeft(job, run, state))
+        ulong run = batchJob.GetRun();
+        if (HasWorkLeft(batchJob, run, state))
         {
             return default;
         }
@@ -65,9 +65,9 @@ internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
         var finished = new HashSet<SlotKey>();
         ulong completed = 0;
         IEnumerable<IGrouping<SlotKey, ClusterTask>> slotsOfRun = state
-            .TasksByService(job.Id)
+            .TasksByService(batchJob.Id)
             .Where(t => t.GetRun() == run)
-            .GroupBy(t => SlotKey.Of(t, job));
+            .GroupBy(t => SlotKey.Of(t, batchJob));
         foreach (IGrouping<SlotKey, ClusterTask> tasks in slotsOfRun)
         {
             var slot = new SlotTasks(tasks, TaskState.Complete);
@@ -82,41 +82,43 @@ internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
             }
         }
 
-        bool hasEnded = job.Spec?.ReplicatedJob is { } replicated
+        bool hasEnded = batchJob.Spec?.ReplicatedJob is { } replicated
             ? (ulong)finished.Count >= replicated.TotalCompletions
-            : !state.All<Node>().Any(node => IsMissing(job, node, finished));
-        return new JobProgress(
+            : !state.All<Node>().Any(node => IsMissing(batchJob, node, finished));
+        return new BatchJobProgress(
             hasEnded,
-            hasEnded && completed >= (job.Spec?.ReplicatedJob?.TotalCompletions ?? (ulong)Math.Max(finished.Count, 1))
+            hasEnded && completed >= (batchJob.Spec?.ReplicatedJob?.TotalCompletions ?? (ulong)Math.Max(finished.Count, 1))
         );
     }
 
     // This runs after each change of a task, so it stops at the first slot with work. Slots start in their order: the last slot is the most
     // likely one to have work.
-    private static bool HasWorkLeft(Service job, ulong run, IStoreReader state)
+    private static bool HasWorkLeft(Service batchJob, ulong run, IStoreReader state)
     {
         bool IsActive(ClusterTask task) =>
             task.GetRun() == run
             && task.DesiredState <= TaskState.Complete
             && !HasCompleted(task)
-            && !SlotKey.Of(task, job).GetTasks(job, state).Any(HasCompleted);
+            && !SlotKey.Of(task, batchJob).GetTasks(batchJob, state).Any(HasCompleted);
         bool HasCompleted(ClusterTask task) =>
             task.GetRun() == run && task.DesiredState < TaskState.Remove && task.ObservedState() == TaskState.Complete;
 
-        if (job.Spec?.ReplicatedJob is { TotalCompletions: > 0 } replicated)
+        if (batchJob.Spec?.ReplicatedJob is { TotalCompletions: > 0 } replicated)
         {
-            ClusterTask[] last = [.. state.TasksBySlot(job.Id, replicated.TotalCompletions - 1).Where(t => t.GetRun() == run)];
+            ClusterTask[] last = [.. state.TasksBySlot(batchJob.Id, replicated.TotalCompletions - 1).Where(t => t.GetRun() == run)];
 
             // A change during a run can lower the number of slots. Then higher slots also count.
-            if (last.Length == 0 ? !state.TasksBySlot(job.Id, replicated.TotalCompletions).Any() : last.Any(IsActive))
+            if (last.Length == 0 ? !state.TasksBySlot(batchJob.Id, replicated.TotalCompletions).Any() : last.Any(IsActive))
             {
                 return true;
             }
         }
 
-        return state.TasksByService(job.Id).Any(IsActive);
+        return state.TasksByService(batchJob.Id).Any(IsActive);
     }
 
-    private static bool IsMissing(Service job, Node node, HashSet<SlotKey> finished) =>
-        NodeAvailabilityRules.AcceptsTasks(node) && NodeFit.Matches(job.Spec?.Task, node) && !finished.Contains(new SlotKey(0, node.Id));
+    private static bool IsMissing(Service batchJob, Node node, HashSet<SlotKey> finished) =>
+        NodeAvailabilityRules.AcceptsTasks(node)
+        && NodeFit.Matches(batchJob.Spec?.Task, node)
+        && !finished.Contains(new SlotKey(0, node.Id));
 }

@@ -6,14 +6,14 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Runs each replicated job until the requested number of tasks has completed.</summary>
+/// <summary>Runs each replicated batch job until the requested number of tasks has completed.</summary>
 /// <remarks>
 /// The tasks of a run have slots from 0, as in SwarmKit. A slot is done when one of its tasks has completed. If a task fails or loses its
 /// node, a new task replaces it in the same slot. The restart policy applies, but a completed task is never restarted. A new run stops the
 /// tasks of the previous run first.
 /// </remarks>
 /// <param name="options">The options. Null means the defaults.</param>
-internal sealed class ReplicatedJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
+internal sealed class ReplicatedBatchJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
     public override string Name => "replicated-job";
 
@@ -31,23 +31,26 @@ internal sealed class ReplicatedJobOrchestrator(OrchestrationOptions? options = 
 
     private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, ControllerTime time)
     {
-        // A change of a scheduled job can lower the number of slots during a run.
+        // A change of a scheduled batch job can lower the number of slots during a run.
         bool isNeeded = key.Slot <= (entry.Service.Spec?.ReplicatedJob?.TotalCompletions ?? 0);
-        return JobSlotPlanner.Plan(entry.Service, key, slot, mayReplace: isNeeded, head, time, Options);
+        return BatchJobSlotPlanner.Plan(entry.Service, key, slot, mayReplace: isNeeded, head, time, Options);
     }
 
     private protected override IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, IStoreReader head)
     {
-        if (entry.Service.Spec?.ReplicatedJob is not { } job || !JobRuns.HasStarted(entry.Service))
+        if (entry.Service.Spec?.ReplicatedJob is not { } batchJob || !BatchJobRuns.HasStarted(entry.Service))
         {
             return [];
         }
 
-        // A job can be created with 0 tasks and scaled later. Its limit is then 0, too. In SwarmKit, such a job never starts a task.
-        ulong max = job.MaxConcurrent == 0 ? job.TotalCompletions : job.MaxConcurrent;
+        // A batch job can be created with 0 tasks and scaled later. Its limit is then 0, too. In SwarmKit, such a batch job never starts a
+        // task.
+        ulong max = batchJob.MaxConcurrent == 0 ? batchJob.TotalCompletions : batchJob.MaxConcurrent;
         ulong used = (ulong)entry.SlotsInUse.Count;
         ulong active = (ulong)entry.ActiveSlots;
-        return used >= job.TotalCompletions || active >= max ? [] : Start(entry, Math.Min(job.TotalCompletions - used, max - active));
+        return used >= batchJob.TotalCompletions || active >= max
+            ? []
+            : Start(entry, Math.Min(batchJob.TotalCompletions - used, max - active));
     }
 
     private protected override void EnqueueNode(string nodeId, IStoreReader head)

@@ -6,22 +6,22 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Starts the runs of services that have a schedule (<see cref="JobSchedule"/>). Not thread-safe.</summary>
+/// <summary>Starts the runs of services that have a schedule (<see cref="BatchJobSchedule"/>). Not thread-safe.</summary>
 /// <remarks>
 /// What became of each planned time is stored with the start of its run. So a new leader starts no run twice, and starts a missed run if its deadline has not
 /// passed. If several runs were missed, it starts one run.
 /// </remarks>
-internal sealed class JobScheduler : IController
+internal sealed class BatchJobScheduler : IController
 {
     private const string TimerKey = "next";
 
     private readonly WorkQueue<string> _work = new();
     private readonly TimerQueue<string> _due = new();
 
-    // The jobs whose next step depends on the end of their current run.
+    // The batch jobs whose next step depends on the end of their current run.
     private readonly HashSet<string> _waiting = new(StringComparer.Ordinal);
 
-    public string Name => "job-schedule";
+    public string Name => "batch-job-schedule";
 
     public void Initialize(IControllerInitContext context)
     {
@@ -77,7 +77,7 @@ internal sealed class JobScheduler : IController
     // Returns false if the turn has no budget left.
     private bool Check(IControllerContext context, string id)
     {
-        if (context.Head.Get<Service>(id) is not { } job || !JobSchedule.Has(job.Spec))
+        if (context.Head.Get<Service>(id) is not { } batchJob || !BatchJobSchedule.Has(batchJob.Spec))
         {
             _due.Set(id, null);
             _waiting.Remove(id);
@@ -85,8 +85,8 @@ internal sealed class JobScheduler : IController
         }
 
         ScheduleStatus stored = ScheduleRecords.Read(context.Head.GetByName<Resource>(ScheduleRecords.GetName(id)));
-        var plan = new NextRunPlan(new ScheduledService(job, context.Head), stored, context.Now);
-        if (plan.HasChanged && !Store(context, job, plan))
+        var plan = new NextRunPlan(new ScheduledService(batchJob, context.Head), stored, context.Now);
+        if (plan.HasChanged && !Store(context, batchJob, plan))
         {
             return false;
         }
@@ -104,25 +104,25 @@ internal sealed class JobScheduler : IController
         return true;
     }
 
-    private static bool Store(IControllerContext context, Service job, NextRunPlan plan)
+    private static bool Store(IControllerContext context, Service batchJob, NextRunPlan plan)
     {
-        bool isWritten = context.TryUpdateOrSkip(job, tx =>
+        bool isWritten = context.TryUpdateOrSkip(batchJob, tx =>
         {
             ManagedKinds.Write(
                 tx,
                 ScheduleRecords.Kind,
-                "What became of the planned times of jobs. The managers write these resources.",
-                ScheduleRecords.GetName(job.Id),
+                "What became of the planned times of batch jobs. The managers write these resources.",
+                ScheduleRecords.GetName(batchJob.Id),
                 plan.Status
             );
             if (plan.Starting is not null)
             {
-                tx.Update(job.WithJobStatus(JobRuns.StartNext(job, tx.Now)));
+                tx.Update(batchJob.WithJobStatus(BatchJobRuns.StartNext(batchJob, tx.Now)));
             }
         });
         if (isWritten)
         {
-            plan.Report(context, job.Spec.Annotations.Name);
+            plan.Report(context, $"the batch job {batchJob.Spec.Annotations.Name}");
         }
 
         return isWritten;
@@ -134,7 +134,7 @@ internal sealed class JobScheduler : IController
 
     private void Enqueue(Resource resource)
     {
-        if (ScheduleRecords.GetJobId(resource) is { } id)
+        if (ScheduleRecords.GetServiceId(resource) is { } id)
         {
             _work.Add(id);
         }
@@ -142,7 +142,7 @@ internal sealed class JobScheduler : IController
 
     private void Enqueue(Service service)
     {
-        if (service.IsJob())
+        if (service.IsBatchJob())
         {
             _work.Add(service.Id);
         }

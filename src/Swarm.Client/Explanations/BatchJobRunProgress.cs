@@ -7,15 +7,15 @@ using GoDuration = Swarm.Core.GoDuration;
 
 namespace Swarm.Client;
 
-/// <summary>Computes the progress of the current run of a job, and describes its last runs. Pure.</summary>
-internal static class JobRunProgress
+/// <summary>Computes the progress of the current run of a batch job, and describes its last runs. Pure.</summary>
+internal static class BatchJobRunProgress
 {
     private const int MaxDescribed = 20;
 
-    /// <summary>Computes the progress of a job from its tasks.</summary>
-    public static ServiceProgress Of(Service job, IReadOnlyCollection<ClusterTask> tasks)
+    /// <summary>Computes the progress of a batch job from its tasks.</summary>
+    public static ServiceProgress Of(Service batchJob, IReadOnlyCollection<ClusterTask> tasks)
     {
-        ulong run = job.GetRun();
+        ulong run = batchJob.GetRun();
         ulong running = 0;
         ulong completed = 0;
         bool isActive = false;
@@ -23,7 +23,7 @@ internal static class JobRunProgress
         List<ClusterTask> open = [];
         IEnumerable<IGrouping<(ulong, string), ClusterTask>> slotsOfRun = tasks
             .Where(t => t.GetRun() == run && t.DesiredState < TaskState.Remove)
-            .GroupBy(t => SlotOf(job, t));
+            .GroupBy(t => SlotOf(batchJob, t));
         foreach (IGrouping<(ulong, string), ClusterTask> slot in slotsOfRun)
         {
             slots++;
@@ -38,32 +38,35 @@ internal static class JobRunProgress
             open.AddRange(slot);
         }
 
-        ulong desired = job.Spec.ReplicatedJob?.TotalCompletions ?? slots;
-        bool isComplete = completed >= desired && (desired > 0 || job.Spec.ReplicatedJob is not null);
+        ulong desired = batchJob.Spec.ReplicatedJob?.TotalCompletions ?? slots;
+        bool isComplete = completed >= desired && (desired > 0 || batchJob.Spec.ReplicatedJob is not null);
 
         // Other tasks of the run can start after a task that is not restarted.
-        (ServicePhase phase, string reason) = GetPhase(job, open, isComplete, isActive || slots < desired);
-        return new ServiceProgress(job.Id, job.Spec.Annotations?.Name ?? "", desired, running, completed, phase, reason) { IsJob = true };
+        (ServicePhase phase, string reason) = GetPhase(batchJob, open, isComplete, isActive || slots < desired);
+        return new ServiceProgress(batchJob.Id, batchJob.Spec.Annotations?.Name ?? "", desired, running, completed, phase, reason)
+        {
+            IsBatchJob = true,
+        };
     }
 
     /// <summary>Describes the runs of which the cluster still has tasks, newest first.</summary>
-    public static string[] DescribeRuns(Service job, IEnumerable<ClusterTask> tasks) =>
+    public static string[] DescribeRuns(Service batchJob, IEnumerable<ClusterTask> tasks) =>
         [
             .. tasks
-                .Where(t => t.ServiceId == job.Id && t.DesiredState < TaskState.Remove)
+                .Where(t => t.ServiceId == batchJob.Id && t.DesiredState < TaskState.Remove)
                 .GroupBy(static t => t.GetRun())
                 .OrderByDescending(static run => run.Key)
                 .Take(MaxDescribed)
-                .Select(run => Describe(job, run.Key, [.. run])),
+                .Select(run => Describe(batchJob, run.Key, [.. run])),
         ];
 
-    private static string Describe(Service job, ulong run, ClusterTask[] tasks)
+    private static string Describe(Service batchJob, ulong run, ClusterTask[] tasks)
     {
         // The task that decides the result of each slot.
         ClusterTask[] last =
         [
             .. tasks
-                .GroupBy(t => SlotOf(job, t))
+                .GroupBy(t => SlotOf(batchJob, t))
                 .Select(static slot => slot.MaxBy(static t => (t.ObservedState() == TaskState.Complete, TaskReasons.CreatedAt(t)))!),
         ];
         ClusterTask[] open = Array.FindAll(last, static t => t.ObservedState() != TaskState.Complete);
@@ -78,7 +81,7 @@ internal static class JobRunProgress
             var count => $", with {count} retries",
         };
         string result;
-        if (run == job.GetRun() && Of(job, tasks).Phase == ServicePhase.Converging)
+        if (run == batchJob.GetRun() && Of(batchJob, tasks).Phase == ServicePhase.Converging)
         {
             result = $"has not ended{retries}";
         }
@@ -98,9 +101,9 @@ internal static class JobRunProgress
         return string.Create(CultureInfo.InvariantCulture, $"run {run} started at {start:yyyy-MM-dd HH:mm:ss} UTC, and {result}");
     }
 
-    private static (ServicePhase Phase, string Reason) GetPhase(Service job, List<ClusterTask> open, bool isComplete, bool isActive)
+    private static (ServicePhase Phase, string Reason) GetPhase(Service batchJob, List<ClusterTask> open, bool isComplete, bool isActive)
     {
-        if (!JobRuns.HasStarted(job))
+        if (!BatchJobRuns.HasStarted(batchJob))
         {
             return (ServicePhase.Converged, "the first run has not started");
         }
@@ -112,15 +115,15 @@ internal static class JobRunProgress
 
         if (isActive || open.Count == 0)
         {
-            bool isMissing = open.Count == 0 && job.Spec.GlobalJob is not null;
-            return (ServicePhase.Converging, isMissing ? ServiceFailures.NoTasks : ServiceFailures.OfSlots(job, open));
+            bool isMissing = open.Count == 0 && batchJob.Spec.GlobalJob is not null;
+            return (ServicePhase.Converging, isMissing ? ServiceFailures.NoTasks : ServiceFailures.OfSlots(batchJob, open));
         }
 
-        string final = ServiceFailures.Final(job, open);
-        return final.Length > 0 ? (ServicePhase.Stopped, final) : (ServicePhase.Converging, ServiceFailures.OfSlots(job, open));
+        string final = ServiceFailures.Final(batchJob, open);
+        return final.Length > 0 ? (ServicePhase.Stopped, final) : (ServicePhase.Converging, ServiceFailures.OfSlots(batchJob, open));
     }
 
-    // The tasks of a replicated job move between nodes.
-    private static (ulong Slot, string Node) SlotOf(Service job, ClusterTask task) =>
-        (task.Slot, job.Spec.GlobalJob is not null ? task.NodeId : "");
+    // The tasks of a replicated batch job move between nodes.
+    private static (ulong Slot, string Node) SlotOf(Service batchJob, ClusterTask task) =>
+        (task.Slot, batchJob.Spec.GlobalJob is not null ? task.NodeId : "");
 }

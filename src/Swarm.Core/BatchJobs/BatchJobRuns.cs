@@ -9,19 +9,20 @@ using Swarm.Core.Internal;
 namespace Swarm.Core;
 
 /// <summary>
-/// The runs of a job. Each change of a job stops the current run and starts the next run. SwarmKit calls a run an iteration. Thread-safe.
+/// The runs of a batch job. Each change of a batch job stops the current run and starts the next run. SwarmKit calls a run an iteration.
+/// Thread-safe.
 /// </summary>
-public static class JobRuns
+public static class BatchJobRuns
 {
     /// <summary>
-    /// The label of a job with the number of runs whose tasks are kept, including the current run: from 1 to <see cref="MaxHistory"/>. The
-    /// default is the task history limit of the cluster.
+    /// The label of a batch job with the number of runs whose tasks are kept, including the current run: from 1 to
+    /// <see cref="MaxHistory"/>. The default is the task history limit of the cluster.
     /// </summary>
     internal const string HistoryLabel = "swarm.ext.v1.job-history";
 
     /// <summary>
-    /// The label of the tasks with the slot 0 of a replicated job. Without this label, the slot 0 means that a task has no number, because it
-    /// belongs to a global service.
+    /// The label of the tasks with the slot 0 of a replicated batch job. Without this label, the slot 0 means that a task has no number,
+    /// because it belongs to a global service.
     /// </summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -30,22 +31,22 @@ public static class JobRuns
     /// <summary>The maximum number of runs to keep.</summary>
     public const int MaxHistory = 1_000;
 
-    /// <summary>Gets whether a service is a job: its tasks run until they complete.</summary>
+    /// <summary>Gets whether a service is a batch job: its tasks run until they complete.</summary>
     /// <param name="service">The service.</param>
-    /// <returns>True for replicated jobs and global jobs.</returns>
-    public static bool IsJob(this Service service)
+    /// <returns>True for replicated batch jobs and global batch jobs.</returns>
+    public static bool IsBatchJob(this Service service)
     {
         ArgumentNullException.ThrowIfNull(service);
-        return IsJob(service.Spec);
+        return IsBatchJob(service.Spec);
     }
 
-    /// <summary>Gets whether a spec describes a job.</summary>
+    /// <summary>Gets whether a spec describes a batch job.</summary>
     /// <param name="spec">The spec, or null.</param>
-    /// <returns>True for replicated jobs and global jobs.</returns>
-    public static bool IsJob(ServiceSpec? spec) =>
+    /// <returns>True for replicated batch jobs and global batch jobs.</returns>
+    public static bool IsBatchJob(ServiceSpec? spec) =>
         spec?.ModeCase is ServiceSpec.ModeOneofCase.ReplicatedJob or ServiceSpec.ModeOneofCase.GlobalJob;
 
-    /// <summary>Gets the number of the current run of a job.</summary>
+    /// <summary>Gets the number of the current run of a batch job.</summary>
     /// <param name="service">The service.</param>
     /// <returns>The number, from 0.</returns>
     public static ulong GetRun(this Service service)
@@ -55,7 +56,7 @@ public static class JobRuns
     }
 
     /// <summary>Gets the number of the run that a task belongs to.</summary>
-    /// <param name="task">The task of a job.</param>
+    /// <param name="task">The task of a batch job.</param>
     /// <returns>The number, from 0.</returns>
     public static ulong GetRun(this ClusterTask task)
     {
@@ -63,7 +64,7 @@ public static class JobRuns
         return task.JobIteration?.Index ?? 0;
     }
 
-    /// <summary>Gets whether a task has the slot 0 of a replicated job. The tasks of global services also have the slot 0.</summary>
+    /// <summary>Gets whether a task has the slot 0 of a replicated batch job. The tasks of global services also have the slot 0.</summary>
     /// <param name="task">The task.</param>
     /// <returns>True if 0 is the number of its slot.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -72,10 +73,10 @@ public static class JobRuns
         task.Slot == 0 && task.Annotations?.Labels.ContainsKey(FirstSlotLabel) == true;
 
     /// <summary>
-    /// Gets whether a job has started a run. A scheduled job has not, until its first time. A job from a backup has not, until it is
-    /// updated or its next time comes.
+    /// Gets whether a batch job has started a run. A scheduled batch job has not, until its first time. A batch job from a backup has not,
+    /// until it is updated or its next time comes.
     /// </summary>
-    /// <param name="service">The job.</param>
+    /// <param name="service">The batch job.</param>
     /// <returns>True if there is a current run.</returns>
     public static bool HasStarted(Service service)
     {
@@ -86,30 +87,30 @@ public static class JobRuns
     }
 
     /// <summary>
-    /// Gets whether a job comes from a backup, and its last run there was complete. Services that start after the job do not wait for its
-    /// next run.
+    /// Gets whether a batch job comes from a backup, and its last run there was complete. Services that start after the batch job do not
+    /// wait for its next run.
     /// </summary>
-    /// <param name="service">The job.</param>
-    /// <returns>True until the job starts its next run.</returns>
+    /// <param name="service">The batch job.</param>
+    /// <returns>True until the batch job starts its next run.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool HasCompletedBeforeBackup(Service service)
     {
-        // The first run has the number 0. So a job that waits for a later run has completed one.
+        // The first run has the number 0. So a batch job that waits for a later run has completed one.
         return !HasStarted(service) && service.GetRun() > 0;
     }
 
-    /// <summary>Creates the status of a job that has not started a run.</summary>
+    /// <summary>Creates the status of a batch job that has not started a run.</summary>
     /// <param name="run">The number of its next run. It is only larger than 0 if the previous run is complete.</param>
     /// <returns>The status.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static JobStatus CreateWaiting(ulong run) => new() { JobIteration = new ObjectVersion { Index = run } };
 
-    /// <summary>Starts the next run of a job.</summary>
-    /// <param name="service">The job.</param>
+    /// <summary>Starts the next run of a batch job.</summary>
+    /// <param name="service">The batch job.</param>
     /// <param name="now">The current time.</param>
-    /// <returns>The new status of the job. The caller must write it.</returns>
+    /// <returns>The new status of the batch job. The caller must write it.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static JobStatus StartNext(Service service, Timestamp now)
@@ -120,8 +121,8 @@ public static class JobRuns
     }
 
     /// <summary>Gets the number of runs whose tasks are kept.</summary>
-    /// <param name="annotations">The annotations of the job, or null.</param>
-    /// <returns>The number, including the current run. Null if the job has no valid label.</returns>
+    /// <param name="annotations">The annotations of the batch job, or null.</param>
+    /// <returns>The number, including the current run. Null if the batch job has no valid label.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static int? GetHistory(Annotations? annotations)
@@ -133,13 +134,13 @@ public static class JobRuns
     /// <summary>Validates the label <see cref="HistoryLabel"/> of a service.</summary>
     /// <param name="spec">The spec of the service.</param>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: the label has an invalid value, or the service is not a job. The message contains the valid values.
+    /// InvalidArgument: the label has an invalid value, or the service is not a batch job. The message contains the valid values.
     /// </exception>
     internal static void Validate(ServiceSpec spec)
     {
         if (LabelValues.Find(spec.Annotations, HistoryLabel) is { } text)
         {
-            LabelValues.Require(IsJob(spec), $"the label {HistoryLabel} is only for jobs: remove it");
+            LabelValues.Require(IsBatchJob(spec), $"the label {HistoryLabel} is only for batch jobs: remove it");
             LabelValues.Require(
                 GetHistory(spec.Annotations) is not null,
                 $"the label {HistoryLabel} is \"{text}\": use a whole number from 1 to {MaxHistory}"

@@ -3,8 +3,8 @@ using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>Planned runs of jobs.</summary>
-internal sealed class JobFeature : ManagerFeature
+/// <summary>Planned runs of batch jobs.</summary>
+internal sealed class BatchJobFeature : ManagerFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [ScheduleRecords.Kind];
 }

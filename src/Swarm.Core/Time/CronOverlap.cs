@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Core;
 
-/// <summary>The ways to handle a planned run while the previous run of the job has not ended.</summary>
-public enum JobOverlap
+/// <summary>The ways to handle a planned run while the previous run has not ended.</summary>
+public enum CronOverlap
 {
     /// <summary>The planned run is skipped.</summary>
     Skip,

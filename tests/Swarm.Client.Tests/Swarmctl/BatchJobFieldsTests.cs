@@ -7,7 +7,7 @@ using Swarm.Samples.Swarmctl;
 namespace Swarm.Client.Tests.Swarmctl;
 
 /// <summary>Tests the output of <c>service inspect</c> for a job of an application.</summary>
-public sealed class JobFieldsTests : IDisposable
+public sealed class BatchJobFieldsTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("job-").FullName;
 
@@ -29,7 +29,10 @@ public sealed class JobFieldsTests : IDisposable
         using IHost host = builder.Build();
         await host.StartAsync(cancel);
         SwarmClient client = host.Services.GetRequiredService<SwarmClient>();
-        ServiceHandle job = await client.Services.CreateAsync(ServiceBuilder.ReplicatedJob("import").Work("import").NeverRestart(), cancel);
+        ServiceHandle job = await client.Services.CreateAsync(
+            ServiceBuilder.ReplicatedBatchJob("import").Work("import").NeverRestart(),
+            cancel
+        );
         await job.WaitAsync().WaitAsync(TestLimits.Hang, cancel);
         job = await client.Services.EditAsync(job.Id, static spec => spec.Task.ForceUpdate++, cancel);
         await Assert.ThrowsAsync<SwarmException>(() => job.WaitAsync().WaitAsync(TestLimits.Hang, cancel));

@@ -5,17 +5,17 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags for jobs: their limits, schedule and history.</summary>
-internal sealed class JobFlags
+/// <summary>The flags for batch jobs: their limits, schedule and history.</summary>
+internal sealed class BatchJobFlags
 {
     private readonly Option<ulong?> _maxConcurrent = Flag.Number(
         "--max-concurrent",
-        "Maximum number of tasks of a replicated job at the same time (default: all, 0 for no limit)"
+        "Maximum number of tasks of a replicated batch job at the same time (default: all, 0 for no limit)"
     );
 
     private readonly Option<string?> _cron = Flag.Text(
         "--cron",
-        "Times at which a job runs, such as \"30 3 * * *\" or @hourly; an empty value removes the schedule",
+        "Times at which a batch job runs, such as \"30 3 * * *\" or @hourly; an empty value removes the schedule",
         "expression"
     );
 
@@ -38,17 +38,17 @@ internal sealed class JobFlags
     private readonly Option<bool> _pause = new("--cron-pause") { Description = "Start no runs at the planned times" };
     private readonly Option<bool> _resume = new("--cron-resume") { Description = "Continue a paused schedule with its next time" };
     private readonly Option<ulong?> _history = Flag.Number(
-        "--job-history",
+        "--batch-job-history",
         "Number of runs whose tasks and logs are kept (default: the task history limit of the cluster)"
     );
 
     /// <summary>Gets all flags of this class.</summary>
     public IEnumerable<Symbol> All => [_maxConcurrent, _cron, _timeZone, _overlap, _deadline, _pause, _resume, _history];
 
-    /// <summary>Changes a job as the flags say.</summary>
+    /// <summary>Changes a batch job as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
     /// <param name="spec">The spec. It has its mode and annotations.</param>
-    /// <exception cref="SwarmException">The service is not a job, or a value is invalid.</exception>
+    /// <exception cref="SwarmException">The service is not a batch job, or a value is invalid.</exception>
     public void Apply(ParseResult result, ServiceSpec spec)
     {
         if (All.OfType<Option>().FirstOrDefault(result.IsSet) is not { } first)
@@ -56,7 +56,7 @@ internal sealed class JobFlags
             return;
         }
 
-        Cli.Require(JobRuns.IsJob(spec), $"{first.Name} needs a job: --mode replicated-job or --mode global-job");
+        Cli.Require(BatchJobRuns.IsBatchJob(spec), $"{first.Name} needs a batch job: --mode replicated-job or --mode global-job");
         if (result.GetValue(_maxConcurrent) is { } max)
         {
             Cli.Require(spec.ReplicatedJob is not null, "--max-concurrent needs --mode replicated-job");
@@ -65,7 +65,7 @@ internal sealed class JobFlags
 
         if (result.GetValue(_history) is { } runs)
         {
-            Cli.Require(runs is > 0 and <= JobRuns.MaxHistory, $"--job-history must be from 1 to {JobRuns.MaxHistory}");
+            Cli.Require(runs is > 0 and <= BatchJobRuns.MaxHistory, $"--batch-job-history must be from 1 to {BatchJobRuns.MaxHistory}");
             new ServiceBuilder(spec).KeepRuns((int)runs);
         }
 
@@ -73,8 +73,8 @@ internal sealed class JobFlags
         if (result.GetValue(_pause) || result.GetValue(_resume))
         {
             Cli.Require(result.GetValue(_pause) != result.GetValue(_resume), "use only one of --cron-pause and --cron-resume");
-            Cli.Require(JobSchedule.Describe(spec).Length > 0, "the job has no schedule: add --cron");
-            JobSchedule.SetPaused(spec.Annotations, result.GetValue(_pause));
+            Cli.Require(BatchJobSchedule.Describe(spec).Length > 0, "the batch job has no schedule: add --cron");
+            BatchJobSchedule.SetPaused(spec.Annotations, result.GetValue(_pause));
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed class JobFlags
         string? expression = result.GetValue(_cron);
         if (expression is { Length: 0 })
         {
-            JobSchedule.Remove(spec.Annotations);
+            BatchJobSchedule.Remove(spec.Annotations);
             return;
         }
 
@@ -92,13 +92,13 @@ internal sealed class JobFlags
             return;
         }
 
-        JobSchedule? before = JobSchedule.Find(spec);
+        CronRule? before = BatchJobSchedule.Find(spec);
         expression ??= before?.Expression;
-        Cli.Require(expression is not null, "the job has no schedule: add --cron");
+        Cli.Require(expression is not null, "the batch job has no schedule: add --cron");
         new ServiceBuilder(spec).Schedule(
             expression!,
             result.GetValue(_timeZone) ?? before?.TimeZoneName,
-            result.GetWord<JobOverlap>(_overlap) ?? before?.Overlap ?? JobOverlap.Skip,
+            result.GetWord<CronOverlap>(_overlap) ?? before?.Overlap ?? CronOverlap.Skip,
             result.GetValue(_deadline) ?? before?.Deadline
         );
     }

@@ -10,7 +10,7 @@ namespace Swarm.Docker.Tests;
 
 /// <summary>Tests jobs and the start order of services with containers on three engines.</summary>
 [Collection(BehaviourCluster.Name)]
-public sealed class JobsAndStartOrderTests(BehaviourCluster cluster) : IAsyncLifetime
+public sealed class BatchJobsAndStartOrderTests(BehaviourCluster cluster) : IAsyncLifetime
 {
     private readonly DirectoryInfo _place = Directory.CreateTempSubdirectory("swarm-order-");
 
@@ -27,7 +27,7 @@ public sealed class JobsAndStartOrderTests(BehaviourCluster cluster) : IAsyncLif
     {
         ServiceHandle import = await cluster.Client.Services.CreateAsync(
             ServiceBuilder
-                .ReplicatedJob("import", completions: 5, maxConcurrent: 2)
+                .ReplicatedBatchJob("import", completions: 5, maxConcurrent: 2)
                 .Image(PrivateEngine.Image)
                 .Container(static c => c.Command("sh", "-c", "exit 0"))
         );

@@ -6,17 +6,17 @@ using Swarm.Core;
 namespace Swarm.Manager.Tests.ControlApi;
 
 /// <summary>Tests which requests start a run of a job.</summary>
-public sealed class JobStatusTests
+public sealed class BatchJobStatusTests
 {
     [Fact]
     public async Task Job_EachChange_StartsARun()
     {
         using ControlHarness harness = await ControlHarness.StartAsync();
         Service created = await harness.CreateServiceAsync(Job());
-        Assert.Equal((0UL, true), (created.GetRun(), JobRuns.HasStarted(created)));
+        Assert.Equal((0UL, true), (created.GetRun(), BatchJobRuns.HasStarted(created)));
 
         Service updated = (await harness.UpdateServiceAsync(created, static s => s.Task.Container.Image = "other")).Service;
-        Assert.Equal((1UL, true), (updated.GetRun(), JobRuns.HasStarted(updated)));
+        Assert.Equal((1UL, true), (updated.GetRun(), BatchJobRuns.HasStarted(updated)));
 
         Service rolledBack = (
             await harness.Control.UpdateService(
@@ -39,20 +39,20 @@ public sealed class JobStatusTests
     {
         using ControlHarness harness = await ControlHarness.StartAsync();
         ServiceSpec spec = Job();
-        JobSchedule.Write(spec.Annotations, "0 0 1 1 *");
+        BatchJobSchedule.Write(spec.Annotations, "0 0 1 1 *");
         Service created = await harness.CreateServiceAsync(spec);
-        Assert.False(JobRuns.HasStarted(created));
+        Assert.False(BatchJobRuns.HasStarted(created));
 
         Service updated = (await harness.UpdateServiceAsync(created, static s => s.Task.Container.Image = "other")).Service;
-        Assert.False(JobRuns.HasStarted(updated));
+        Assert.False(BatchJobRuns.HasStarted(updated));
 
         Service forced = (await harness.UpdateServiceAsync(updated, static s => s.Task.ForceUpdate++)).Service;
-        Assert.Equal((0UL, true), (forced.GetRun(), JobRuns.HasStarted(forced)));
+        Assert.Equal((0UL, true), (forced.GetRun(), BatchJobRuns.HasStarted(forced)));
 
         Service again = (await harness.UpdateServiceAsync(forced, static s => s.Task.ForceUpdate++)).Service;
         Assert.Equal(1UL, again.GetRun());
 
-        Service plain = (await harness.UpdateServiceAsync(again, static s => JobSchedule.Remove(s.Annotations))).Service;
+        Service plain = (await harness.UpdateServiceAsync(again, static s => BatchJobSchedule.Remove(s.Annotations))).Service;
         Assert.Equal(1UL, plain.GetRun());
     }
 

@@ -8,7 +8,7 @@ using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-public sealed class ReplicatedJobTests : IAsyncDisposable
+public sealed class ReplicatedBatchJobTests : IAsyncDisposable
 {
     private readonly World _world = new();
 
@@ -145,7 +145,7 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
         {
             if (limit is not null)
             {
-                s.Annotations.Labels[JobRuns.HistoryLabel] = limit;
+                s.Annotations.Labels[BatchJobRuns.HistoryLabel] = limit;
             }
         });
         for (int run = 1; run <= 9; run++)
@@ -180,7 +180,7 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
         {
             Agents = static world => world.OnRun = static _ => TaskState.Complete,
             Before = static world => world.AddNodes(3),
-            Command = world => world.CreateService(TestSpecs.ReplicatedJob("import", 4, concurrent)),
+            Command = world => world.CreateService(TestSpecs.ReplicatedBatchJob("import", 4, concurrent)),
         }.RunAsync(
             static (world, where) =>
             {
@@ -198,7 +198,7 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
             Before = static world =>
             {
                 world.AddNodes(2);
-                world.CreateService(TestSpecs.ReplicatedJob("import", 3, 2));
+                world.CreateService(TestSpecs.ReplicatedBatchJob("import", 3, 2));
                 world.Advance(5);
             },
             Command = static world => world.StartRun("svc-import"),
@@ -216,7 +216,7 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
     private string Start(ulong completions, ulong concurrent, Action<ServiceSpec>? change = null)
     {
         _world.AddNodes(3);
-        string id = _world.CreateService(TestSpecs.ReplicatedJob("import", completions, concurrent, change));
+        string id = _world.CreateService(TestSpecs.ReplicatedBatchJob("import", completions, concurrent, change));
         _world.RunAgents();
         return id;
     }

@@ -6,14 +6,14 @@ using Swarm.Core;
 
 namespace Swarm.Client.Tests;
 
-public sealed class JobRunProgressTests
+public sealed class BatchJobRunProgressTests
 {
     private readonly Service _job = TestObjects.Service();
 
-    public JobRunProgressTests()
+    public BatchJobRunProgressTests()
     {
         _job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 3, MaxConcurrent = 3 };
-        _job.JobStatus = JobRuns.StartNext(_job, new Timestamp());
+        _job.JobStatus = BatchJobRuns.StartNext(_job, new Timestamp());
     }
 
     [Fact]
@@ -23,7 +23,7 @@ public sealed class JobRunProgressTests
         old.JobIteration = null;
         ServiceProgress progress = ServiceProgress.Of(_job, [old, Task("a", 0, TaskState.Complete), Task("b", 1, TaskState.Running)]);
 
-        Assert.Equal(new ServiceProgress("s1", "web", 3, 1, 1, ServicePhase.Converging, "") { IsJob = true }, progress);
+        Assert.Equal(new ServiceProgress("s1", "web", 3, 1, 1, ServicePhase.Converging, "") { IsBatchJob = true }, progress);
     }
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class JobRunProgressTests
     [Fact]
     public void Of_ScheduledJob_WaitsForItsFirstRun()
     {
-        _job.JobStatus = JobRuns.CreateWaiting(0);
+        _job.JobStatus = BatchJobRuns.CreateWaiting(0);
 
         ServiceProgress progress = ServiceProgress.Of(_job, []);
         Assert.Equal((ServicePhase.Converged, "the first run has not started"), (progress.Phase, progress.Reason));

@@ -8,7 +8,7 @@ using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 namespace Swarm.Testing.Tests.Histories;
 
 /// <summary>The requests of users for jobs and scheduled jobs, and the ends of their tasks.</summary>
-internal static class JobSteps
+internal static class BatchJobSteps
 {
     private const int MaxJobs = 3;
     private static readonly TimeSpan TimeToEnd = TimeSpan.FromMinutes(10);
@@ -27,7 +27,7 @@ internal static class JobSteps
     /// </summary>
     public static void End(HistoryCluster history)
     {
-        foreach (Service job in history.Services(static s => JobSchedule.Find(s.Spec) is not null).ToList())
+        foreach (Service job in history.Services(static s => BatchJobSchedule.Find(s.Spec) is not null).ToList())
         {
             history.TryCall(() => history.Client.Services.RemoveAsync(job.Id), SwarmErrorCode.NotFound);
         }
@@ -39,7 +39,7 @@ internal static class JobSteps
         );
 
         DateTimeOffset end = history.Cluster.Loop.Now + TimeToEnd;
-        while (history.Services(static s => s.IsJob()).FirstOrDefault(job => !HasEnded(history, job)) is { } waiting)
+        while (history.Services(static s => s.IsBatchJob()).FirstOrDefault(job => !HasEnded(history, job)) is { } waiting)
         {
             history.Require(history.Cluster.Loop.Now < end, $"the job {waiting.Spec.Annotations.Name} does not end: {waiting.JobStatus}");
             Complete(history, all: true);
@@ -49,7 +49,7 @@ internal static class JobSteps
 
     private static bool Create(HistoryCluster history, bool hasSchedule)
     {
-        if (history.Services(static s => s.IsJob()).Count() >= MaxJobs)
+        if (history.Services(static s => s.IsBatchJob()).Count() >= MaxJobs)
         {
             return false;
         }
@@ -73,7 +73,7 @@ internal static class JobSteps
             s.Task.Restart = new RestartPolicy { Condition = Condition.OnFailure, Delay = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)) };
             if (hasSchedule)
             {
-                JobSchedule.Write(s.Annotations, "* * * * *", overlap: (JobOverlap)random.Next(3));
+                BatchJobSchedule.Write(s.Annotations, "* * * * *", overlap: (CronOverlap)random.Next(3));
             }
         });
         history.TryCall(() => history.Client.Services.CreateAsync(spec), SwarmErrorCode.AlreadyExists);
@@ -82,7 +82,7 @@ internal static class JobSteps
 
     private static bool RunAgain(HistoryCluster history)
     {
-        if (history.Pick(history.Services(static s => s.IsJob())) is not { } job)
+        if (history.Pick(history.Services(static s => s.IsBatchJob())) is not { } job)
         {
             return false;
         }
@@ -99,7 +99,7 @@ internal static class JobSteps
         bool completed = false;
         foreach (RunningTask task in history.Cluster.Workload.Running)
         {
-            if ((all || history.Random.Next(2) == 0) && history.State.Get<Service>(task.ServiceId) is { } service && service.IsJob())
+            if ((all || history.Random.Next(2) == 0) && history.State.Get<Service>(task.ServiceId) is { } service && service.IsBatchJob())
             {
                 completed |= history.Cluster.Workload.Complete(task.TaskId);
             }

@@ -7,13 +7,15 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Runs one task of each global job to its completion on each node that is READY and ACTIVE and meets the constraints.</summary>
+/// <summary>
+/// Runs one task of each global batch job to its completion on each node that is READY and ACTIVE and meets the constraints.
+/// </summary>
 /// <remarks>
 /// A node that joins or returns later also runs its task. If a node is drained or goes down, its task is stopped. It starts again when the
 /// node returns, unless it has completed. A new run stops the tasks of the previous run first.
 /// </remarks>
 /// <param name="options">The options. Null means the defaults.</param>
-internal sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
+internal sealed class GlobalBatchJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
     public override string Name => "global-job";
 
@@ -34,7 +36,7 @@ internal sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null
 
     private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, ControllerTime time)
     {
-        Service job = entry.Service;
+        Service batchJob = entry.Service;
         if (head.Get<Node>(key.NodeId) is not { } node)
         {
             // The id of the removed node is never used again, so remove all tasks of this slot.
@@ -42,24 +44,24 @@ internal sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null
         }
 
         bool mustLeave = node.MustBeEmpty() && !Array.Exists(slot.Runnable, node.KeepsWhileDraining);
-        if (mustLeave || !NodeFit.Allows(job.Spec?.Task, node))
+        if (mustLeave || !NodeFit.Allows(batchJob.Spec?.Task, node))
         {
             return End(Array.Find(slot.Runnable, static t => t.ObservedState() != TaskState.Complete), TaskState.Shutdown);
         }
 
-        bool open = NodeAvailabilityRules.AcceptsTasks(node) && NodeFit.Matches(job.Spec?.Task, node);
-        SlotDecision step = JobSlotPlanner.Plan(job, key, slot, mayReplace: open, head, time, Options);
-        if (step.Info.State != SlotState.Empty || step.Write is not null || !open || !JobRuns.HasStarted(job))
+        bool open = NodeAvailabilityRules.AcceptsTasks(node) && NodeFit.Matches(batchJob.Spec?.Task, node);
+        SlotDecision step = BatchJobSlotPlanner.Plan(batchJob, key, slot, mayReplace: open, head, time, Options);
+        if (step.Info.State != SlotState.Empty || step.Write is not null || !open || !BatchJobRuns.HasStarted(batchJob))
         {
             return step;
         }
 
         // The run is new, or the node is new or has returned. The task that was stopped on this node can still run.
-        SlotTasks current = slot.OfRun(job.GetRun());
+        SlotTasks current = slot.OfRun(batchJob.GetRun());
         TaskState desired = current.Newest is null
             ? TaskState.Complete
-            : RestartSupervisor.GetInitialState(current, job.Spec?.Task?.Restart, updated: true, head);
-        return step with { Write = tx => tx.CreateTask(job.Id, key, desired) };
+            : RestartSupervisor.GetInitialState(current, batchJob.Spec?.Task?.Restart, updated: true, head);
+        return step with { Write = tx => tx.CreateTask(batchJob.Id, key, desired) };
     }
 
     private static SlotDecision End(ClusterTask? task, TaskState desired) =>

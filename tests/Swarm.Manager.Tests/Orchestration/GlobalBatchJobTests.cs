@@ -8,7 +8,7 @@ using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-public sealed class GlobalJobTests : IAsyncDisposable
+public sealed class GlobalBatchJobTests : IAsyncDisposable
 {
     private readonly World _world = new();
 
@@ -21,7 +21,7 @@ public sealed class GlobalJobTests : IAsyncDisposable
         _world.AddNodes(3);
         _world.SetLabel("n2", "disk", "ssd");
         _world.SetLabel("n3", "disk", "ssd");
-        string id = _world.CreateService(TestSpecs.GlobalJob("scan", static s => s.Constrain("node.labels.disk==ssd")));
+        string id = _world.CreateService(TestSpecs.GlobalBatchJob("scan", static s => s.Constrain("node.labels.disk==ssd")));
         _world.Advance(60);
         Assert.Equal(["n2", "n3"], Completed(id));
         Assert.All(_world.Tasks(id), static t => Assert.False(t.HasFirstSlot()));
@@ -38,7 +38,7 @@ public sealed class GlobalJobTests : IAsyncDisposable
     public void Job_NodeIsDrained_RunsItsTaskAgainWhenTheNodeReturns()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(TestSpecs.GlobalJob("scan"));
+        string id = _world.CreateService(TestSpecs.GlobalBatchJob("scan"));
         _world.RunAgents();
         _world.Report(On(id, "n2").Id, TaskState.Complete);
         string stopped = On(id, "n1").Id;
@@ -59,7 +59,7 @@ public sealed class GlobalJobTests : IAsyncDisposable
     public void StartRun_TasksStillRun_ReplacesThemOnEachNode()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(TestSpecs.GlobalJob("scan"));
+        string id = _world.CreateService(TestSpecs.GlobalBatchJob("scan"));
         _world.RunAgents();
         _world.StartRun(id);
         _world.Advance(10);
@@ -73,7 +73,7 @@ public sealed class GlobalJobTests : IAsyncDisposable
         {
             Agents = static world => world.OnRun = static _ => TaskState.Complete,
             Before = static world => world.AddNodes(4),
-            Command = static world => world.CreateService(TestSpecs.GlobalJob("scan")),
+            Command = static world => world.CreateService(TestSpecs.GlobalBatchJob("scan")),
         }.RunAsync(
             static (world, where) =>
             {

@@ -10,7 +10,9 @@ using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
 namespace Swarm.Core;
 
-/// <summary>Reads what became of the planned times of jobs. The managers store one resource for each job with a schedule. Thread-safe.</summary>
+/// <summary>
+/// Reads what became of the planned times of batch jobs. The managers store one resource for each batch job with a schedule. Thread-safe.
+/// </summary>
 public static class ScheduleRecords
 {
     /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
@@ -45,16 +47,16 @@ public static class ScheduleRecords
         return entry.Reason.Length == 0 ? $"{times}: {outcome}" : $"{times}: {outcome}, because {entry.Reason}";
     }
 
-    /// <summary>Gets the name of the resource of a job.</summary>
+    /// <summary>Gets the name of the resource of a batch job.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public static string GetName(string jobId) => $"{Kind}.{jobId}";
+    public static string GetName(string serviceId) => $"{Kind}.{serviceId}";
 
-    /// <summary>Gets the id of the job to which a resource belongs. Null if the resource has another kind.</summary>
+    /// <summary>Gets the id of the batch job to which a resource belongs. Null if the resource has another kind.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public static string? GetJobId(Resource resource) =>
-        resource.Kind == Kind && resource.Annotations?.Name.Split('.') is [.., var job] ? job : null;
+    public static string? GetServiceId(Resource resource) =>
+        resource.Kind == Kind && resource.Annotations?.Name.Split('.') is [.., var id] ? id : null;
 
     /// <summary>Gets the content of a resource. It is empty if the resource is null or not valid.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>

@@ -7,23 +7,23 @@ using Swarm.Samples.Swarmctl;
 namespace Swarm.Client.Tests.Swarmctl;
 
 /// <summary>Tests the flags for jobs, schedules, start order and growing restart delays.</summary>
-public sealed class JobFlagsTests
+public sealed class BatchJobFlagsTests
 {
     [Fact]
     public void Create_Job_HasItsLimitsAndSchedule()
     {
         ServiceSpec job = Create(
             "--name import --image nginx --mode replicated-job --replicas 5 --max-concurrent 2 --cron @daily --cron-time-zone Europe/Vienna "
-                + "--cron-overlap wait --cron-deadline 1h --job-history 3 --start-after database,cache --restart-max-delay 5m"
+                + "--cron-overlap wait --cron-deadline 1h --batch-job-history 3 --start-after database,cache --restart-max-delay 5m"
         );
 
         Assert.Equal(new ReplicatedJob { TotalCompletions = 5, MaxConcurrent = 2 }, job.ReplicatedJob);
-        JobSchedule schedule = JobSchedule.Find(job)!;
+        CronRule schedule = BatchJobSchedule.Find(job)!;
         Assert.Equal(
-            ("@daily", "Europe/Vienna", JobOverlap.Wait, TimeSpan.FromHours(1)),
+            ("@daily", "Europe/Vienna", CronOverlap.Wait, TimeSpan.FromHours(1)),
             (schedule.Expression, schedule.TimeZoneName, schedule.Overlap, schedule.Deadline)
         );
-        Assert.Equal(3, JobRuns.GetHistory(job.Annotations));
+        Assert.Equal(3, BatchJobRuns.GetHistory(job.Annotations));
         Assert.Equal(["database", "cache"], StartOrder.GetServices(job.Annotations));
         Assert.Equal(TimeSpan.FromMinutes(5), RestartBackoff.GetMaxDelay(job.Annotations));
     }
@@ -34,17 +34,17 @@ public sealed class JobFlagsTests
         ServiceSpec job = Create("--name import --image nginx --mode global-job --cron @daily --cron-overlap replace --start-after api");
 
         Update(job, "--cron", "@hourly", "--label", "a=b");
-        Assert.Equal(("@hourly", JobOverlap.Replace), (JobSchedule.Find(job)!.Expression, JobSchedule.Find(job)!.Overlap));
+        Assert.Equal(("@hourly", CronOverlap.Replace), (BatchJobSchedule.Find(job)!.Expression, BatchJobSchedule.Find(job)!.Overlap));
 
         Update(job, "--cron", "", "--start-after", "");
         Assert.Equal("a", Assert.Single(job.Annotations.Labels).Key);
     }
 
     [Theory]
-    [InlineData("--mode global --cron @daily", "--cron needs a job: --mode replicated-job or --mode global-job")]
+    [InlineData("--mode global --cron @daily", "--cron needs a batch job: --mode replicated-job or --mode global-job")]
     [InlineData("--mode global-job --max-concurrent 2", "--max-concurrent needs --mode replicated-job")]
-    [InlineData("--mode global-job --cron-overlap wait", "the job has no schedule: add --cron")]
-    [InlineData("--mode global-job --job-history 0", "--job-history must be from 1 to 1000")]
+    [InlineData("--mode global-job --cron-overlap wait", "the batch job has no schedule: add --cron")]
+    [InlineData("--mode global-job --batch-job-history 0", "--batch-job-history must be from 1 to 1000")]
     [InlineData("--restart-max-delay 10ms", "--restart-max-delay must be 0s, or from 1s to 24h")]
     public void Create_JobFlagsThatDoNotFit_Fails(string flags, string message) =>
         Assert.Equal(message, Assert.Throws<SwarmException>(() => Create("--name web --image nginx " + flags)).Message);
