@@ -92,6 +92,7 @@ internal sealed class PluginSet
                     Reason = ReasonOf(filter),
                     Nodes = nodes,
                     Text = filter.Explain(context, reason, nodes),
+                    NodeText = filter is PluginFilter ? PluginFilter.AddMissing(context, reason) : reason,
                 }
             );
             foreach (QueueingHint hint in filter.QueueingHints)

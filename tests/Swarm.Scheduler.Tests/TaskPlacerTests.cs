@@ -2,6 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -77,7 +78,7 @@ public sealed class TaskPlacerTests
         for (int i = 0; i < 5; i++)
         {
             ClusterTask ended = Failed("a", "f" + i);
-            ended.Status.Err = "the work does not run, because the program of its node has restarted";
+            ended.Status.Message = StatusText.Create("any words", StatusReason.TaskEndedWithNode);
             nodes.AddOrUpdateTask(ended, Make.Now);
         }
 
@@ -231,6 +232,7 @@ public sealed class TaskPlacerTests
                     Reason = PlacementReason.Other,
                     Nodes = 1,
                     Text = "odd on 1 node",
+ NodeText = "odd",
                 },
             ],
             failure.Counts

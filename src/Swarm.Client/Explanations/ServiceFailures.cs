@@ -10,7 +10,7 @@ namespace Swarm.Client;
 /// <summary>Finds the reasons why a service does not converge, in its update status and its tasks. Pure.</summary>
 internal static class ServiceFailures
 {
-    /// <summary>The reason of a global service or job that has no task on any node.</summary>
+    /// <summary>The reason of a global service or batch job that has no task on any node.</summary>
     public const string NoTasks = "no node has a task of it";
 
     /// <summary>Gets the reason why an update or a rollback failed.</summary>
@@ -22,16 +22,16 @@ internal static class ServiceFailures
         string reason = FindCause(service, tasks) is { } failed ? TaskReasons.Of(failed) : "";
         if (reason.Length == 0)
         {
-            reason = StatusMarkers.GetCause(service.UpdateStatus);
+            reason = SwarmKitTexts.GetCause(service.UpdateStatus);
         }
 
         return reason.Length > 0 ? $" ({reason})" : "";
     }
 
-    /// <summary>Finds the task because of which an update failed. The message of the update contains its id.</summary>
+    /// <summary>Finds the task because of which an update failed.</summary>
     /// <returns>The task. Null if it is unknown, or if it no longer exists.</returns>
     public static ClusterTask? FindCause(Service service, IEnumerable<ClusterTask> tasks) =>
-        tasks.FirstOrDefault(task => StatusMarkers.NamesTask(service.UpdateStatus, task.Id));
+        service.UpdateStatus.GetFailedTaskId() is { } id ? tasks.FirstOrDefault(task => task.Id == id) : null;
 
     /// <summary>Gets the first reason why a slot does not run.</summary>
     /// <returns>The name of the task and the reason. Empty if no task has one.</returns>

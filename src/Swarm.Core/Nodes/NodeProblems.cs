@@ -20,9 +20,6 @@ public static class NodeProblems
     /// <summary>The engine label of a node whose container engine has a full disk. It gets no containers.</summary>
     public const string EngineFullLabel = "swarm.ext.v1.engine-full";
 
-    /// <summary>The first word of a task's error while its node cannot continue with it. The reason follows.</summary>
-    public const string WaitingPrefix = "waiting: ";
-
     /// <summary>Gets what does not work on a node.</summary>
     /// <param name="node">The node.</param>
     /// <returns>The reason as a text for people. Empty if there is no problem.</returns>

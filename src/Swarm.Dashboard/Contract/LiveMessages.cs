@@ -34,6 +34,9 @@ internal sealed record NodeRow(string Id, string Name, string Role, string State
     /// <summary>Gets whether the other managers cannot reach this manager.</summary>
     public bool IsUnreachable { get; init; }
 
+    /// <summary>Gets whether the node has missed its heartbeats.</summary>
+    public bool IsSilent { get; init; }
+
     /// <summary>Gets the time at which a drain stops the remaining tasks. Null if no task waits for its replacement.</summary>
     public DateTimeOffset? DrainDeadline { get; init; }
 
@@ -73,14 +76,15 @@ internal sealed record ServiceRow(string Id, string Name, string Mode, string Wo
     /// <summary>Gets whether the tasks are containers, so that the service has an image.</summary>
     public bool HasImage { get; init; }
 
-    /// <summary>Gets the number of tasks that must run. For a job: the number of tasks that must complete.</summary>
+    /// <summary>Gets the number of tasks that must run. For a batch job: the number of tasks that must complete.</summary>
     public ulong Desired { get; init; }
 
     /// <summary>Gets the number of tasks that run.</summary>
     public ulong Running { get; init; }
 
     /// <summary>
-    /// Gets the number of running tasks that have the newest settings: the progress of an update. For a job: the number of completed tasks.
+    /// Gets the number of running tasks that have the newest settings: the progress of an update. For a batch job: the number of completed
+    /// tasks.
     /// </summary>
     public ulong Updated { get; init; }
 

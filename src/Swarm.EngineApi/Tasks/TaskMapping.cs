@@ -38,7 +38,7 @@ internal static class TaskMapping
         {
             Timestamp = GoTime.FormatStored(status.Timestamp),
             State = EnumText.Write(status.State),
-            Message = status.Message,
+            Message = StatusText.WithoutTags(status.Message),
             Err = error,
             ContainerStatus = status.Container is { } container
                 ? new DockerContainerStatus
@@ -55,7 +55,7 @@ internal static class TaskMapping
     private static string GetError(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
         string reason = TaskReasons.Of(task);
-        if (reason.StartsWith(StatusMarkers.ContainerUnhealthy, StringComparison.Ordinal))
+        if (task.Status.GetReason() == StatusReason.ContainerUnhealthy)
         {
             return "dockerexec: " + reason;
         }
@@ -67,7 +67,7 @@ internal static class TaskMapping
 
         if (task.ObservedState() == TaskState.Complete && task.JobIteration is null)
         {
-            return "the work has ended, but only jobs complete: use --mode replicated-job";
+            return "the work has ended, but only batch jobs complete: use --mode replicated-job";
         }
 
         if (task.ObservedState() < TaskState.Running && TaskReasons.OfPrevious(task, slot) is { Length: > 0 } previous)

@@ -102,7 +102,7 @@ public static class SwarmBuilderJobExtensions
     {
         string timeZone = (options ?? new()).TimeZone;
         var schedule = new CronSchedule { Expression = ClaimArguments.CheckKey(cron), TimeZone = ClaimArguments.CheckKey(timeZone) };
-        if (!JobSchedule.TryRead(JobSchedule.CreateLabels(cron, timeZone), out _, out string? error))
+        if (!CronRule.TryCreate(cron, timeZone, out _, out string? error))
         {
             throw new ArgumentException($"The schedule '{name}' is not valid: {error}.");
         }

@@ -106,7 +106,7 @@ internal sealed class DataLocationController : IController
     private static bool HasMissedData(ClusterTask task) =>
         task.DesiredState <= TaskState.Complete
         && task.ObservedState() == TaskState.Rejected
-        && task.Status.Err.Contains(StatusMarkers.DataIsGone, StringComparison.Ordinal);
+        && task.Status.GetReason() == StatusReason.DataGone;
 
     private void Enqueue(ClusterTask task)
     {
@@ -209,7 +209,7 @@ internal sealed class DataLocationController : IController
         return true;
     }
 
-    // A slot can have a newer task after start-first, and after the next run of a job.
+    // A slot can have a newer task after start-first, and after the next run of a batch job.
     private static bool IsSuperseded(ClusterTask task, ulong slot, IStoreReader head) =>
         head.TasksBySlot(task.ServiceId, slot)
             .Any(other =>

@@ -96,7 +96,7 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
             {
                 State = TaskState.New,
                 Timestamp = tx.Now,
-                Message = "created",
+                Message = SwarmKitTexts.TaskCreated,
             },
             DesiredState = TaskState.Running,
         };

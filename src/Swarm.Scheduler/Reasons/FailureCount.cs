@@ -15,4 +15,7 @@ public readonly record struct FailureCount
 
     /// <summary>Gets the reason and the number, as a text for people.</summary>
     public required string Text { get; init; }
+
+    /// <summary>Gets the reason of one of these nodes, without their number. Null if no filter has rejected the nodes.</summary>
+    public string? NodeText { get; init; }
 }

@@ -132,24 +132,14 @@ public sealed class ServiceStoryTests
     }
 
     [Theory]
-    [InlineData("unauthorized: authentication required", "run \"docker login\"")]
-    [InlineData(
-        "pull access denied for web, repository does not exist or may require 'docker login'",
-        "service update web --with-registry-auth"
-    )]
-    [InlineData("manifest unknown", "Push the image")]
-    public void Of_ImageCannotBePulled_AdvisesWhatHelpsForTheError(string error, string advice)
+    [InlineData(StatusReason.ImageDenied, "run \"docker login\"")]
+    [InlineData(StatusReason.ImageDenied, "service update web --with-registry-auth")]
+    [InlineData(StatusReason.ImageMissing, "Push the image")]
+    public void Of_ImageCannotBePulled_AdvisesWhatHelpsForTheError(StatusReason reason, string advice)
     {
         Service service = TestObjects.Service(replicas: 1);
-        ClusterTask failed = TestObjects.Ended(
-            TestObjects.Task(
-                "a",
-                service,
-                state: TaskState.Rejected,
-                err: $"image web:1 does not exist on this node and cannot be pulled: {error}"
-            ),
-            60
-        );
+        ClusterTask failed = TestObjects.Ended(TestObjects.Task("a", service, state: TaskState.Rejected, err: "any words"), 60);
+        failed.Status.Message = StatusText.Create("rejected", reason);
         failed.ServiceAnnotations = service.Spec.Annotations;
         ClusterTask next = TestObjects.Created(TestObjects.Task("b", service, state: TaskState.Preparing), 2);
 
@@ -165,7 +155,7 @@ public sealed class ServiceStoryTests
     public void Of_NodeRepeatsAStep_ShowsItsError(TaskState state, TaskState desired, string summary)
     {
         Service service = TestObjects.Service(replicas: 1);
-        ClusterTask task = TestObjects.Task("a", service, state: state, err: NodeProblems.WaitingPrefix + "the disk is full");
+        ClusterTask task = TestObjects.Task("a", service, state: state, err: "the disk is full");
         task.DesiredState = desired;
 
         Assert.Equal(summary, Assert.Single(ServiceStory.Of(service, [task], [CreateNode("n1", GiB)], _now).Slots).Summary);
@@ -441,18 +431,18 @@ public sealed class ServiceStoryTests
         Service job = new() { Id = "s2", Spec = TestObjects.Spec("import") };
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
         job.Spec.Task.Restart = new RestartPolicy { Condition = Condition.None };
-        job.JobStatus = JobRuns.StartNext(job, Timestamp.FromDateTimeOffset(_now));
+        job.JobStatus = BatchJobRuns.StartNext(job, Timestamp.FromDateTimeOffset(_now));
         ClusterTask failed = TestObjects.Ended(TestObjects.Task("j", job, 0, TaskState.Failed, err: "exit 3"), 60);
         failed.JobIteration = job.JobStatus.JobIteration;
 
         SlotStory slot = ExplainWaiting("import", [job], [failed]);
 
         Assert.Equal(
-            "is prepared on host-n1, but cannot start: it waits for job import, which has failed: "
+            "is prepared on host-n1, but cannot start: it waits for batch job import, which has failed: "
                 + "import.0 failed and is not restarted (its restart condition is 'none'): exit 3",
             slot.Summary
         );
-        Assert.Equal("Correct the job import, and run it again with \"swarmctl service update import --force\"", slot.Advice);
+        Assert.Equal("Correct the batch job import, and run it again with \"swarmctl service update import --force\"", slot.Advice);
         failed.Status.State = TaskState.Running;
         failed.DesiredState = TaskState.Complete;
         Assert.Equal("is prepared on host-n1, and starts after import", ExplainWaiting("import", [job], [failed]).Summary);

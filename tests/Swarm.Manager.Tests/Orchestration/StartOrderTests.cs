@@ -96,7 +96,7 @@ public sealed class StartOrderTests : IAsyncDisposable
     public void Job_MustCompleteFirst_StartsTheServiceAfterItsLastTask()
     {
         _isHealthy = true;
-        _world.CreateService(TestSpecs.ReplicatedJob("database", completions: 2, concurrent: 1));
+        _world.CreateService(TestSpecs.ReplicatedBatchJob("database", completions: 2, concurrent: 1));
         CreateWeb();
         _world.Advance(10);
         for (int done = 0; done < 2; done++)
@@ -132,7 +132,7 @@ public sealed class StartOrderTests : IAsyncDisposable
     public void GlobalJob_LastNodeIsDrained_StartsTheService()
     {
         _isHealthy = true;
-        _world.CreateService(TestSpecs.GlobalJob("database"));
+        _world.CreateService(TestSpecs.GlobalBatchJob("database"));
         CreateWeb();
         _world.Advance(10);
         ClusterTask[] tasks = [.. _world.Tasks(Database).Where(static t => t.IsActive())];
@@ -223,9 +223,9 @@ public sealed class StartOrderTests : IAsyncDisposable
                 new Service
                 {
                     Id = Database,
-                    Spec = TestSpecs.ReplicatedJob("database", completions: 1, concurrent: 1),
+                    Spec = TestSpecs.ReplicatedBatchJob("database", completions: 1, concurrent: 1),
                     SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
-                    JobStatus = JobRuns.CreateWaiting(nextRun),
+                    JobStatus = BatchJobRuns.CreateWaiting(nextRun),
                 }
             )
         );

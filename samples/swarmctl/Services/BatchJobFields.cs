@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using GoDuration = Swarm.Core.Internal.GoDuration;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The output of <c>inspect</c> for the run and the schedule of a batch job.</summary>
+internal static class BatchJobFields
+{
+    /// <summary>Adds the last runs and the schedule of a batch job. Adds nothing for other services.</summary>
+    /// <param name="fields">The list of fields.</param>
+    /// <param name="service">The service.</param>
+    /// <param name="tasks">The tasks of the service, including ended tasks.</param>
+    /// <param name="planned">What the leader plans, and what became of the last planned times.</param>
+    /// <param name="now">The current time.</param>
+    public static void Add(
+        FieldList fields,
+        Service service,
+        IReadOnlyCollection<ClusterTask> tasks,
+        ScheduleStatus planned,
+        DateTimeOffset now
+    )
+    {
+        if (!service.IsBatchJob())
+        {
+            return;
+        }
+
+        fields.AddHeading("Batch job");
+        fields.Add(" Run", BatchJobRuns.HasStarted(service) ? service.GetRun().ToString(CultureInfo.InvariantCulture) : "not started");
+        fields.AddIfSet(" Started", Human.Ago(service.JobStatus?.LastExecution, now));
+        foreach (string run in ServiceStory.Of(service, tasks, [], now).Runs)
+        {
+            fields.Add(" History", run);
+        }
+
+        ulong max = service.Spec.ReplicatedJob?.MaxConcurrent ?? 0;
+        fields.AddIfSet(" Max Concurrent", max > 0 ? max.ToString(CultureInfo.InvariantCulture) : "");
+        fields.AddIfSet(" Schedule", BatchJobSchedule.Describe(service.Spec));
+        string next = planned.Next?.ToDateTimeOffset().ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture) ?? "";
+        fields.AddIfSet(" Next Run", BatchJobSchedule.IsPaused(service.Spec.Annotations) ? "none, the schedule is paused" : next);
+        fields.AddIfSet(" Problem", planned.Problem);
+        foreach (PlannedRun entry in planned.History.Reverse())
+        {
+            fields.Add(" Planned", ScheduleRecords.Describe(entry));
+        }
+
+        if (BatchJobSchedule.Find(service.Spec) is { } schedule)
+        {
+            fields.Add(" Overlap", BatchJobSchedule.Format(schedule.Overlap));
+            fields.Add(" Deadline", GoDuration.Format(schedule.Deadline));
+        }
+    }
+}

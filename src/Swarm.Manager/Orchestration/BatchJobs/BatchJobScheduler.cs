@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Starts the runs of services that have a schedule (<see cref="BatchJobSchedule"/>). Not thread-safe.</summary>
+/// <remarks>
+/// What became of each planned time is stored with the start of its run. So a new leader starts no run twice, and starts a missed run if its deadline has not
+/// passed. If several runs were missed, it starts one run.
+/// </remarks>
+internal sealed class BatchJobScheduler : IController
+{
+    private const string TimerKey = "next";
+
+    private readonly WorkQueue<string> _work = new();
+    private readonly TimerQueue<string> _due = new();
+
+    // The batch jobs whose next step depends on the end of their current run.
+    private readonly HashSet<string> _waiting = new(StringComparer.Ordinal);
+
+    public string Name => "batch-job-schedule";
+
+    public void Initialize(IControllerInitContext context)
+    {
+        context.ForEach<Service>(Enqueue);
+        context.ForEachResource(ScheduleRecords.Kind, Enqueue);
+    }
+
+    public void OnChanged(in StoreChange change, IStoreReader head)
+    {
+        if (change.Subject is Service service)
+        {
+            Enqueue(service);
+        }
+        else if (change is { Action: ChangeAction.Create, New: Resource resource })
+        {
+            Enqueue(resource);
+        }
+        else if (change.Subject is ClusterTask task && _waiting.Contains(task.ServiceId))
+        {
+            _work.Add(task.ServiceId);
+        }
+    }
+
+    public bool Reconcile(IControllerContext context)
+    {
+        while (_due.TryTakeDue(context.Now, out string? due))
+        {
+            _work.Add(due);
+        }
+
+        while (_work.TryPeek(out string? id))
+        {
+            if (!Check(context, id))
+            {
+                return true;
+            }
+
+            _work.TryTake(out _);
+        }
+
+        if (_due.Next is { } next)
+        {
+            context.SetTimer(TimerKey, next);
+        }
+        else
+        {
+            context.CancelTimer(TimerKey);
+        }
+
+        return false;
+    }
+
+    // Returns false if the turn has no budget left.
+    private bool Check(IControllerContext context, string id)
+    {
+        if (context.Head.Get<Service>(id) is not { } batchJob || !BatchJobSchedule.Has(batchJob.Spec))
+        {
+            _due.Set(id, null);
+            _waiting.Remove(id);
+            return RemoveStatus(context, id);
+        }
+
+        ScheduleStatus stored = ScheduleRecords.Read(context.Head.GetByName<Resource>(ScheduleRecords.GetName(id)));
+        var plan = new NextRunPlan(new ScheduledService(batchJob, context.Head), stored, context.Now);
+        if (plan.HasChanged && !Store(context, batchJob, plan))
+        {
+            return false;
+        }
+
+        _due.Set(id, plan.Due);
+        if (plan.WaitsForEnd)
+        {
+            _waiting.Add(id);
+        }
+        else
+        {
+            _waiting.Remove(id);
+        }
+
+        return true;
+    }
+
+    private static bool Store(IControllerContext context, Service batchJob, NextRunPlan plan)
+    {
+        bool isWritten = context.TryUpdateOrSkip(batchJob, tx =>
+        {
+            ManagedKinds.Write(
+                tx,
+                ScheduleRecords.Kind,
+                "What became of the planned times of batch jobs. The managers write these resources.",
+                ScheduleRecords.GetName(batchJob.Id),
+                plan.Status
+            );
+            if (plan.Starting is not null)
+            {
+                tx.Update(batchJob.WithJobStatus(BatchJobRuns.StartNext(batchJob, tx.Now)));
+            }
+        });
+        if (isWritten)
+        {
+            plan.Report(context, $"the batch job {batchJob.Spec.Annotations.Name}");
+        }
+
+        return isWritten;
+    }
+
+    private static bool RemoveStatus(IControllerContext context, string id) =>
+        context.Head.GetByName<Resource>(ScheduleRecords.GetName(id)) is not { } old
+        || context.TryUpdateOrSkip(old, tx => tx.Remove<Resource>(old.Id));
+
+    private void Enqueue(Resource resource)
+    {
+        if (ScheduleRecords.GetServiceId(resource) is { } id)
+        {
+            _work.Add(id);
+        }
+    }
+
+    private void Enqueue(Service service)
+    {
+        if (service.IsBatchJob())
+        {
+            _work.Add(service.Id);
+        }
+    }
+}

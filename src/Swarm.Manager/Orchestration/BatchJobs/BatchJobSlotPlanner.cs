@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Decides the next change of a slot of a batch job. First the tasks of earlier runs must stop. Then one task of the current run must
+/// complete. The result depends only on the store and the time.
+/// </summary>
+internal static class BatchJobSlotPlanner
+{
+    /// <summary>Decides the next change of a slot.</summary>
+    /// <param name="batchJob">The batch job of the slot.</param>
+    /// <param name="key">The slot.</param>
+    /// <param name="slot">The tasks of the slot, of all runs.</param>
+    /// <param name="mayReplace">Whether new tasks are allowed in the slot.</param>
+    /// <param name="head">The current state.</param>
+    /// <param name="time">The current time.</param>
+    /// <param name="options">The timeouts.</param>
+    /// <returns>The next change. The state is empty if the slot needs a new task.</returns>
+    public static SlotDecision Plan(
+        Service batchJob,
+        SlotKey key,
+        SlotTasks slot,
+        bool mayReplace,
+        IStoreReader head,
+        ControllerTime time,
+        OrchestrationOptions options
+    )
+    {
+        SlotTasks current = slot.OfRun(batchJob.GetRun());
+        if (current.All.Length < slot.All.Length && PlanEarlierRuns(batchJob, slot, head, time, options) is { } step)
+        {
+            return step;
+        }
+
+        if (Array.Find(current.All, static t => t.ObservedState() == TaskState.Complete) is not { } completed)
+        {
+            return SlotPlanner.Plan(batchJob, key, current, mayReplace, head, time, options);
+        }
+
+        // A node that was lost can report the end of its task after the task was replaced. Then the work must not be done twice.
+        ClusterTask? surplus = Array.Find(current.Runnable, static t => t.ObservedState() != TaskState.Complete);
+        return new SlotDecision(
+            new SlotInfo(SlotState.Finished, completed.NodeId, false),
+            completed,
+            surplus is null ? null : SlotPlanner.Write(surplus, TaskState.Shutdown),
+            null
+        );
+    }
+
+    // The tasks of two runs must not run at the same time. So the slot stays in use until the tasks of earlier runs have stopped.
+    private static SlotDecision? PlanEarlierRuns(
+        Service batchJob,
+        SlotTasks slot,
+        IStoreReader head,
+        ControllerTime time,
+        OrchestrationOptions options
+    )
+    {
+        ulong run = batchJob.GetRun();
+        foreach (ClusterTask task in slot.Runnable)
+        {
+            if (task.GetRun() != run && task.ObservedState() != TaskState.Complete)
+            {
+                return new SlotDecision(
+                    new SlotInfo(SlotState.Active, task.NodeId, false),
+                    task,
+                    SlotPlanner.Write(task, TaskState.Shutdown),
+                    null
+                );
+            }
+        }
+
+        DateTimeOffset started = batchJob.JobStatus?.LastExecution.ToTime() ?? DateTimeOffset.UnixEpoch;
+        DateTimeOffset limit = time.GetStart(started).After(options.OldTaskStopTimeout);
+        ClusterTask? stopping = Array.Find(slot.All, t => t.GetRun() != run && RestartSupervisor.MayStillRun(t, head));
+        return stopping is null || limit <= time.Now
+            ? null
+            : new SlotDecision(new SlotInfo(SlotState.Active, stopping.NodeId, false), stopping, null, limit);
+    }
+}
