@@ -146,7 +146,9 @@ internal static class ClusterFlags
                 node.Recovery.ForceNewCluster = parsed.GetValue(ForceNewCluster);
             }
 
-            node.NewCluster.AddressPools = parsed.GetValue(AddressPools) is { Length: > 0 } pools ? SplitPools(pools) : node.NewCluster.AddressPools;
+            node.NewCluster.AddressPools = parsed.GetValue(AddressPools) is { Length: > 0 } pools
+                ? SplitPools(pools)
+                : node.NewCluster.AddressPools;
             node.NewCluster.SubnetSize = parsed.GetValue(SubnetSize);
             node.NewCluster.DataPathPort = parsed.GetValue(DataPathPort);
         };

@@ -4,11 +4,11 @@ using System.Diagnostics;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Hosting.Life;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 

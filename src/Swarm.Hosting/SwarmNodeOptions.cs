@@ -72,28 +72,60 @@ public sealed class SwarmNodeOptions
     public TimeSpan StartTimeout { get; set; } = TimeSpan.FromSeconds(60);
 
     /// <summary>Gets or sets how a node finds its cluster, and how many managers it has.</summary>
-    public NodeClusterOptions Cluster { get; set => field = value ?? throw new ArgumentNullException(nameof(value)); } = new();
+    public NodeClusterOptions Cluster
+    {
+        get;
+        set => field = value ?? throw new ArgumentNullException(nameof(value));
+    } = new();
 
     /// <summary>Gets or sets the addresses and ports of a node.</summary>
-    public NodeAddressOptions Addresses { get; set => field = value ?? throw new ArgumentNullException(nameof(value)); } = new();
+    public NodeAddressOptions Addresses
+    {
+        get;
+        set => field = value ?? throw new ArgumentNullException(nameof(value));
+    } = new();
 
     /// <summary>Gets or sets how a node uses its state directory.</summary>
-    public NodeStorageOptions Storage { get; set => field = value ?? throw new ArgumentNullException(nameof(value)); } = new();
+    public NodeStorageOptions Storage
+    {
+        get;
+        set => field = value ?? throw new ArgumentNullException(nameof(value));
+    } = new();
 
     /// <summary>Gets or sets the first settings of a cluster. They have an effect only on the node that creates it.</summary>
-    public NewClusterOptions NewCluster { get; set => field = value ?? throw new ArgumentNullException(nameof(value)); } = new();
+    public NewClusterOptions NewCluster
+    {
+        get;
+        set => field = value ?? throw new ArgumentNullException(nameof(value));
+    } = new();
 
     /// <summary>Gets or sets how soon other hosts get the jobs, keys and locks of a host that has failed.</summary>
-    public NodeLeaseOptions Leases { get; set => field = value ?? throw new ArgumentNullException(nameof(value)); } = new();
+    public NodeLeaseOptions Leases
+    {
+        get;
+        set => field = value ?? throw new ArgumentNullException(nameof(value));
+    } = new();
 
     /// <summary>Gets or sets what a node does after a loss of managers or of the state.</summary>
-    public NodeRecoveryOptions Recovery { get; set => field = value ?? throw new ArgumentNullException(nameof(value)); } = new();
+    public NodeRecoveryOptions Recovery
+    {
+        get;
+        set => field = value ?? throw new ArgumentNullException(nameof(value));
+    } = new();
 
     /// <summary>Gets or sets which tasks and which work a node gets.</summary>
-    public NodePlacementOptions Placement { get; set => field = value ?? throw new ArgumentNullException(nameof(value)); } = new();
+    public NodePlacementOptions Placement
+    {
+        get;
+        set => field = value ?? throw new ArgumentNullException(nameof(value));
+    } = new();
 
     /// <summary>Gets or sets how a node runs its tasks.</summary>
-    public NodeTaskOptions Tasks { get; set => field = value ?? throw new ArgumentNullException(nameof(value)); } = new();
+    public NodeTaskOptions Tasks
+    {
+        get;
+        set => field = value ?? throw new ArgumentNullException(nameof(value));
+    } = new();
 
     /// <summary>
     /// Gets the maximum length of a unix socket path in bytes: the size of sockaddr_un.sun_path without its terminating zero (unix(7)).
@@ -230,7 +262,10 @@ public sealed class SwarmNodeOptions
             "SwarmNodeOptions.Leases.LongJobDuration must be from Leases.Duration to 1 hour"
         );
         Require(Storage.LockTimeout >= TimeSpan.Zero, "SwarmNodeOptions.Storage.LockTimeout must not be negative");
-        Require(Recovery.MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken, "SwarmNodeOptions.Recovery.MinFencingToken must be from 0 to 2^62");
+        Require(
+            Recovery.MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken,
+            "SwarmNodeOptions.Recovery.MinFencingToken must be from 0 to 2^62"
+        );
         Require(Addresses.HttpPort is >= 0 and <= ushort.MaxValue, "SwarmNodeOptions.Addresses.HttpPort must be from 0 to 65535");
         Require(StartTimeout > TimeSpan.Zero, "SwarmNodeOptions.StartTimeout must be greater than zero");
         Require(

@@ -271,7 +271,17 @@ public sealed class SimulatedCluster
         Workload.RegisterOn(executor, node.Name);
         node.Node = new SwarmNode(
             new SwarmNodeOptions
-            { Hostname = node.Name, Addresses = { Listen = node.Address }, Cluster = { JoinAddress = join ? Manager.Address : "", JoinToken = join ? State.GetByName<Cluster>(SwarmDefaults.ClusterName)!.RootCa.JoinTokens.Worker : "" }, StartTimeout = TimeSpan.FromMinutes(5), Placement = { GenericResources = _options.GenericResources } },
+            {
+                Hostname = node.Name,
+                Addresses = { Listen = node.Address },
+                Cluster =
+                {
+                    JoinAddress = join ? Manager.Address : "",
+                    JoinToken = join ? State.GetByName<Cluster>(SwarmDefaults.ClusterName)!.RootCa.JoinTokens.Worker : "",
+                },
+                StartTimeout = TimeSpan.FromMinutes(5),
+                Placement = { GenericResources = _options.GenericResources },
+            },
             new SwarmNodeDependencies
             {
                 Executors = [executor, .. _options.CreateExecutors(node.Name, host.Time)],

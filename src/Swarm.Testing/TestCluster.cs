@@ -370,7 +370,11 @@ public sealed class TestCluster : IAsyncDisposable
         node.Executors ??= _options.Executors(node.Name);
         InMemoryHost host = _network.AddHost(node.Name, process.Create("network"));
         var options = new SwarmNodeOptions
-        { Hostname = node.Name, Addresses = { Listen = node.Address }, Cluster = { JoinAddress = join, JoinToken = join.Length > 0 ? joinToken : "" } };
+        {
+            Hostname = node.Name,
+            Addresses = { Listen = node.Address },
+            Cluster = { JoinAddress = join, JoinToken = join.Length > 0 ? joinToken : "" },
+        };
         var random = new SeededRandom(_options.Seed, Interlocked.Increment(ref _starts));
         var dependencies = new SwarmNodeDependencies
         {

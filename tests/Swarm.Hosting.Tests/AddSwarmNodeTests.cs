@@ -251,7 +251,11 @@ public sealed class AddSwarmNodeTests : IDisposable
     public async Task BackgroundPart_Throws_NodeStopsItsPartsAndIsUnhealthy_ApplicationContinues()
     {
         using var log = new NodeKit();
-        using IHost host = Build(o => o.Addresses.Listen = FreeAddress(), "one", more: node => node.Services.AddSingleton<ILoggerProvider>(log));
+        using IHost host = Build(
+            o => o.Addresses.Listen = FreeAddress(),
+            "one",
+            more: node => node.Services.AddSingleton<ILoggerProvider>(log)
+        );
         await host.StartAsync(TestContext.Current.CancellationToken);
         SwarmNode node = host.Services.GetRequiredService<SwarmNode>();
 
@@ -348,7 +352,8 @@ public sealed class AddSwarmNodeTests : IDisposable
 
     private sealed class OwnDiscovery(SwarmNodeOptions options) : IManagerDiscovery
     {
-        public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) => new([options.Addresses.Listen]);
+        public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) =>
+            new([options.Addresses.Listen]);
     }
 
     private sealed class AsyncExecutorFactory(string state)

@@ -127,7 +127,9 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             SwarmNode node = await _kit.StartAsync(place);
             await _kit.StartAsync(other);
 
-            await Assert.ThrowsAsync<SwarmException>(() => node.ForceNewClusterAsync(o => o.Addresses.Listen = other.Address, Cancellation));
+            await Assert.ThrowsAsync<SwarmException>(() =>
+                node.ForceNewClusterAsync(o => o.Addresses.Listen = other.Address, Cancellation)
+            );
 
             Assert.Equal(SwarmNodeState.Failed, node.Status.State);
             Assert.Null(place.Identity.LoadAddresses());

@@ -65,7 +65,11 @@ internal sealed class ManagerKit : IAsyncDisposable
     public SwarmNode Node(ManagerPlace place, Action<SwarmNodeOptions>? configure = null)
     {
         var options = new SwarmNodeOptions
-        { Hostname = place.Name, Addresses = { Listen = place.Address }, StartTimeout = TestLimits.Hang };
+        {
+            Hostname = place.Name,
+            Addresses = { Listen = place.Address },
+            StartTimeout = TestLimits.Hang,
+        };
         configure?.Invoke(options);
         var mailboxes = new ShiftedMailboxes(_mailboxes, () => place.ClockShift);
         var wire = new InMemoryNodeTransport(

@@ -93,7 +93,10 @@ public sealed class PlatformTests : IDisposable
             await WaitAsync("the work runs", () => _running.Count<Mailer>() == 3 && _running.Count<Billing>() == 1);
 
             IJobClient jobs = third.Services.GetRequiredService<IJobClient>();
-            Assert.Equal("sent 7", (await jobs.EnqueueAndWaitAsync(new Mail(7), cancellationToken: Cancel).WaitAsync(TestLimits.Hang, Cancel)).Text);
+            Assert.Equal(
+                "sent 7",
+                (await jobs.EnqueueAndWaitAsync(new Mail(7), cancellationToken: Cancel).WaitAsync(TestLimits.Hang, Cancel)).Text
+            );
             int reports = _running.Reports;
             await third.Services.GetRequiredService<JobSchedules>().TriggerAsync("report", Cancel);
             await WaitAsync("the report has run", () => _running.Reports > reports);

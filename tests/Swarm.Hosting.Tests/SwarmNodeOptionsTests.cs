@@ -19,10 +19,22 @@ public sealed class SwarmNodeOptionsTests
             { "no token", "the join token for 127.0.0.1:4242 is missing. Run 'swarmctl cluster inspect default'" },
             { "no address", "there is a join token, but no address of a manager to join" },
             { "bad token", "join token" },
-            { "join address", "'manager' is not an address of the form HOST:PORT (--join-addr, in C#: SwarmNodeOptions.Cluster.JoinAddress)" },
-            { "join port", "'manager:65536' is not an address of the form HOST:PORT (--join-addr, in C#: SwarmNodeOptions.Cluster.JoinAddress)" },
-            { "listen", "'0.0.0.0' is not an address of the form HOST:PORT (--listen-remote-api, in C#: SwarmNodeOptions.Addresses.Listen)" },
-            { "advertise", "':4242' is not an address of the form HOST:PORT (--advertise-remote-api, in C#: SwarmNodeOptions.Addresses.Advertise)" },
+            {
+                "join address",
+                "'manager' is not an address of the form HOST:PORT (--join-addr, in C#: SwarmNodeOptions.Cluster.JoinAddress)"
+            },
+            {
+                "join port",
+                "'manager:65536' is not an address of the form HOST:PORT (--join-addr, in C#: SwarmNodeOptions.Cluster.JoinAddress)"
+            },
+            {
+                "listen",
+                "'0.0.0.0' is not an address of the form HOST:PORT (--listen-remote-api, in C#: SwarmNodeOptions.Addresses.Listen)"
+            },
+            {
+                "advertise",
+                "':4242' is not an address of the form HOST:PORT (--advertise-remote-api, in C#: SwarmNodeOptions.Addresses.Advertise)"
+            },
             { "socket", "the path of the control socket has 108 bytes, but the limit is 107" },
             { "timeout", "StartTimeout must be greater than zero" },
             { "even managers", "SwarmNodeOptions.Cluster.Managers is 2. Set it to 0, 1, 3, 5 or 7" },
@@ -38,7 +50,23 @@ public sealed class SwarmNodeOptionsTests
     [Fact]
     public void Validate_EverythingGiven_IsAccepted() =>
         new SwarmNodeOptions
-        { StateDirectory = "/tmp/x", Cluster = { JoinAddress = "manager:4242", JoinToken = Token }, Addresses = { Listen = "[::]:4242", ControlSocket = new string('s', SwarmNodeOptions.MaxSocketPath), Advertise = "example.org:1", DataPath = "eth1" }, NewCluster = { AddressPools = ["10.20.0.0/16", "10.30.0.0/16"], SubnetSize = 26, DataPathPort = 7789 } }.Validate();
+        {
+            StateDirectory = "/tmp/x",
+            Cluster = { JoinAddress = "manager:4242", JoinToken = Token },
+            Addresses =
+            {
+                Listen = "[::]:4242",
+                ControlSocket = new string('s', SwarmNodeOptions.MaxSocketPath),
+                Advertise = "example.org:1",
+                DataPath = "eth1",
+            },
+            NewCluster =
+            {
+                AddressPools = ["10.20.0.0/16", "10.30.0.0/16"],
+                SubnetSize = 26,
+                DataPathPort = 7789,
+            },
+        }.Validate();
 
     [Theory]
     [MemberData(nameof(Rejected))]
@@ -58,7 +86,10 @@ public sealed class SwarmNodeOptionsTests
             resources = ["license=3"];
         List<ExternalCA> authorities = [new()];
         var options = new SwarmNodeOptions
-        { NewCluster = { AddressPools = pools, ExternalAuthorities = authorities }, Placement = { GenericResources = resources, EngineLabels = { ["disk"] = "ssd" } } };
+        {
+            NewCluster = { AddressPools = pools, ExternalAuthorities = authorities },
+            Placement = { GenericResources = resources, EngineLabels = { ["disk"] = "ssd" } },
+        };
 
         SwarmNodeOptions copy = options.Copy();
         copy.Placement.EngineLabels["zone"] = "a";

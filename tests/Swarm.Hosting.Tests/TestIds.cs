@@ -5,9 +5,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Testing;
 using Xunit.Sdk;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Tests;
 

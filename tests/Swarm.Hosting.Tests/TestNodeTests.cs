@@ -198,6 +198,7 @@ public sealed class TestNodeTests
 
     private sealed class Report(ChannelWriter<string> events) : IJobHandler<EmptyJob>
     {
-        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) => events.WriteAsync("report", cancellationToken).AsTask();
+        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
+            events.WriteAsync("report", cancellationToken).AsTask();
     }
 }

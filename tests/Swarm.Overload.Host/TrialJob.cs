@@ -45,9 +45,7 @@ internal sealed class TrialHandler : IJobHandler<TrialJob>
         {
             foreach (int[] batch in Enumerable.Range(0, count).Chunk(Batch))
             {
-                await Task.WhenAll(
-                    batch.Select(i => jobs.EnqueueAsync(job, new() { Id = $"{crashes}-{i}", Delay = delay ?? default }))
-                );
+                await Task.WhenAll(batch.Select(i => jobs.EnqueueAsync(job, new() { Id = $"{crashes}-{i}", Delay = delay ?? default })));
             }
 
             return "";
@@ -62,7 +60,11 @@ internal sealed class TrialHandler : IJobHandler<TrialJob>
     private static async Task RewriteAsync(JobQueues queues)
     {
         await queues.GetQueue<TrialJob>().PauseAsync();
-        foreach (JobInfo[] batch in (await queues.GetQueue<TrialJob>().ListAsync(new() { State = JobState.Waiting, Limit = int.MaxValue })).Chunk(Batch))
+        foreach (
+            JobInfo[] batch in (
+                await queues.GetQueue<TrialJob>().ListAsync(new() { State = JobState.Waiting, Limit = int.MaxValue })
+            ).Chunk(Batch)
+        )
         {
             await Task.WhenAll(batch.Select(job => queues.GetQueue<TrialJob>().RetryAsync(job.Id)));
         }

@@ -232,7 +232,7 @@ public sealed class TaskPlacerTests
                     Reason = PlacementReason.Other,
                     Nodes = 1,
                     Text = "odd on 1 node",
- NodeText = "odd",
+                    NodeText = "odd",
                 },
             ],
             failure.Counts

@@ -100,7 +100,8 @@ public sealed class SpreadingWorkTests
                 Time = new FakeTimeProvider(),
                 ConfigureNode = node =>
                 {
-                    node.Services.AddSingleton(new HostProgram(_version, _ledger)).Configure<SwarmNodeOptions>(o => o.Placement.Rebalance = _mode);
+                    node.Services.AddSingleton(new HostProgram(_version, _ledger))
+                        .Configure<SwarmNodeOptions>(o => o.Placement.Rebalance = _mode);
                     node.AddReplicated<Copy>("mailer", replicas: 6, _version)
                         .AddLeaderOnly<Only>("a")
                         .AddLeaderOnly<Only>("b")

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Hosting.Internal;
 using System.Net;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -7,6 +6,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Client;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Samples.Swarmctl;

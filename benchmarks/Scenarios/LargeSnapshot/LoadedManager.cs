@@ -5,11 +5,11 @@ using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Store;
-using Swarm.Hosting.Internal;
 
 namespace LargeSnapshot;
 
@@ -37,7 +37,13 @@ internal sealed class LoadedManager : IAsyncDisposable
         var directory = new NodeStateDirectory(path, issuer);
         var node = new SwarmNode(
             new SwarmNodeOptions
-            { StateDirectory = directory.Path, Hostname = "large", Addresses = { Listen = Address(path), ControlSocket = Path.Combine(path, "control.sock") }, Placement = { Availability = NodeSpec.Types.Availability.Drain }, StartTimeout = TimeSpan.FromMinutes(10) },
+            {
+                StateDirectory = directory.Path,
+                Hostname = "large",
+                Addresses = { Listen = Address(path), ControlSocket = Path.Combine(path, "control.sock") },
+                Placement = { Availability = NodeSpec.Types.Availability.Drain },
+                StartTimeout = TimeSpan.FromMinutes(10),
+            },
             new SwarmNodeDependencies
             {
                 Executors = [new InProcessExecutor(mailboxes)],

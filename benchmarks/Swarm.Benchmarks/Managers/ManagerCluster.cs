@@ -7,11 +7,11 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Store;
-using Swarm.Hosting.Internal;
 
 namespace Managers;
 
@@ -119,7 +119,13 @@ internal sealed class ManagerCluster : IAsyncDisposable
         _nodes.Add(
             new SwarmNode(
                 new SwarmNodeOptions
-                { StateDirectory = directory.Path, Hostname = name, Addresses = { Listen = address, ControlSocket = Path.Combine(_directory, $"{name}.sock") }, Cluster = { JoinAddress = join, JoinToken = token }, Placement = { Availability = NodeSpec.Types.Availability.Drain } },
+                {
+                    StateDirectory = directory.Path,
+                    Hostname = name,
+                    Addresses = { Listen = address, ControlSocket = Path.Combine(_directory, $"{name}.sock") },
+                    Cluster = { JoinAddress = join, JoinToken = token },
+                    Placement = { Availability = NodeSpec.Types.Availability.Drain },
+                },
                 new SwarmNodeDependencies
                 {
                     Executors = [new InProcessExecutor(mailboxes)],

@@ -36,7 +36,9 @@ internal static class WorkCommands
             ),
             Ps(cli),
             Remove(cli),
-            ChangeWork(cli, "resume", "End the pause of a queue", static (run, work) => run.Client.Work.ResumeAsync(work, run.Cancellation)),
+            ChangeWork(cli, "resume", "End the pause of a queue", static (run, work) =>
+                run.Client.Work.ResumeAsync(work, run.Cancellation)
+            ),
             Retry(cli),
             Revoke(cli),
             Run(cli)

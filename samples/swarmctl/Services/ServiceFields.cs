@@ -5,8 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using GoDuration = Swarm.Core.Internal.GoDuration;
-using GoDuration = Swarm.Core.GoDuration;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 

@@ -55,7 +55,9 @@ internal static class ClusterSettings
         return options =>
         {
             // The option of the node names the machine, and the request selects the port.
-            string own = string.IsNullOrEmpty(options.Addresses.Advertise) ? "" : $"{options.Addresses.Advertise[..options.Addresses.Advertise.LastIndexOf(':')]}:{listen.Port}";
+            string own = string.IsNullOrEmpty(options.Addresses.Advertise)
+                ? ""
+                : $"{options.Addresses.Advertise[..options.Addresses.Advertise.LastIndexOf(':')]}:{listen.Port}";
             options.Addresses.Listen = listen.ToString();
             options.Addresses.Advertise = advertise ?? own;
             options.Addresses.DataPath = dataPath ?? options.Addresses.DataPath;

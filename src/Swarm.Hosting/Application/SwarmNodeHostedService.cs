@@ -30,7 +30,12 @@ internal sealed class SwarmNodeHostedService : IHostedLifecycleService, IAsyncDi
     private Task? _start;
     private int _hasBegunStop;
 
-    public SwarmNodeHostedService(SwarmNode node, IEnumerable<HostFeature> features, IServiceProvider services, IHostApplicationLifetime lifetime)
+    public SwarmNodeHostedService(
+        SwarmNode node,
+        IEnumerable<HostFeature> features,
+        IServiceProvider services,
+        IHostApplicationLifetime lifetime
+    )
     {
         _node = node;
         _features = [.. features];

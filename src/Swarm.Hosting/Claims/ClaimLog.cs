@@ -21,7 +21,11 @@ internal static partial class ClaimLog
         }
     }
 
-    [LoggerMessage(EventId = 40, Level = LogLevel.Information, Message = "starts the leader-only work {Work} with the fencing token {FencingToken}")]
+    [LoggerMessage(
+        EventId = 40,
+        Level = LogLevel.Information,
+        Message = "starts the leader-only work {Work} with the fencing token {FencingToken}"
+    )]
     public static partial void WorkStarts(ILogger logger, string work, long fencingToken);
 
     [LoggerMessage(EventId = 41, Level = LogLevel.Information, Message = "stops the leader-only work {Work}, because the host is stopping")]
@@ -84,11 +88,7 @@ internal static partial class ClaimLog
     )]
     public static partial void StartHangs(ILogger logger, string work, double seconds);
 
-    [LoggerMessage(
-        EventId = 70,
-        Level = LogLevel.Warning,
-        Message = "attempt {Attempt} of {Job} failed. The next one starts in {Delay}"
-    )]
+    [LoggerMessage(EventId = 70, Level = LogLevel.Warning, Message = "attempt {Attempt} of {Job} failed. The next one starts in {Delay}")]
     public static partial void AttemptFailed(ILogger logger, uint attempt, string job, string delay, Exception error);
 
     [LoggerMessage(

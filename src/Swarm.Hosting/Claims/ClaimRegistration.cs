@@ -18,7 +18,10 @@ internal static class ClaimRegistration
         ArgumentNullException.ThrowIfNull(name);
         if (!ClaimIds.IsValidName(kind, name))
         {
-            throw new ArgumentException($"'{name}' cannot be the name of work. Set a name of {ClaimIds.DescribeValidNames(kind)}.", nameof(name));
+            throw new ArgumentException(
+                $"'{name}' cannot be the name of work. Set a name of {ClaimIds.DescribeValidNames(kind)}.",
+                nameof(name)
+            );
         }
 
         var added = new Registration(ClaimIds.OfWork(kind, name), kind, type);

@@ -102,7 +102,9 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 
         if (status.SessionManager.Length == 0)
         {
-            yield return status.SessionProblem.Length > 0 ? $"no session with a manager: {status.SessionProblem}" : "no session with a manager yet";
+            yield return status.SessionProblem.Length > 0
+                ? $"no session with a manager: {status.SessionProblem}"
+                : "no session with a manager yet";
         }
 
         bool isCutOff = status.HasManager ? !status.HasLeader : status is { SessionManager: "", SessionProblem.Length: > 0 };

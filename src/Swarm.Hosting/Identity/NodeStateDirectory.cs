@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -134,9 +134,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 
     /// <inheritdoc/>
     public UsedAddresses? LoadAddresses() =>
-        _lines.Read("addresses") is [var listen, var advertise, var dataPath, ..]
-            ? new UsedAddresses(listen, advertise, dataPath)
-            : null;
+        _lines.Read("addresses") is [var listen, var advertise, var dataPath, ..] ? new UsedAddresses(listen, advertise, dataPath) : null;
 
     /// <inheritdoc/>
     public void SaveAddresses(UsedAddresses? addresses)

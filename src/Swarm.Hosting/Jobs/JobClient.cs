@@ -31,10 +31,17 @@ internal sealed class JobClient : IJobClient
     public ClaimRunner Runner { get; }
 
     // A repeated call must not add a job of a group again after a later one.
-    public Task<EnqueueResult> EnqueueAsync<TJob>(TJob job, EnqueueOptions? options = null, CancellationToken cancellationToken = default) =>
-        AddAsync(job, options ?? NoOptions, options?.Group is null ? TimeSpan.Zero : ShortRetention, cancellationToken);
+    public Task<EnqueueResult> EnqueueAsync<TJob>(
+        TJob job,
+        EnqueueOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => AddAsync(job, options ?? NoOptions, options?.Group is null ? TimeSpan.Zero : ShortRetention, cancellationToken);
 
-    public async Task<JobResult> EnqueueAndWaitAsync<TJob>(TJob job, EnqueueOptions? options = null, CancellationToken cancellationToken = default)
+    public async Task<JobResult> EnqueueAndWaitAsync<TJob>(
+        TJob job,
+        EnqueueOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
     {
         EnqueueResult added = await AddAsync(job, options ?? NoOptions, ShortRetention, cancellationToken);
         return await new JobQueue(GetQueue<TJob>(), Runner).WaitAsync(added.Id, cancellationToken);
@@ -91,7 +98,12 @@ internal sealed class JobClient : IJobClient
         }
     }
 
-    private async Task<EnqueueResult> AddAsync<TJob>(TJob job, EnqueueOptions options, TimeSpan retentionWithoutId, CancellationToken cancellationToken)
+    private async Task<EnqueueResult> AddAsync<TJob>(
+        TJob job,
+        EnqueueOptions options,
+        TimeSpan retentionWithoutId,
+        CancellationToken cancellationToken
+    )
     {
         var queue = (TypedQueueWork<TJob>)GetQueue<TJob>();
         return await AddAsync(queue, queue.Serialize(job), options, retentionWithoutId, cancellationToken);

@@ -83,21 +83,24 @@ public class JobQueue
     /// <param name="id">The id of the job.</param>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
-    public virtual Task CancelAsync(string id, CancellationToken cancellationToken = default) => CallAsync(ClaimAction.Cancel, id, cancellationToken);
+    public virtual Task CancelAsync(string id, CancellationToken cancellationToken = default) =>
+        CallAsync(ClaimAction.Cancel, id, cancellationToken);
 
     /// <summary>Puts a failed or cancelled job at the end of the queue, with all its retries. Ends the delay of a waiting job.</summary>
     /// <param name="id">The id of the job.</param>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
     /// <exception cref="SwarmException">NotFound: the job does not exist. FailedPrecondition: it has succeeded, or still runs after its cancellation.</exception>
-    public virtual Task RetryAsync(string id, CancellationToken cancellationToken = default) => CallAsync(ClaimAction.Retry, id, cancellationToken);
+    public virtual Task RetryAsync(string id, CancellationToken cancellationToken = default) =>
+        CallAsync(ClaimAction.Retry, id, cancellationToken);
 
     /// <summary>Deletes a job, if it exists. Its id can then be used again.</summary>
     /// <param name="id">The id of the job.</param>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
     /// <exception cref="SwarmException">FailedPrecondition: the job is running.</exception>
-    public virtual Task DeleteAsync(string id, CancellationToken cancellationToken = default) => CallAsync(ClaimAction.Delete, id, cancellationToken);
+    public virtual Task DeleteAsync(string id, CancellationToken cancellationToken = default) =>
+        CallAsync(ClaimAction.Delete, id, cancellationToken);
 
     /// <summary>Deletes all failed jobs.</summary>
     /// <param name="cancellationToken">Ends the wait. Some jobs can already be deleted.</param>
@@ -135,12 +138,14 @@ public class JobQueue
     /// <summary>Pauses the queue on all hosts. Running jobs continue, and new jobs wait. A schedule skips its planned times.</summary>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
-    public virtual Task PauseAsync(CancellationToken cancellationToken = default) => _runner.CallAsync(ClaimAction.Pause, _work, "", cancellationToken);
+    public virtual Task PauseAsync(CancellationToken cancellationToken = default) =>
+        _runner.CallAsync(ClaimAction.Pause, _work, "", cancellationToken);
 
     /// <summary>Ends the pause of the queue.</summary>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
-    public virtual Task ResumeAsync(CancellationToken cancellationToken = default) => _runner.CallAsync(ClaimAction.Resume, _work, "", cancellationToken);
+    public virtual Task ResumeAsync(CancellationToken cancellationToken = default) =>
+        _runner.CallAsync(ClaimAction.Resume, _work, "", cancellationToken);
 
     private Task<Claim?> CallAsync(ClaimAction action, string id, CancellationToken cancellationToken) =>
         _runner.CallAsync(action, _work, ClaimArguments.CheckKey(id), cancellationToken);

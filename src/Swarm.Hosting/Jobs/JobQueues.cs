@@ -25,7 +25,8 @@ public class JobQueues
     /// <exception cref="InvalidOperationException">This host has not added the queue.</exception>
     public virtual JobQueue GetQueue(string name) =>
         new(
-            _client.FindQueue(name) ?? throw new InvalidOperationException($"This host has no queue '{name}'. Call AddJobQueue or AddSchedule with this name."),
+            _client.FindQueue(name)
+                ?? throw new InvalidOperationException($"This host has no queue '{name}'. Call AddJobQueue or AddSchedule with this name."),
             _client.Runner
         );
 }

@@ -78,9 +78,7 @@ internal abstract class QueueWork(string id, JobQueueOptions options, IServiceSc
             string? circumstance = FindCircumstance(run, runner, e, started);
             bool isStopping = runner.IsStopping;
             return await runner.ReportFailureAsync(run, () =>
-                circumstance is null
-                    ? Fail(run, e, runner.Logger, canRetry: true)
-                    : Repeat(run, e, runner.Logger, circumstance, isStopping)
+                circumstance is null ? Fail(run, e, runner.Logger, canRetry: true) : Repeat(run, e, runner.Logger, circumstance, isStopping)
             );
         }
     }

@@ -41,7 +41,8 @@ public static class SwarmBuilderJobExtensions
     [RequiresDynamicCode(JobJson.NeedsReflection)]
     public static ISwarmBuilder AddJobQueue<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
-        string name, Action<JobQueueOptions>? configure = null
+        string name,
+        Action<JobQueueOptions>? configure = null
     )
         where THandler : class, IJobHandler<TJob> => builder.AddJobQueue<TJob, THandler>(name, JobJson.Create<TJob>(), configure);
 
@@ -55,7 +56,8 @@ public static class SwarmBuilderJobExtensions
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
     public static ISwarmBuilder AddJobQueue<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
-        JsonTypeInfo<TJob> json, Action<JobQueueOptions>? configure = null
+        JsonTypeInfo<TJob> json,
+        Action<JobQueueOptions>? configure = null
     )
         where THandler : class, IJobHandler<TJob> => builder.AddJobQueue<TJob, THandler>(typeof(TJob).Name, json, configure);
 
@@ -70,7 +72,9 @@ public static class SwarmBuilderJobExtensions
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
     public static ISwarmBuilder AddJobQueue<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
-        string name, JsonTypeInfo<TJob> json, Action<JobQueueOptions>? configure = null
+        string name,
+        JsonTypeInfo<TJob> json,
+        Action<JobQueueOptions>? configure = null
     )
         where THandler : class, IJobHandler<TJob>
     {
@@ -145,7 +149,10 @@ public static class SwarmBuilderJobExtensions
         {
             JobQueueOptions options = s.GetRequiredService<IOptionsMonitor<JobQueueOptions>>().Get(name);
             options.Validate(name);
-            return new TypedQueueWork<TJob>(id, options, json, getHandler, s.GetRequiredService<IServiceScopeFactory>(), cron) { Type = type };
+            return new TypedQueueWork<TJob>(id, options, json, getHandler, s.GetRequiredService<IServiceScopeFactory>(), cron)
+            {
+                Type = type,
+            };
         });
         return builder;
     }

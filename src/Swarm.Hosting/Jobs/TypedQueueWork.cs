@@ -10,14 +10,24 @@ namespace Swarm.Hosting;
 
 /// <summary>A queue whose jobs are JSON, and go to an <see cref="IJobHandler{TJob}"/>.</summary>
 /// <typeparam name="TJob">The type of the jobs.</typeparam>
-internal sealed class TypedQueueWork<TJob>(string id, JobQueueOptions options, JsonTypeInfo<TJob> json, Func<IServiceProvider, IJobHandler<TJob>> getHandler, IServiceScopeFactory scopes, CronSchedule? cron)
-    : QueueWork(id, options, scopes, cron)
+internal sealed class TypedQueueWork<TJob>(
+    string id,
+    JobQueueOptions options,
+    JsonTypeInfo<TJob> json,
+    Func<IServiceProvider, IJobHandler<TJob>> getHandler,
+    IServiceScopeFactory scopes,
+    CronSchedule? cron
+) : QueueWork(id, options, scopes, cron)
 {
     /// <exception cref="ArgumentException">The job is too large.</exception>
     public ByteString Serialize(TJob job)
     {
         ArgumentNullException.ThrowIfNull(job);
-        if (json is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null } && job.GetType() != typeof(TJob) && !typeof(TJob).IsValueType)
+        if (
+            json is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null }
+            && job.GetType() != typeof(TJob)
+            && !typeof(TJob).IsValueType
+        )
         {
             throw new ArgumentException(
                 $"A {job.GetType().Name} would arrive as a {typeof(TJob).Name}, without its own members. Add [JsonDerivedType] to {typeof(TJob).Name}.",
@@ -53,8 +63,7 @@ internal sealed class TypedQueueWork<TJob>(string id, JobQueueOptions options, J
         }
         catch (Exception e) when (e is JsonException or NotSupportedException)
         {
-            string message =
-                $"This version cannot read the job as {typeof(TJob).Name}. Deploy one that can, then retry it. {e.Message}";
+            string message = $"This version cannot read the job as {typeof(TJob).Name}. Deploy one that can, then retry it. {e.Message}";
             throw new UnreadableJobException(new JsonException(message, e));
         }
     }

@@ -44,7 +44,13 @@ internal sealed class KeySet<TWork>(string work, ClaimRunner runner, SwarmNode n
     {
         ArgumentNullException.ThrowIfNull(key);
         return runner.Owners.Find(ClaimIds.Of(work, key)) is { } owner
-            ? new KeyOwner { NodeId = owner.NodeId, Hostname = owner.Hostname, Address = owner.Address, IsLocal = owner.NodeId == node.NodeId }
+            ? new KeyOwner
+            {
+                NodeId = owner.NodeId,
+                Hostname = owner.Hostname,
+                Address = owner.Address,
+                IsLocal = owner.NodeId == node.NodeId,
+            }
             : null;
     }
 

@@ -46,7 +46,9 @@ public static class SwarmBuilderKeyExtensions
         {
             KeyedWorkOptions options = services.GetRequiredService<IOptionsMonitor<KeyedWorkOptions>>().Get(name);
             options.Validate(name);
-            return new KeyedWork(id, options, (run, runner) => KeyedWork.RunServiceAsync<T, KeyContext>(services, CreateKey(run, runner), run, runner));
+            return new KeyedWork(id, options, (run, runner) =>
+                KeyedWork.RunServiceAsync<T, KeyContext>(services, CreateKey(run, runner), run, runner)
+            );
         });
         return builder;
     }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core.Internal;
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Runtime;
 
@@ -49,7 +49,12 @@ public static class SwarmBuilderLeaderOnlyExtensions
         var options = new KeyedWorkOptions { RestartDelay = SwarmDefaults.RestartDelay, MaxRestartDelay = SwarmDefaults.RestartDelay };
         ScopeValue<LeaderContext>.AddTo(builder.Services, nameof(AddLeaderOnly));
         builder.Services.AddSingleton<ClaimWork>(services => new KeyedWork(id, options, (run, runner) =>
-            KeyedWork.RunServiceAsync<T, LeaderContext>(services, new LeaderContext(name, run.Claim.FencingToken) { Run = run }, run, runner)
+            KeyedWork.RunServiceAsync<T, LeaderContext>(
+                services,
+                new LeaderContext(name, run.Claim.FencingToken) { Run = run },
+                run,
+                runner
+            )
         ));
         return builder;
     }

@@ -3,10 +3,10 @@ using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 
@@ -57,7 +57,12 @@ internal sealed class NodeContext
         get
         {
             string configured = Options.Addresses.ControlSocket ?? "";
-            if (configured.Length > 0 || !IsEphemeral || !OperatingSystem.IsLinux() || Dependencies.Identity is not NodeStateDirectory directory)
+            if (
+                configured.Length > 0
+                || !IsEphemeral
+                || !OperatingSystem.IsLinux()
+                || Dependencies.Identity is not NodeStateDirectory directory
+            )
             {
                 return configured;
             }

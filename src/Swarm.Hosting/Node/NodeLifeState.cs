@@ -75,6 +75,14 @@ internal sealed record NodeLifeState
     /// <param name="problem">The reason of a failure. Empty if the renewal has succeeded.</param>
     public NodeLifeState WithRenewal(string problem) =>
         problem.Length == 0
-            ? this with { RenewalProblem = "", Renewals = Renewals + 1 }
-            : this with { RenewalProblem = problem, FailedRenewals = FailedRenewals + 1 };
+            ? this with
+            {
+                RenewalProblem = "",
+                Renewals = Renewals + 1,
+            }
+            : this with
+            {
+                RenewalProblem = problem,
+                FailedRenewals = FailedRenewals + 1,
+            };
 }

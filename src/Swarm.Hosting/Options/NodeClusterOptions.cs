@@ -79,7 +79,8 @@ public sealed class NodeClusterOptions
     public TimeSpan Timeout { get; set; } = System.Threading.Timeout.InfiniteTimeSpan;
 
     /// <summary>Gets the addresses in <see cref="JoinAddress"/>.</summary>
-    internal IReadOnlyList<string> JoinAddresses => string.IsNullOrEmpty(JoinAddress) ? [] : JoinAddress.Split(',', StringSplitOptions.TrimEntries);
+    internal IReadOnlyList<string> JoinAddresses =>
+        string.IsNullOrEmpty(JoinAddress) ? [] : JoinAddress.Split(',', StringSplitOptions.TrimEntries);
 
     internal NodeClusterOptions Copy()
     {

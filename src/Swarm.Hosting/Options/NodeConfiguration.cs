@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core.Internal;
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
@@ -30,8 +30,7 @@ internal static class NodeConfiguration
         ["Cluster:JoinAddress"] = static (options, key) => options.Cluster.JoinAddress = ReadText(key),
 
         ["Cluster:JoinToken"] = static (options, key) => options.Cluster.JoinToken = ReadText(key),
-        ["Cluster:Managers"] = static (options, key) =>
-            options.Cluster.Managers = ReadText(key).Length == 0 ? null : ReadNumber(key),
+        ["Cluster:Managers"] = static (options, key) => options.Cluster.Managers = ReadText(key).Length == 0 ? null : ReadNumber(key),
         ["Cluster:MinPeers"] = static (options, key) => options.Cluster.MinPeers = ReadNumber(key),
         ["Cluster:Name"] = static (options, key) => options.Cluster.Name = ReadText(key),
         ["Cluster:PreviousSecret"] = static (options, key) => options.Cluster.PreviousSecret = ReadText(key),
@@ -42,19 +41,19 @@ internal static class NodeConfiguration
         ["NewCluster:AutoLock"] = static (options, key) => options.NewCluster.AutoLock = ReadSwitch(key),
         ["NewCluster:DataPathPort"] = static (options, key) => options.NewCluster.DataPathPort = ReadNumber(key),
         ["NewCluster:ExternalAuthorities"] = static (options, key) =>
-            options.NewCluster.ExternalAuthorities = [.. ReadEntries(key).Select(static text => ExternalCaText.Parse(text, File.ReadAllText))],
+            options.NewCluster.ExternalAuthorities = [
+                .. ReadEntries(key).Select(static text => ExternalCaText.Parse(text, File.ReadAllText)),
+            ],
 
         ["NewCluster:SubnetSize"] = static (options, key) => options.NewCluster.SubnetSize = ReadNumber(key),
-        ["Placement:Availability"] = static (options, key) =>
-            options.Placement.Availability = ReadWord<NodeSpec.Types.Availability>(key),
+        ["Placement:Availability"] = static (options, key) => options.Placement.Availability = ReadWord<NodeSpec.Types.Availability>(key),
         ["Placement:EngineLabels"] = ReadLabels,
         ["Placement:GenericResources"] = static (options, key) => options.Placement.GenericResources = ReadList(key),
         ["Placement:Rebalance"] = static (options, key) => options.Placement.Rebalance = ReadWord<RebalanceMode>(key),
         ["Recovery:ForceNewCluster"] = static (options, key) => options.Recovery.ForceNewCluster = ReadSwitch(key),
         ["Recovery:MinFencingToken"] = static (options, key) => options.Recovery.MinFencingToken = ReadLargeNumber(key),
         ["Recovery:WaitsForRestore"] = static (options, key) => options.Recovery.WaitsForRestore = ReadSwitch(key),
-        ["Storage:IsEphemeral"] = static (options, key) =>
-            options.Storage.IsEphemeral = ReadText(key).Length == 0 ? null : ReadSwitch(key),
+        ["Storage:IsEphemeral"] = static (options, key) => options.Storage.IsEphemeral = ReadText(key).Length == 0 ? null : ReadSwitch(key),
         ["Storage:LockTimeout"] = static (options, key) => options.Storage.LockTimeout = ReadTime(key),
         ["Storage:UnlockKey"] = static (options, key) => options.Storage.UnlockKey = ReadText(key),
         ["Tasks:AllowExec"] = static (options, key) => options.Tasks.AllowExec = ReadSwitch(key),
@@ -93,7 +92,8 @@ internal static class NodeConfiguration
         }
     }
 
-    private static IEnumerable<string> FindKeys(string prefix) => Keys.Where(key => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
+    private static IEnumerable<string> FindKeys(string prefix) =>
+        Keys.Where(key => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
 
     private static string ListNames(string prefix) =>
         string.Join(", ", FindKeys(prefix).Select(key => key[prefix.Length..].Split(':')[0]).Distinct());

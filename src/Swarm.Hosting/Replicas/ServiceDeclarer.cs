@@ -62,11 +62,13 @@ internal sealed class ServiceDeclarer(
             // The missing hosts get their replicas later.
         }
 
-        bool AreReady() => writer.Committed.All<Node>().Count(static n => n.Status?.State == NodeState.Ready) >= node.Context.Membership.Founders;
+        bool AreReady() =>
+            writer.Committed.All<Node>().Count(static n => n.Status?.State == NodeState.Ready) >= node.Context.Membership.Founders;
     }
 
     /// <summary>Gets whether the services must not be written yet, because the host waits for a restore.</summary>
-    public bool MustWait(SwarmNode node) => node.Context.Options.Recovery.WaitsForRestore && declarations.Any() && node.Manager is { IsRestored: false };
+    public bool MustWait(SwarmNode node) =>
+        node.Context.Options.Recovery.WaitsForRestore && declarations.Any() && node.Manager is { IsRestored: false };
 
     /// <summary>Writes all declared services that win against the services in the cluster.</summary>
     /// <exception cref="SwarmException">A service cannot be written. The message names the service and contains the reason.</exception>

@@ -99,7 +99,9 @@ public static class SwarmBuilderServiceExtensions
 
         var declaration = new ServiceDeclaration(spec, parsed);
         builder.Services.AddSingleton(declaration);
-        builder.Services.TryAddSingleton(static s => ActivatorUtilities.CreateInstance<ServiceDeclarer>(s, s.GetRequiredService<IMailboxFactory>().Time));
+        builder.Services.TryAddSingleton(static s =>
+            ActivatorUtilities.CreateInstance<ServiceDeclarer>(s, s.GetRequiredService<IMailboxFactory>().Time)
+        );
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<HostFeature, DeclarationFeature>());
         builder.Services.Configure<SwarmNodeOptions>(node => node.Placement.EngineLabels[declaration.EngineLabel] = declaration.Version);
         return builder;

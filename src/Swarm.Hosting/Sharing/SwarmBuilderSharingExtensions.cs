@@ -8,8 +8,8 @@ using Microsoft.Extensions.Hosting;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
-using Swarm.Runtime;
 using Swarm.Hosting.Internal;
+using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
-using Swarm.Rpc;
 using Swarm.Hosting.Internal;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 

@@ -51,8 +51,7 @@ internal static class ClaimRecords
         ClaimSpace.Of(managers.Select(member => state.Get<Node>(member.NodeId)).OfType<Node>());
 
     /// <summary>Gets the size of all claims in the pool of a kind of work.</summary>
-    public static long GetUsed(ClaimCounters counters, ClaimRules rules) =>
-        rules.IsJob ? counters.JobBytes : counters.OtherBytes;
+    public static long GetUsed(ClaimCounters counters, ClaimRules rules) => rules.IsJob ? counters.JobBytes : counters.OtherBytes;
 
     /// <summary>Gets the approximate size of a resource in the log, in bytes.</summary>
     public static int GetSize(Resource resource) => ResourceBytes + (2 * resource.Id.Length) + resource.Payload.Value.Length;

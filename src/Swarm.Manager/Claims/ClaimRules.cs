@@ -8,7 +8,15 @@ namespace Swarm.Manager;
 /// <summary>Everything in which the kinds of work differ on the leader. <c>RunRules</c> of the host has the other side. Immutable.</summary>
 internal sealed class ClaimRules
 {
-    private static readonly ClaimRules Queue = new(WorkKind.Queue, Action.Delete, Action.Retry, Action.Pause, Action.Resume, Action.Extend, Action.Watch)
+    private static readonly ClaimRules Queue = new(
+        WorkKind.Queue,
+        Action.Delete,
+        Action.Retry,
+        Action.Pause,
+        Action.Resume,
+        Action.Extend,
+        Action.Watch
+    )
     {
         IsJob = true,
         IsInBackups = true,

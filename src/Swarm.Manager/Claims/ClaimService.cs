@@ -77,7 +77,10 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
                 }
 
                 _streams.ExplainGroup(read);
-                if (command.Action == ClaimCommand.Types.Action.Watch && read.State is Claim.Types.State.Waiting or Claim.Types.State.Running)
+                if (
+                    command.Action == ClaimCommand.Types.Action.Watch
+                    && read.State is Claim.Types.State.Waiting or Claim.Types.State.Running
+                )
                 {
                     _runner.Step(_ => _streams.Watch(caller.NodeId, ClaimIds.Of(read)));
                 }

@@ -132,8 +132,11 @@ internal sealed class ClaimTransaction
             return;
         }
 
-        Fail(claim, $"{ClaimLimits.MaxDeaths} processes have died while they ran this job. Check whether its handler ends the process, "
-            + "or uses up its memory or its stack");
+        Fail(
+            claim,
+            $"{ClaimLimits.MaxDeaths} processes have died while they ran this job. Check whether its handler ends the process, "
+                + "or uses up its memory or its stack"
+        );
     }
 
     /// <summary>Takes deaths from a suspect, because another job has caused them.</summary>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core.Internal;
 using Microsoft.Extensions.Logging;
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 

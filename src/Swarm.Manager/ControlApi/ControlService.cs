@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core.Internal;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;

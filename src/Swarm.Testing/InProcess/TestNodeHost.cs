@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Swarm.Core;
 using Swarm.Hosting;
-using Swarm.Runtime;
 using Swarm.Hosting.Internal;
+using Swarm.Runtime;
 
 namespace Swarm.Testing;
 

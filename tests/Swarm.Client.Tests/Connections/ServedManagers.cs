@@ -7,13 +7,13 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Samples.Swarmctl;
 using Swarm.Store;
 using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Client.Tests.Connections;
 

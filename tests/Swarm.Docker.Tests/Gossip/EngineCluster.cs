@@ -147,7 +147,11 @@ internal sealed class EngineCluster : IAsyncDisposable
         var mailboxes = new ThreadPoolMailboxFactory();
         _manager = new SwarmNode(
             new SwarmNodeOptions
-            { Hostname = "manager", Addresses = { Listen = $"{ManagerAddress}:4242" }, StartTimeout = TestLimits.Hang },
+            {
+                Hostname = "manager",
+                Addresses = { Listen = $"{ManagerAddress}:4242" },
+                StartTimeout = TestLimits.Hang,
+            },
             new SwarmNodeDependencies
             {
                 Executors = [new InProcessExecutor(mailboxes)],

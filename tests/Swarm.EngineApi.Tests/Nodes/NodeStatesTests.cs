@@ -37,7 +37,12 @@ public sealed class NodeStatesTests
     private static SwarmNodeStatus Status(SwarmNodeState state, bool hasManager) =>
         new()
         {
-            Phase = SwarmNodePhase.Running, NodeId = "n1", ClusterId = "c1", Role = NodeRole.Manager, HasManager = hasManager, HasLeader = hasManager,
+            Phase = SwarmNodePhase.Running,
+            NodeId = "n1",
+            ClusterId = "c1",
+            Role = NodeRole.Manager,
+            HasManager = hasManager,
+            HasLeader = hasManager,
             State = state,
             StateReason = "the disk is full",
         };

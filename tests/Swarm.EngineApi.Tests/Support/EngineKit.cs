@@ -86,7 +86,12 @@ internal sealed class EngineKit : IAsyncDisposable
         string name = place.Name;
         var mailboxes = new ThreadPoolMailboxFactory(time);
         var options = new SwarmNodeOptions
-        { Hostname = name, Addresses = { Listen = $"10.0.0.{place.Number}:2377" }, Cluster = { IsOptional = true }, StartTimeout = TestLimits.Hang };
+        {
+            Hostname = name,
+            Addresses = { Listen = $"10.0.0.{place.Number}:2377" },
+            Cluster = { IsOptional = true },
+            StartTimeout = TestLimits.Hang,
+        };
         var node = new SwarmNode(
             options,
             new SwarmNodeDependencies

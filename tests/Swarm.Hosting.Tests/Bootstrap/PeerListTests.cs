@@ -22,7 +22,11 @@ public sealed class PeerListTests
     public void Options_NotValid_SayWhatToDo(string peers, string? secret, string joinAddress, string words)
     {
         var options = new SwarmNodeOptions
-        { Peers = peers.Split(' '), Secret = secret, Cluster = { JoinAddress = joinAddress } };
+        {
+            Peers = peers.Split(' '),
+            Secret = secret,
+            Cluster = { JoinAddress = joinAddress },
+        };
 
         Assert.Contains(words, Assert.Throws<SwarmException>(options.Validate).Message, StringComparison.Ordinal);
     }

@@ -77,7 +77,9 @@ public sealed class PeersTests : IAsyncDisposable
         SwarmNode other = Start(3, Peers(3), configure: static options => options.Cluster.Name = "staging");
         await WaitsAsync(other, "10.0.0.1:4242: it has another secret, or another cluster name");
         await other.StopAsync();
-        other = Start(3, Peers(3), configure: static options => (options.Cluster.Name, options.Cluster.PreviousSecret) = ("staging", Secret));
+        other = Start(3, Peers(3), configure: static options =>
+            (options.Cluster.Name, options.Cluster.PreviousSecret) = ("staging", Secret)
+        );
 
         await (joins ? OneClusterAsync(first, other) : WaitsAsync(other, "another cluster name"));
     }
@@ -144,7 +146,9 @@ public sealed class PeersTests : IAsyncDisposable
         SwarmNode first = Start(1, Peers(2)),
             worker = Start(2, Peers(2));
         await OneClusterAsync(first, worker);
-        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Status.IsReady, () => worker.Status.SessionProblem, "the worker is ready"));
+        await _kit.AdvanceUntilAsync(
+            Eventually.TrueAsync(() => worker.Status.IsReady, () => worker.Status.SessionProblem, "the worker is ready")
+        );
         await _kit.AdvanceUntilAsync(ReadAsync());
 
         await _kit.AdvanceUntilAsync(
@@ -169,7 +173,9 @@ public sealed class PeersTests : IAsyncDisposable
         SwarmNode first = Start(1, Peers(3), configure: OneManager);
         SwarmNode worker = Start(2, Peers(3), identity, configure: OneManager);
         await OneClusterAsync(first, worker, Start(3, Peers(3), configure: OneManager));
-        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Status.IsReady, () => worker.Status.SessionProblem, "the worker is ready"));
+        await _kit.AdvanceUntilAsync(
+            Eventually.TrueAsync(() => worker.Status.IsReady, () => worker.Status.SessionProblem, "the worker is ready")
+        );
         _calls.Clear();
 
         await first.StopAsync();
@@ -246,7 +252,12 @@ public sealed class PeersTests : IAsyncDisposable
     )
     {
         var options = new SwarmNodeOptions
-        { Peers = peers, Secret = peers.Length > 0 ? secret : null, Addresses = { Listen = $"10.0.0.{number}:4242" }, Tasks = { StopOnShutdown = false } };
+        {
+            Peers = peers,
+            Secret = peers.Length > 0 ? secret : null,
+            Addresses = { Listen = $"10.0.0.{number}:4242" },
+            Tasks = { StopOnShutdown = false },
+        };
         configure?.Invoke(options);
         SwarmNode node = _kit.Node(
             $"node-{number}",

@@ -120,7 +120,12 @@ internal sealed class ClaimWorld : IDisposable
             Loggers = new SimulatedLoggers(text => Log.Add($"{Loop.Now:HH:mm:ss.fff} {machine.Name}: {text}")),
         };
         var options = new SwarmNodeOptions
-        { Hostname = machine.Name, Addresses = { Listen = $"{machine.Address}:4242" }, Cluster = { JoinAddress = joinAddress, JoinToken = joinAddress.Length > 0 ? _joinToken : "" }, Recovery = { ForceNewCluster = forcesNewCluster } };
+        {
+            Hostname = machine.Name,
+            Addresses = { Listen = $"{machine.Address}:4242" },
+            Cluster = { JoinAddress = joinAddress, JoinToken = joinAddress.Length > 0 ? _joinToken : "" },
+            Recovery = { ForceNewCluster = forcesNewCluster },
+        };
         machine.Program = new TestNodeHost(options, dependencies, node =>
         {
             node.Services.AddSingleton(this).AddSingleton(machine).AddSingleton<IMeterFactory>(machine.Meters);

@@ -107,7 +107,9 @@ public sealed class FaultyCodeTests : IDisposable
 
         await Eventually.TrueAsync(() => held.Lost.IsCancellationRequested);
         await held.DisposeAsync();
-        await Eventually.TrueAsync(() => failing.Status.FeatureProblems.Any(static p => p.Text.Contains("the node has failed", StringComparison.Ordinal)));
+        await Eventually.TrueAsync(() =>
+            failing.Status.FeatureProblems.Any(static p => p.Text.Contains("the node has failed", StringComparison.Ordinal))
+        );
         await host.StopAsync();
     }
 

@@ -101,7 +101,11 @@ public sealed class FullQueueTests : IDisposable
         _world.RunFor(3);
 
         Assert.InRange(Used, 1, Space.GetPool(WorkKind.Queue) * 1.15);
-        Assert.StartsWith("the queue was full", _world.Find(_world.Claims("queue/mail").MaxBy(static c => c.Position)!.Key).Error?.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "the queue was full",
+            _world.Find(_world.Claims("queue/mail").MaxBy(static c => c.Position)!.Key).Error?.Message,
+            StringComparison.Ordinal
+        );
         Assert.Contains("swarmctl work delete queue/mail --failed", _world.Hosts[0].Health.Description, StringComparison.Ordinal);
         RequireOtherWork();
         Assert.Equal(stored, _world.Call(0, static c => c.Queues.GetQueue<Mail>().DeleteFailedAsync()));
@@ -115,7 +119,8 @@ public sealed class FullQueueTests : IDisposable
     public void FailedJobs_StayForTheirRetention_AndByDefaultForEver(int? seconds, int left)
     {
         _world.OnMail = static _ => throw new IOException();
-        Start(queue => (queue.Retry.MaxRetries, queue.FailedRetention) = (0, seconds is null ? null : TimeSpan.FromSeconds(seconds.Value))).Enqueue("a");
+        Start(queue => (queue.Retry.MaxRetries, queue.FailedRetention) = (0, seconds is null ? null : TimeSpan.FromSeconds(seconds.Value)))
+            .Enqueue("a");
         _world.RunFor(59);
         Assert.Equal(JobState.Failed, _world.Find("a").State);
 

@@ -161,7 +161,8 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     private void Declare(string cron) =>
-        _world.Application = node => node.AddSchedule<Invoices>("invoices", cron, configureQueue: static queue => queue.Retry.MaxRetries = 0);
+        _world.Application = node =>
+            node.AddSchedule<Invoices>("invoices", cron, configureQueue: static queue => queue.Retry.MaxRetries = 0);
 
     private ClaimWorld Start(string cron)
     {

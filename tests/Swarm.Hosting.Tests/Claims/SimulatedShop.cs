@@ -104,7 +104,8 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         host.GetRequiredService<IJobClient>()
             .EnqueueAsync(new Report(time, crashes, new string('x', bytes)), new() { Id = id, Delay = delay });
 
-    public static Task DeleteReportAsync(IServiceProvider host, string id) => host.GetRequiredService<JobQueues>().GetQueue<Report>().DeleteAsync(id);
+    public static Task DeleteReportAsync(IServiceProvider host, string id) =>
+        host.GetRequiredService<JobQueues>().GetQueue<Report>().DeleteAsync(id);
 
     /// <summary>Notes which processes have orders. The leader can give one to a process that has just died, and cannot know that it never ran.</summary>
     public void NoteHolders(StoreView state)
@@ -115,9 +116,14 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         }
 
         _noted = state;
-        foreach (Claim order in state.ResourcesByKind(ClaimRecords.ClaimKind, "queue/order/").Select(ClaimRecords.ReadClaim).OfType<Claim>())
+        foreach (
+            Claim order in state.ResourcesByKind(ClaimRecords.ClaimKind, "queue/order/").Select(ClaimRecords.ReadClaim).OfType<Claim>()
+        )
         {
-            if (ClaimRecords.FindLease(state, order.LeaseId) is { } lease && _processes.TryGetValue(lease.ProcessId, out SimulatedHost? host))
+            if (
+                ClaimRecords.FindLease(state, order.LeaseId) is { } lease
+                && _processes.TryGetValue(lease.ProcessId, out SimulatedHost? host)
+            )
             {
                 _hostsOfJob.TryAdd(order.Key, []);
                 _hostsOfJob[order.Key].Add(host);

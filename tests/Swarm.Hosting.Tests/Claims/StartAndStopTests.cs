@@ -68,7 +68,9 @@ public sealed class StartAndStopTests : IDisposable
     public void StartThatNeverEnds_IsReported(bool waitsForARequest, int seconds, string problem)
     {
         Use(isFirst: false, start: (caller, time, stop) =>
-            waitsForARequest ? caller.Jobs.EnqueueAndWaitAsync(new Mail("seed"), null, stop) : Task.Delay(Timeout.InfiniteTimeSpan, time, stop)
+            waitsForARequest
+                ? caller.Jobs.EnqueueAndWaitAsync(new Mail("seed"), null, stop)
+                : Task.Delay(Timeout.InfiniteTimeSpan, time, stop)
         );
 
         SimulatedMachine host = _world.AddHost(waits: false);

@@ -55,8 +55,13 @@ public sealed class WaitingJobTests : IDisposable
     {
         const int Worker = 3;
         _world.OnMail = static run => run.ReturnAsync("sent");
-        _world.Start(hosts: 4).Call(0, static c => c.Jobs.EnqueueAsync(new Mail("a"), new() { Id = "a", Delay = TimeSpan.FromSeconds(20) }));
-        Task<JobResult>[] waits = [.. Enumerable.Range(0, 2).Select(_ => _world.Begin(Worker, static c => c.Queues.GetQueue<Mail>().WaitAsync("a")))];
+        _world
+            .Start(hosts: 4)
+            .Call(0, static c => c.Jobs.EnqueueAsync(new Mail("a"), new() { Id = "a", Delay = TimeSpan.FromSeconds(20) }));
+        Task<JobResult>[] waits =
+        [
+            .. Enumerable.Range(0, 2).Select(_ => _world.Begin(Worker, static c => c.Queues.GetQueue<Mail>().WaitAsync("a"))),
+        ];
         _world.RunFor(18);
 
         switch (fault)
@@ -85,7 +90,9 @@ public sealed class WaitingJobTests : IDisposable
             "quorum is lost" => "Unavailable",
             _ => "sent",
         };
-        Assert.All(waits, wait => Assert.Equal(expected, wait.Exception?.InnerException is SwarmException e ? $"{e.Code}" : wait.Result.Text));
+        Assert.All(waits, wait =>
+            Assert.Equal(expected, wait.Exception?.InnerException is SwarmException e ? $"{e.Code}" : wait.Result.Text)
+        );
     }
 
     [Fact]
@@ -207,7 +214,9 @@ public sealed class WaitingJobTests : IDisposable
     }
 
     private IEnumerable<JobWaitReason> ListReasons() =>
-        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Waiting })).Select(static request => request.WaitReason);
+        _world
+            .Call(0, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Waiting }))
+            .Select(static request => request.WaitReason);
 
     private sealed record Letter;
 

@@ -21,7 +21,13 @@ public sealed class HealthTests : IDisposable
 {
     private static readonly SwarmNodeStatus Well = new()
     {
-        Phase = SwarmNodePhase.Running, NodeId = "n", ClusterId = "c", Role = NodeRole.Manager, SessionManager = "m:1", HasManager = true, HasLeader = true,
+        Phase = SwarmNodePhase.Running,
+        NodeId = "n",
+        ClusterId = "c",
+        Role = NodeRole.Manager,
+        SessionManager = "m:1",
+        HasManager = true,
+        HasLeader = true,
         CertificateRemaining = TimeSpan.FromDays(60),
         CertificateLifetime = TimeSpan.FromDays(90),
         Executors = new SortedDictionary<string, string>(StringComparer.Ordinal) { ["docker"] = "", ["inproc"] = "" },

@@ -55,10 +55,7 @@ internal sealed partial class SimulatedHosts
 
         for (DateTimeOffset start = Loop.Now; Find() is not { State: Claim.Types.State.Failed }; RunFor(CheckInterval))
         {
-            Require(
-                Loop.Now - start < Limit,
-                $"the job does not fail after {_crashes} crashes: {(object?)Find() ?? "there is no leader"}"
-            );
+            Require(Loop.Now - start < Limit, $"the job does not fail after {_crashes} crashes: {(object?)Find() ?? "there is no leader"}");
             Shop.Open();
         }
 

@@ -2,9 +2,9 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests;
 

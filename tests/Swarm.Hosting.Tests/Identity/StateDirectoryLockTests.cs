@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests;
 

@@ -175,7 +175,11 @@ internal sealed class FailoverWorld
         string join = token.Length > 0 ? Nodes[0].Place.Address : "";
         node.Node = new SwarmNode(
             new SwarmNodeOptions
-            { Hostname = node.Name, Addresses = { Listen = node.Place.Address }, Cluster = { JoinAddress = join, JoinToken = token } },
+            {
+                Hostname = node.Name,
+                Addresses = { Listen = node.Place.Address },
+                Cluster = { JoinAddress = join, JoinToken = token },
+            },
             new SwarmNodeDependencies
             {
                 Executors = [executor],

@@ -332,7 +332,11 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
         var executor = new InProcessExecutor(host);
         Workload?.RegisterOn(executor, node.Name);
         var options = new SwarmNodeOptions
-        { Hostname = node.Name, Addresses = { Listen = node.Place.Address }, Cluster = { IsOptional = true, Managers = node.Managers } };
+        {
+            Hostname = node.Name,
+            Addresses = { Listen = node.Place.Address },
+            Cluster = { IsOptional = true, Managers = node.Managers },
+        };
         foreach ((string name, string value) in node.Labels)
         {
             options.Placement.EngineLabels[name] = value;

@@ -2,8 +2,8 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Rpc;
 using Swarm.Hosting.Internal;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 

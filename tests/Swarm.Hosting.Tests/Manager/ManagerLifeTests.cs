@@ -4,10 +4,10 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests;
 

@@ -384,7 +384,12 @@ public sealed class RolloutTests : IDisposable
     public void Options_ThatCannotWork_SayWhatToDo(int minPeers, string peers, string expected)
     {
         var options = new SwarmNodeOptions
-        { Cluster = { MinPeers = minPeers }, Storage = { IsEphemeral = true }, Peers = peers.Split(',', StringSplitOptions.RemoveEmptyEntries), Secret = peers.Length > 0 ? PeersTests.Secret : null };
+        {
+            Cluster = { MinPeers = minPeers },
+            Storage = { IsEphemeral = true },
+            Peers = peers.Split(',', StringSplitOptions.RemoveEmptyEntries),
+            Secret = peers.Length > 0 ? PeersTests.Secret : null,
+        };
 
         Assert.Contains(expected, Assert.Throws<Core.SwarmException>(options.Validate).Message, StringComparison.Ordinal);
     }
@@ -393,7 +398,11 @@ public sealed class RolloutTests : IDisposable
     public void PreviousSecret_IsTooShort_IsRejected()
     {
         var options = new SwarmNodeOptions
-        { Peers = ["shop"], Secret = PeersTests.Secret, Cluster = { PreviousSecret = "short" } };
+        {
+            Peers = ["shop"],
+            Secret = PeersTests.Secret,
+            Cluster = { PreviousSecret = "short" },
+        };
 
         Assert.Contains("PreviousSecret has fewer", Assert.Throws<Core.SwarmException>(options.Validate).Message, StringComparison.Ordinal);
     }

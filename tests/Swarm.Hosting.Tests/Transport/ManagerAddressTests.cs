@@ -84,7 +84,9 @@ public sealed class ManagerAddressTests : IAsyncDisposable
                     {
                         string next = places[(i + 1) % places.Length].Address;
                         place.Discovery = usesDiscovery ? new StaticManagerDiscovery(next) : null;
-                        return _kit.StartAsync(place, o => (o.Cluster.JoinAddress, o.Cluster.JoinToken) = usesDiscovery ? ("", "") : (next, token));
+                        return _kit.StartAsync(place, o =>
+                            (o.Cluster.JoinAddress, o.Cluster.JoinToken) = usesDiscovery ? ("", "") : (next, token)
+                        );
                     }
                 )
             );

@@ -26,7 +26,10 @@ public sealed class AddWorkTests : IDisposable
     [Fact]
     public void ScaleOn_ChangesOnlyTheNamedService()
     {
-        ISwarmBuilder node = new ServiceCollection().AddSwarmNode().AddReplicated<IHostedService>("first").AddReplicated<IHostedService>("last");
+        ISwarmBuilder node = new ServiceCollection()
+            .AddSwarmNode()
+            .AddReplicated<IHostedService>("first")
+            .AddReplicated<IHostedService>("last");
 
         node.ScaleOn("first", static () => 1, perReplica: 1);
 

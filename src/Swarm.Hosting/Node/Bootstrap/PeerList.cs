@@ -2,8 +2,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Core;
-using Swarm.Rpc;
 using Swarm.Hosting.Internal;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 

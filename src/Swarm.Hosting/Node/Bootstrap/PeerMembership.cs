@@ -7,11 +7,11 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 using Swarm.Hosting.Life;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 
@@ -174,7 +174,10 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
 
     /// <summary>Leaves out the peers that are workers or off. An agent that tried each of them would need too long to find a manager.</summary>
     /// <returns>The managers of this cluster, and the peers that may be managers with another secret.</returns>
-    public override async Task<IReadOnlyList<string>> SelectManagersAsync(IReadOnlyList<string> addresses, CancellationToken cancellationToken)
+    public override async Task<IReadOnlyList<string>> SelectManagersAsync(
+        IReadOnlyList<string> addresses,
+        CancellationToken cancellationToken
+    )
     {
         string? own = context.Credentials.Current?.Organization;
         IReadOnlyList<PeerReply> replies = await _calls.FindManagersAsync(addresses, cancellationToken);

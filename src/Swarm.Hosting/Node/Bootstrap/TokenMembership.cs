@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Hosting.Life;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 

@@ -5,9 +5,9 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 

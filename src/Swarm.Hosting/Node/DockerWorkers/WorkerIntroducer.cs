@@ -6,11 +6,11 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Store;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 

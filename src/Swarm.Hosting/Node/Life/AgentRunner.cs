@@ -123,7 +123,15 @@ internal sealed class AgentRunner(
     {
         _unavailableCount = 0;
         HostingLog.SessionOpened(context.Logger, manager);
-        context.Change(state => state with { SessionManager = manager, SessionProblem = "", SessionLostAt = null, SessionsOpened = state.SessionsOpened + 1 });
+        context.Change(state =>
+            state with
+            {
+                SessionManager = manager,
+                SessionProblem = "",
+                SessionLostAt = null,
+                SessionsOpened = state.SessionsOpened + 1,
+            }
+        );
         Post(() =>
         {
             _unknownCount = 0;
@@ -149,7 +157,15 @@ internal sealed class AgentRunner(
 
         bool isRejected = RpcErrors.IsNodeRemovedError(code, reason, context.Credentials.Current?.NodeId);
         long now = context.Time.GetTimestamp();
-        context.Change(state => state with { SessionManager = "", SessionProblem = reason, SessionLostAt = state.SessionLostAt ?? now, SessionsLost = state.SessionsLost + 1 });
+        context.Change(state =>
+            state with
+            {
+                SessionManager = "",
+                SessionProblem = reason,
+                SessionLostAt = state.SessionLostAt ?? now,
+                SessionsLost = state.SessionsLost + 1,
+            }
+        );
 
         // The managers of peers leave in each deployment. The next attempts then use other managers.
         bool isUsual = context.Membership.HandsOverVotes && code == SwarmErrorCode.Unavailable && ++_unavailableCount <= UsualFailures;
@@ -185,7 +201,8 @@ internal sealed class AgentRunner(
         });
     }
 
-    void IAgentObserver.OnExecutorDescribed(string executor, string problem) => context.Change(state => state with { Executors = state.Executors.SetItem(executor, problem) });
+    void IAgentObserver.OnExecutorDescribed(string executor, string problem) =>
+        context.Change(state => state with { Executors = state.Executors.SetItem(executor, problem) });
 
     void IAgentObserver.OnNodeChanged(Node node)
     {
@@ -256,7 +273,10 @@ internal sealed class AgentRunner(
         options.EngineLabels.Remove(ManagerSite.Label);
         if (context.Options.WantedManagers is not null)
         {
-            options.EngineLabels[ManagerSite.Label] = NodeAddresses.GetOfferedAddress(context.Addresses.Advertise, context.Addresses.Listen);
+            options.EngineLabels[ManagerSite.Label] = NodeAddresses.GetOfferedAddress(
+                context.Addresses.Advertise,
+                context.Addresses.Listen
+            );
         }
 
         options.EngineLabels.Remove(PeerNodes.Label);
@@ -268,7 +288,9 @@ internal sealed class AgentRunner(
         // With peers, the entry of the node is in Advertise or in Listen.
         options.EngineLabels.Remove(AdvertisedAddress.Label);
         string configured =
-            context.Addresses.Advertise.Length > 0 || !context.Membership.SelectsAddresses ? context.Addresses.Advertise : context.Addresses.Listen;
+            context.Addresses.Advertise.Length > 0 || !context.Membership.SelectsAddresses
+                ? context.Addresses.Advertise
+                : context.Addresses.Listen;
         if (IPEndPoint.TryParse(configured, out IPEndPoint? advertised) && !NodeAddresses.IsWildcard(advertised.Address))
         {
             options.EngineLabels[AdvertisedAddress.Label] = advertised.Address.ToString();

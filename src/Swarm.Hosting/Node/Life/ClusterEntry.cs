@@ -3,11 +3,11 @@ using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Store;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Life;
 

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Agent.Internal;
 using Swarm.Agent;
+using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Life;
 
@@ -164,7 +164,12 @@ internal sealed class NodeLifeRunner : IDisposable
         }
 
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using ITimer timer = _context.Time.CreateTimer(_ => ended.TrySetResult(), null, limit ?? Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        using ITimer timer = _context.Time.CreateTimer(
+            _ => ended.TrySetResult(),
+            null,
+            limit ?? Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
         using CancellationTokenRegistration cancellation = cancellationToken.Register(() => ended.TrySetResult());
         agent.DrainAsync().GetAwaiter().OnCompleted(() => ended.TrySetResult());
         await ended.Task;
@@ -614,13 +619,17 @@ internal sealed class NodeLifeRunner : IDisposable
         SetManagerProblem(reason);
         if (failed.RetryDelay is null && _context.Options.WantedManagers is not null)
         {
-            SetManagerProblem($"{reason.TrimEnd('.')}. The node requests its demotion. The leader then selects another manager, or gives this one a new log");
+            SetManagerProblem(
+                $"{reason.TrimEnd('.')}. The node requests its demotion. The leader then selects another manager, or gives this one a new log"
+            );
             HostingLog.LogUnusable(_context.Logger, nodeId, _context.State.ManagerProblem);
         }
         else if (failed.RetryDelay is not { } delay)
         {
-            SetManagerProblem($"{reason.TrimEnd('.')}. To give this manager a new log, run 'swarmctl node demote {nodeId}' "
-                + $"on another manager, wait until this node is a worker, then run 'swarmctl node promote {nodeId}'");
+            SetManagerProblem(
+                $"{reason.TrimEnd('.')}. To give this manager a new log, run 'swarmctl node demote {nodeId}' "
+                    + $"on another manager, wait until this node is a worker, then run 'swarmctl node promote {nodeId}'"
+            );
             HostingLog.LogUnusable(_context.Logger, nodeId, _context.State.ManagerProblem);
         }
         else if (failed.WasRunning)

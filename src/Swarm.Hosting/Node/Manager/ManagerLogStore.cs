@@ -2,10 +2,10 @@
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 

@@ -15,12 +15,7 @@ namespace Swarm.Hosting;
 /// leader. Without a leader, the other managers take turns. Thread-safe, and independent of the node's mailbox.
 /// </summary>
 #pragma warning disable CA1001 // CloseAsync disposes the connections.
-internal sealed partial class ManagerRouter(
-    NodeContext context,
-    ManagerRunner own,
-    ManagerAddress address,
-    KnownManagers managers
-)
+internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner own, ManagerAddress address, KnownManagers managers)
 #pragma warning restore CA1001
 {
     private volatile ClusterConnection? _others;

@@ -58,15 +58,29 @@ internal sealed class NodeTelemetry : IDisposable
     /// <summary>Adds the instruments that read the node. Call it when all parts of the node exist.</summary>
     public void Observe()
     {
-        _meter.CreateObservableCounter("swarm.node.sessions.opened", () => Count(_node.Context.State.SessionsOpened), "{session}", "Sessions with a manager");
-        _meter.CreateObservableCounter("swarm.node.sessions.lost", () => Count(_node.Context.State.SessionsLost), "{session}", "Sessions that failed or could not be opened");
+        _meter.CreateObservableCounter(
+            "swarm.node.sessions.opened",
+            () => Count(_node.Context.State.SessionsOpened),
+            "{session}",
+            "Sessions with a manager"
+        );
+        _meter.CreateObservableCounter(
+            "swarm.node.sessions.lost",
+            () => Count(_node.Context.State.SessionsLost),
+            "{session}",
+            "Sessions that failed or could not be opened"
+        );
         _meter.CreateObservableCounter("swarm.node.certificate.renewals", Renewals, "{renewal}", "Renewals of the certificate");
         _meter.CreateObservableGauge("swarm.node.ready", Ready, "{node}", "1 if the node can run tasks and accept requests, otherwise 0");
         _meter.CreateObservableGauge("swarm.node.certificate.remaining", CertificateRemaining, "s", "Time until the certificate expires");
         _meter.CreateObservableGauge("swarm.node.tasks", Tasks, "{task}", "Tasks on the node by state, until they are deleted");
         AddLoadMetrics();
         new SwarmKitMetrics(() => _node.Manager, () => (_node.ClusterId, _node.NodeId)).AddTo(_swarmKitMeter);
-        new ClusterMetrics(() => _node.Context.State.Phase == SwarmNodePhase.Running ? _node.Manager : null, NodeTags, _node.Context.Time).AddTo(_meter);
+        new ClusterMetrics(
+            () => _node.Context.State.Phase == SwarmNodePhase.Running ? _node.Manager : null,
+            NodeTags,
+            _node.Context.Time
+        ).AddTo(_meter);
     }
 
     public void Dispose()
@@ -128,7 +142,8 @@ internal sealed class NodeTelemetry : IDisposable
             : [];
     }
 
-    private KeyValuePair<string, object?>[] NodeTags() => [new("swarm.node.id", _node.NodeId), new("swarm.node.name", _node.Context.Options.NodeName)];
+    private KeyValuePair<string, object?>[] NodeTags() =>
+        [new("swarm.node.id", _node.NodeId), new("swarm.node.name", _node.Context.Options.NodeName)];
 
     // A node has no id before its first event, so a count of 0 would start a series that never continues.
     private IEnumerable<Measurement<long>> Count(long count, params KeyValuePair<string, object?>[] tags) =>

@@ -4,8 +4,8 @@ using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Swarm.Core;
-using Swarm.Hosting.Internal;
 using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 

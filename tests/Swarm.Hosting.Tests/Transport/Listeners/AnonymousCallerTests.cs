@@ -2,8 +2,8 @@
 using System.Net.Sockets;
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Rpc;
 using Swarm.Hosting.Internal;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests.Transport;
 

@@ -5,9 +5,9 @@ using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Unix.Internal;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

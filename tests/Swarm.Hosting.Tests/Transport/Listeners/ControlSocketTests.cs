@@ -3,8 +3,8 @@ using System.Diagnostics;
 using System.Net.Sockets;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Rpc;
 using Swarm.Hosting.Internal;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests.Transport;
 

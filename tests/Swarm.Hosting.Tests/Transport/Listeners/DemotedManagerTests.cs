@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

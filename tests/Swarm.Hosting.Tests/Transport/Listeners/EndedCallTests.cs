@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Rpc;
 using Swarm.Hosting.Internal;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests.Transport;
 

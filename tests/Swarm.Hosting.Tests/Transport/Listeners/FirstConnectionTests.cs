@@ -3,9 +3,9 @@ using System.Net.Sockets;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

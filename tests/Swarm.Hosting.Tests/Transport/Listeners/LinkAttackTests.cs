@@ -3,10 +3,10 @@ using System.Net.Sockets;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Rpc.Links;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

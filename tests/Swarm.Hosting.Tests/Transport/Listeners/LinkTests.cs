@@ -5,9 +5,9 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

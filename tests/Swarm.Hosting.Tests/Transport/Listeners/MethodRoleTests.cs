@@ -2,8 +2,8 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Rpc;
 using Swarm.Hosting.Internal;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests.Transport;
 

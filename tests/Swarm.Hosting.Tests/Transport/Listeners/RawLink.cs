@@ -6,10 +6,10 @@ using System.Net.Sockets;
 using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api.Ext;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Rpc.Links;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

@@ -3,9 +3,9 @@ using Grpc.Core;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

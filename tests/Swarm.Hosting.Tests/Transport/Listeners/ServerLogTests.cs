@@ -4,8 +4,8 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Rpc;
 using Swarm.Hosting.Internal;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests.Transport;
 
