@@ -4,6 +4,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using OpenTelemetry.Metrics;
 using Swarm.Core;
 using Swarm.Dashboard.Http;
+using Swarm.Hosting.Internal;
 
 namespace Swarmd;
 

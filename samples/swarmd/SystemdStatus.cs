@@ -3,6 +3,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Options;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 
 namespace Swarmd;
 

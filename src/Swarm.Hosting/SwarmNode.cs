@@ -86,6 +86,7 @@ public class SwarmNode : IAsyncDisposable
     /// Gets the IP address or host name of this node for other nodes, without a port. It comes from the options, or from the call that
     /// created or joined the cluster. Empty if they contain no such address. Also known while the node is locked.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual string AdvertisedHost => NodeAddresses.FindHost(_context.Addresses.Advertise, _context.Addresses.Listen);
 
     /// <summary>Gets the current status of the node.</summary>
@@ -165,10 +166,7 @@ public class SwarmNode : IAsyncDisposable
         CreateClusterAsync(static _ => { }, cancellationToken);
 
     /// <summary>Creates a cluster with other options than those of the node. This node is its first manager.</summary>
-    /// <param name="configure">
-    /// Changes a copy of the options. Only the options for a new cluster, for addresses and for the availability have an effect. They apply
-    /// until the node leaves the cluster. The node stores the addresses, so it uses them after a restart, too.
-    /// </param>
+    /// <param name="configure">Changes the options for this cluster.</param>
     /// <param name="cancellationToken">Cancels the start of the cluster, as without options.</param>
     /// <returns>Completes when the cluster accepts requests.</returns>
     /// <exception cref="SwarmException">
@@ -176,7 +174,7 @@ public class SwarmNode : IAsyncDisposable
     /// start, for example because the port is in use.
     /// </exception>
     /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
-    public virtual Task CreateClusterAsync(Action<SwarmNodeOptions> configure, CancellationToken cancellationToken = default)
+    public virtual Task CreateClusterAsync(Action<ClusterEntryOptions> configure, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(configure);
         return EnterAsync(
@@ -208,7 +206,10 @@ public class SwarmNode : IAsyncDisposable
     /// FailedPrecondition: the node is not a manager with a log on disk, or it is locked: continue with <see cref="UnlockAsync"/>. Other
     /// codes: the node cannot start again. The message says why.
     /// </exception>
-    public virtual Task ForceNewClusterAsync(Action<SwarmNodeOptions>? configure = null, CancellationToken cancellationToken = default) =>
+    public virtual Task ForceNewClusterAsync(
+        Action<ClusterEntryOptions>? configure = null,
+        CancellationToken cancellationToken = default
+    ) =>
         _context.Mailbox.RunAsync(async () =>
         {
             if (_life.State != SwarmNodeState.Manager || !_context.Dependencies.ManagerState.HasKeys)
@@ -265,10 +266,7 @@ public class SwarmNode : IAsyncDisposable
     /// <summary>Joins a cluster with other options than those of the node.</summary>
     /// <param name="manager">The address of any manager, as HOST:PORT.</param>
     /// <param name="token">The join token, SWMTKN-1-…. It also defines the role of the node.</param>
-    /// <param name="configure">
-    /// Changes a copy of the options. Only the options for addresses and for the availability have an effect. They apply until the node
-    /// leaves the cluster. The node stores the addresses, so it uses them after a restart, too.
-    /// </param>
+    /// <param name="configure">Changes the options for this cluster.</param>
     /// <param name="cancellationToken">Cancels the join, as without options.</param>
     /// <returns>Completes when the agent is running and, on a manager, when the server accepts calls.</returns>
     /// <exception cref="SwarmException">
@@ -278,7 +276,7 @@ public class SwarmNode : IAsyncDisposable
     public virtual Task JoinAsync(
         string manager,
         string token,
-        Action<SwarmNodeOptions> configure,
+        Action<ClusterEntryOptions> configure,
         CancellationToken cancellationToken = default
     )
     {

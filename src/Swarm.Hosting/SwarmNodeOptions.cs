@@ -22,6 +22,7 @@ public sealed class SwarmNodeOptions
     /// <summary>The maximum number of managers that a node stores: 64.</summary>
     internal const int MaxManagers = 64;
 
+    private const int DefaultManagers = 3;
     private const int MinSecretLength = 32;
 
     /// <summary>
@@ -136,7 +137,13 @@ public sealed class SwarmNodeOptions
     internal string NodeName => string.IsNullOrEmpty(Hostname) ? Dns.GetHostName() : Hostname;
 
     /// <summary>Gets the number of managers that the leader keeps. Null if it changes no roles.</summary>
-    internal int? WantedManagers => (Cluster.Managers ?? (Peers.Count > 0 ? 3 : 0)) is > 0 and var count ? count : null;
+    internal int? WantedManagers =>
+        Cluster.Managers switch
+        {
+            null when Peers.Count > 0 => DefaultManagers,
+            0 => null,
+            var count => count,
+        };
 
     /// <summary>Creates a copy that shares nothing with these options.</summary>
     internal SwarmNodeOptions Copy()

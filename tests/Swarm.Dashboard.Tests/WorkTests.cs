@@ -32,7 +32,7 @@ public sealed class WorkTests : IAsyncLifetime
         IReadOnlyList<WorkRow> all = (await _app.GetAsync("api/work", "bob")).Json.Deserialize(DashboardJson.Default.IReadOnlyListWorkRow)!;
 
         Assert.Equal(
-            ["job mail 1 119 1 2", "job report 0 0 0 0", "keyed tenant 1 0 1 0", "leaderOnly billing 1 0 1 0", "lock locks 1 0 1 0"],
+            ["queue mail 1 119 1 2", "queue report 0 0 0 0", "keyed tenant 1 0 1 0", "leaderOnly billing 1 0 1 0", "lock locks 1 0 1 0"],
             all.Select(static w => $"{w.Kind} {w.Name} {w.Hosts} {w.Waiting} {w.Running} {w.Failed}")
         );
         Assert.Equal("1970-01-01 00:00 UTC: missed", Assert.Single(all[1].Schedule!.History));

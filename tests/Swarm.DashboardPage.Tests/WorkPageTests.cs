@@ -31,7 +31,7 @@ public sealed class WorkPageTests
         await using Tab tab = await Tab.OpenAsync(browser, site.Urls.Single());
 
         await tab.SeeAsync(".notices .bad", "no host has this work");
-        await tab.SeeAsync(".notices .bad", "2 failed requests");
+        await tab.SeeAsync(".notices .bad", "2 failed jobs");
         await tab.ClickAsync(".notices a", "mail");
         await tab.SeeAsync("[aria-label=Failed]", "<b>no server</b>");
         await tab.SeeAsync("[aria-label=Waiting]", "100 of 119 are shown");
@@ -49,7 +49,7 @@ public sealed class WorkPageTests
 
         await tab.ClickAsync("nav a", "Work");
         await tab.SeeAsync("td a", "locks");
-        await tab.SeeNoneAsync("td", "failed request");
+        await tab.SeeNoneAsync("td", "failed job");
         await tab.ClickAsync("td a", "locks");
         await tab.SeeAsync("[aria-label=Held] a", "node-1");
 
@@ -59,7 +59,7 @@ public sealed class WorkPageTests
         await tab.ClickAsync(".overview a", "report");
         await tab.SeeAsync(".facts", "missed");
         await tab.ClickAsync("button", "Run now");
-        await tab.SeeAsync("dialog .notices", "Nothing starts until a host has this job.");
+        await tab.SeeAsync("dialog .notices", "Nothing starts until a host has this queue.");
         await tab.ClickAsync(Confirm, "Run now");
         await tab.SeeAsync("[aria-label=Waiting]");
         Assert.Empty(tab.Errors);

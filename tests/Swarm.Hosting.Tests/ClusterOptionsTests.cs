@@ -25,8 +25,8 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             await node.CreateClusterAsync(
                 static o =>
                 {
-                    o.Addresses.Listen = Other;
-                    o.Placement.Availability = NodeSpec.Types.Availability.Drain;
+                    o.Listen = Other;
+                    o.Availability = NodeSpec.Types.Availability.Drain;
                 },
                 Cancellation
             );
@@ -53,7 +53,7 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             SwarmNode node = await _kit.StartAsync(_kit.Place("a"), static o => o.Cluster.IsOptional = true);
 
             SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
-                node.CreateClusterAsync(static o => o.Addresses.Listen = "nowhere", Cancellation)
+                node.CreateClusterAsync(static o => o.Listen = "nowhere", Cancellation)
             );
 
             Assert.Equal((SwarmErrorCode.InvalidArgument, SwarmNodeState.NoCluster), (error.Code, node.Status.State));
@@ -93,7 +93,7 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             await nodes[0].DisposeAsync();
             await nodes[2].DisposeAsync();
 
-            await kept.ForceNewClusterAsync(static o => o.Addresses.Listen = "10.0.0.9:4242", Cancellation);
+            await kept.ForceNewClusterAsync(static o => o.Listen = "10.0.0.9:4242", Cancellation);
 
             await _kit.WaitUntilAsync("it leads alone", () => kept.Manager is { Writer.IsLeading: true, ManagerStatuses.Members.Count: 1 });
             await HasAddressAsync(kept, "10.0.0.9:4242");
@@ -127,9 +127,7 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             SwarmNode node = await _kit.StartAsync(place);
             await _kit.StartAsync(other);
 
-            await Assert.ThrowsAsync<SwarmException>(() =>
-                node.ForceNewClusterAsync(o => o.Addresses.Listen = other.Address, Cancellation)
-            );
+            await Assert.ThrowsAsync<SwarmException>(() => node.ForceNewClusterAsync(o => o.Listen = other.Address, Cancellation));
 
             Assert.Equal(SwarmNodeState.Failed, node.Status.State);
             Assert.Null(place.Identity.LoadAddresses());
@@ -147,7 +145,7 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             Task forced = node.ForceNewClusterAsync(
                 o =>
                 {
-                    o.Addresses.Listen = "10.0.0.9:4242";
+                    o.Listen = "10.0.0.9:4242";
                     stopped = node.StopAsync();
                 },
                 Cancellation
@@ -176,7 +174,7 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             SwarmNode node = await _kit.StartAsync(place);
             stop = () => node.StopAsync();
 
-            Task forced = node.ForceNewClusterAsync(static o => o.Addresses.Listen = "10.0.0.9:4242", Cancellation);
+            Task forced = node.ForceNewClusterAsync(static o => o.Listen = "10.0.0.9:4242", Cancellation);
 
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => forced);
             await stopped;

@@ -92,10 +92,10 @@ public sealed class PlatformTests : IDisposable
             );
             await WaitAsync("the work runs", () => _running.Count<Mailer>() == 3 && _running.Count<Billing>() == 1);
 
-            IJobClient jobs = third.Services.GetRequiredService<IJobClient>();
+            JobQueues queues = third.Services.GetRequiredService<JobQueues>();
             Assert.Equal(
                 "sent 7",
-                (await jobs.EnqueueAndWaitAsync(new Mail(7), cancellationToken: Cancel).WaitAsync(TestLimits.Hang, Cancel)).Text
+                (await queues.EnqueueAndWaitAsync(new Mail(7), cancellationToken: Cancel).WaitAsync(TestLimits.Hang, Cancel)).Text
             );
             int reports = _running.Reports;
             await third.Services.GetRequiredService<JobSchedules>().TriggerAsync("report", Cancel);
@@ -189,7 +189,7 @@ public sealed class PlatformTests : IDisposable
     {
         public Task HandleAsync(Mail job, JobAttempt attempt, CancellationToken cancellationToken)
         {
-            attempt.SetResult($"sent {job.Order}");
+            attempt.SetResultText($"sent {job.Order}");
             return Task.CompletedTask;
         }
     }

@@ -31,7 +31,7 @@ public sealed class TestNodeTests
                         Assert.Equal("Healthy", await http.GetStringAsync(new Uri("/health", UriKind.Relative)));
                         Assert.Equal(
                             $"mail {number}",
-                            (await shop.Jobs.EnqueueAndWaitAsync(new Mail(number), new() { Id = "same" }).WaitAsync(TestLimits.Hang)).Text
+                            (await shop.Queues.EnqueueAndWaitAsync(new Mail(number), new() { Id = "same" }).WaitAsync(TestLimits.Hang)).Text
                         );
                     })
                 )
@@ -184,7 +184,7 @@ public sealed class TestNodeTests
     {
         public async Task HandleAsync(Mail job, JobAttempt attempt, CancellationToken cancellationToken)
         {
-            attempt.SetResult(attempt.Number > job.Failures ? $"mail {job.Number}" : throw new IOException("the server is busy"));
+            attempt.SetResultText(attempt.Number > job.Failures ? $"mail {job.Number}" : throw new IOException("the server is busy"));
             await events.WriteAsync(attempt.Result.Text, cancellationToken);
         }
     }

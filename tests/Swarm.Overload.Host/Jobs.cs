@@ -14,10 +14,10 @@ internal sealed class QuickHandler(Recorder recorder, ILogger<QuickHandler> logg
 {
     public Task HandleAsync(QuickJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
         recorder.HoldAsync(
-            new($"quick/{attempt.Id}", attempt.FencingToken, job.Position, job.Group),
+            new($"quick/{attempt.JobId}", attempt.FencingToken, job.Position, job.Group),
             async () =>
             {
-                logger.LogInformation("handles {Id}", attempt.Id);
+                logger.LogInformation("handles {Id}", attempt.JobId);
                 await Task.Delay(TimeSpan.FromMilliseconds(20), TimeProvider.System, cancellationToken);
             },
             cancellationToken
@@ -29,7 +29,7 @@ internal sealed class EndlessHandler(Recorder recorder) : IJobHandler<EndlessJob
 {
     public Task HandleAsync(EndlessJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
         recorder.HoldAsync(
-            new($"endless/{attempt.Id}", attempt.FencingToken),
+            new($"endless/{attempt.JobId}", attempt.FencingToken),
             () => Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, cancellationToken),
             cancellationToken
         );
@@ -40,7 +40,7 @@ internal sealed class BlockingHandler(Recorder recorder) : IJobHandler<BlockingJ
 {
     public Task HandleAsync(BlockingJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
         recorder.HoldAsync(
-            new($"blocking/{attempt.Id}", attempt.FencingToken),
+            new($"blocking/{attempt.JobId}", attempt.FencingToken),
             () =>
             {
                 Blocker.BlockFor(job.Mode, job.Milliseconds, cancellationToken);

@@ -19,7 +19,10 @@ public sealed partial class ExecutorsDocumentTests
     [InlineData(typeof(DockerExecutorOptions))]
     [InlineData(typeof(InProcessExecutorOptions))]
     public void Options_AreAllThere(Type options) =>
-        Assert.All(options.GetProperties(), p => Assert.Contains($"`{p.Name}`", ReadmeOf(options), StringComparison.Ordinal));
+        Assert.All(
+            options.GetProperties().Where(static p => !p.IsDefined(typeof(System.ComponentModel.EditorBrowsableAttribute), inherit: false)),
+            p => Assert.Contains($"`{p.Name}`", ReadmeOf(options), StringComparison.Ordinal)
+        );
 
     private static string ReadmeOf(Type type) =>
         File.ReadAllText(Path.Combine(TestMachine.Repository, "src", type.Assembly.GetName().Name!, "README.md"));

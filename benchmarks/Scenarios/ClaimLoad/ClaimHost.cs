@@ -62,7 +62,7 @@ internal sealed class ClaimHost(IJobClient jobs, JobQueues queues, IKeySet<Claim
                 return 0;
             case "probe":
                 // All processes of a machine have the same monotonic clock.
-                await jobs.EnqueueAndWaitAsync(new Mail(Stopwatch.GetTimestamp()));
+                await queues.EnqueueAndWaitAsync(new Mail(Stopwatch.GetTimestamp()));
                 return 0;
             case "pause":
                 await (count == 1 ? queues.GetQueue<Mail>().PauseAsync() : queues.GetQueue<Mail>().ResumeAsync());

@@ -138,7 +138,7 @@ internal static class WorkCommands
     private static Command Run(Cli cli)
     {
         Argument<string> work = WorkArgument();
-        return cli.CreateCommand("run", "Request one more run of a queue with a schedule, and print its ID", [work], async run =>
+        return cli.CreateCommand("run", "Add one more job to a queue with a schedule, and print its ID", [work], async run =>
             run.Output.WriteLine(await run.Client.Work.RunAsync(run.Get(work), run.Cancellation))
         );
     }
@@ -154,7 +154,7 @@ internal static class WorkCommands
             if (SelectsFailed(run, keys, failed))
             {
                 int count = await run.Client.Work.RetryFailedAsync(run.Get(work), run.Cancellation);
-                run.Output.WriteLine($"Retried {Human.Count(count, "request")}.");
+                run.Output.WriteLine($"Retried {Human.Count(count, "job")}.");
                 return;
             }
 
@@ -172,7 +172,7 @@ internal static class WorkCommands
             if (SelectsFailed(run, keys, failed))
             {
                 int count = await run.Client.Work.DeleteFailedAsync(run.Get(work), run.Cancellation);
-                run.Output.WriteLine($"Deleted {Human.Count(count, "request")}.");
+                run.Output.WriteLine($"Deleted {Human.Count(count, "job")}.");
                 return;
             }
 

@@ -6,6 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Swarm.Client;
 using Swarm.Dashboard;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 
 namespace Swarmd.Dashboard;

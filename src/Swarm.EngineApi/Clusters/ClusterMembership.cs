@@ -66,7 +66,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         ClusterSpec complete = ClusterBootstrap.DefaultSpec;
         ClusterMapping.Apply(spec, complete);
         SpecValidator.Validate(complete);
-        Action<SwarmNodeOptions> configure = ClusterSettings.Read(request, options.Value.ManagerListenAddress);
+        Action<ClusterEntryOptions> configure = ClusterSettings.Read(request, options.Value.ManagerListenAddress);
         if (IsInCluster)
         {
             await ContinueAloneAsync(configure);
@@ -102,7 +102,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
             throw EngineApiException.Unavailable(AlreadyInSwarm);
         }
 
-        Action<SwarmNodeOptions> configure = ClusterSettings.Read(request, options.Value.ManagerListenAddress);
+        Action<ClusterEntryOptions> configure = ClusterSettings.Read(request, options.Value.ManagerListenAddress);
         string manager = request.RemoteAddrs is [var first, ..]
             ? AddressResolver.ReadRemote(first)
             : throw EngineApiException.BadRequest("at least 1 RemoteAddr is required to join");
@@ -268,7 +268,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         }
     }
 
-    private async Task ContinueAloneAsync(Action<SwarmNodeOptions> configure)
+    private async Task ContinueAloneAsync(Action<ClusterEntryOptions> configure)
     {
         if (_node.Status is { State: not SwarmNodeState.Manager } status)
         {

@@ -21,9 +21,9 @@ internal static class ClusterSettings
     /// <param name="request">The request.</param>
     /// <param name="ownAddress">The address on which this node listens if the user has selected none. Empty: the default of the client.</param>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
-    public static Action<SwarmNodeOptions> Read(DockerInitRequest request, string ownAddress)
+    public static Action<ClusterEntryOptions> Read(DockerInitRequest request, string ownAddress)
     {
-        Action<SwarmNodeOptions> configure = Read(request, ownAddress, static (text, port) =>
+        Action<ClusterEntryOptions> configure = Read(request, ownAddress, static (text, port) =>
             AddressResolver.FindAdvertise(text, port).ToString()
         );
         CheckNetworks(request);
@@ -41,10 +41,10 @@ internal static class ClusterSettings
     /// <param name="request">The request.</param>
     /// <param name="ownAddress">The address on which this node listens if the user has selected none. Empty: the default of the client.</param>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
-    public static Action<SwarmNodeOptions> Read(DockerJoinRequest request, string ownAddress) =>
+    public static Action<ClusterEntryOptions> Read(DockerJoinRequest request, string ownAddress) =>
         Read(request, ownAddress, TryFindAdvertise);
 
-    private static Action<SwarmNodeOptions> Read(DockerEntryRequest request, string ownAddress, Func<string, int, string?> findAdvertise)
+    private static Action<ClusterEntryOptions> Read(DockerEntryRequest request, string ownAddress, Func<string, int, string?> findAdvertise)
     {
         IPEndPoint listen = AddressResolver.FindListen(
             request.ListenAddr == DefaultAddress && ownAddress.Length > 0 ? ownAddress : request.ListenAddr
@@ -55,13 +55,13 @@ internal static class ClusterSettings
         return options =>
         {
             // The option of the node names the machine, and the request selects the port.
-            string own = string.IsNullOrEmpty(options.Addresses.Advertise)
+            string own = string.IsNullOrEmpty(options.Advertise)
                 ? ""
-                : $"{options.Addresses.Advertise[..options.Addresses.Advertise.LastIndexOf(':')]}:{listen.Port}";
-            options.Addresses.Listen = listen.ToString();
-            options.Addresses.Advertise = advertise ?? own;
-            options.Addresses.DataPath = dataPath ?? options.Addresses.DataPath;
-            options.Placement.Availability = availability ?? options.Placement.Availability;
+                : $"{options.Advertise[..options.Advertise.LastIndexOf(':')]}:{listen.Port}";
+            options.Listen = listen.ToString();
+            options.Advertise = advertise ?? own;
+            options.DataPath = dataPath ?? options.DataPath;
+            options.Availability = availability ?? options.Availability;
         };
     }
 

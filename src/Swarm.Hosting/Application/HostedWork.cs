@@ -13,30 +13,8 @@ internal static class HostedWork
 {
     /// <summary>
     /// Creates a hosted service and runs it. A <see cref="BackgroundService"/> ends with its <c>ExecuteAsync</c>. Any other service runs
-    /// until the token is cancelled. Logs the exception of a service that fails, as a host does for its own services.
+    /// until the token is cancelled. Does not log its exception.
     /// </summary>
-    /// <typeparam name="T">The type of the service. It is also the category of the log.</typeparam>
-    /// <param name="context">The task, with the services for the constructor.</param>
-    /// <param name="stop">Requests the service to stop.</param>
-    /// <returns>Completes after the service has stopped. It has the exception of the service.</returns>
-    public static async Task RunAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
-        InProcessTaskContext context,
-        CancellationToken stop
-    )
-        where T : class, IHostedService
-    {
-        try
-        {
-            await RunAsync<T>(context.Services, onStarted: null, stop);
-        }
-        catch (Exception e) when (!(e is OperationCanceledException && stop.IsCancellationRequested))
-        {
-            DeclarationLog.WorkFailed(context.Services.GetService<ILogger<T>>() ?? NullLogger<T>.Instance, context.TaskName, e);
-            throw;
-        }
-    }
-
-    /// <summary>Creates a hosted service and runs it. Does not log its exception.</summary>
     /// <param name="services">The services for the constructor.</param>
     /// <param name="onStarted">Receives the service after its start. Can be null.</param>
     /// <param name="stop">Requests the service to stop.</param>

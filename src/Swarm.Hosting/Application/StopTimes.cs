@@ -11,6 +11,8 @@ internal sealed record StopTimes(TimeSpan? Timeout)
 {
     public static readonly StopTimes Unlimited = new(Timeout: null);
 
+    // Timers support at most 49 days.
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(30);
     private static readonly TimeSpan MaxReserve = TimeSpan.FromSeconds(10);
 
     /// <summary>Gets the latest time for the cancellation of jobs and keys, whatever their grace period is.</summary>
@@ -26,8 +28,7 @@ internal sealed record StopTimes(TimeSpan? Timeout)
 
     public static StopTimes Of(IServiceProvider services) =>
         new(
-            services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout is { Ticks: > 0 } timeout
-            && timeout < ClaimArguments.MaxTimeout
+            services.GetService<IOptions<HostOptions>>()?.Value.ShutdownTimeout is { Ticks: > 0 } timeout && timeout < MaxTimeout
                 ? timeout
                 : null
         );

@@ -2,6 +2,7 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Manager.Internal;
 
 namespace Swarm.Hosting;

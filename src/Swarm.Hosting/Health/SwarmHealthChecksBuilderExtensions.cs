@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Diagnostics.HealthChecks;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -10,7 +11,7 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class SwarmHealthChecksBuilderExtensions
 {
     /// <summary>
-    /// Adds a health check for the node that <c>AddSwarmNode</c> added. <see cref="SwarmNodeHealthCheck"/> describes the results. If the
+    /// Adds a health check for the node that <c>AddSwarmNode</c> added. The page <c>docs/guides/monitoring.md</c> lists the results. If the
     /// node is not healthy, the response of <c>MapHealthChecks</c> has the reason in a second line. To prevent this, pass your own
     /// <see cref="HealthCheckOptions"/> to <c>MapHealthChecks</c>.
     /// </summary>

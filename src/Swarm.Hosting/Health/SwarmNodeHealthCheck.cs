@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace Swarm.Hosting;
+namespace Swarm.Hosting.Internal;
 
 /// <summary>Checks whether the node is ready to run tasks and to accept requests. Thread-safe.</summary>
 /// <param name="node">The node.</param>
@@ -18,6 +19,7 @@ namespace Swarm.Hosting;
 /// Unhealthy: all other cases.
 /// The description lists each problem. The data contain the state of the session, the leader, the certificate and each executor.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 {
     private const double RenewalWarningFraction = 0.25;

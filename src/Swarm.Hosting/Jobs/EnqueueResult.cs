@@ -2,7 +2,7 @@
 namespace Swarm.Hosting;
 
 /// <summary>The result of an enqueue. Immutable.</summary>
-public sealed record EnqueueResult
+public sealed class EnqueueResult
 {
     /// <summary>Gets the id of the job in its queue.</summary>
     public required string Id { get; init; }

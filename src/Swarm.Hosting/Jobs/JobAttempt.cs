@@ -5,7 +5,7 @@ namespace Swarm.Hosting;
 public sealed class JobAttempt
 {
     /// <summary>Gets the id of the job. It is the same in all attempts, so other systems can use it as an idempotency key.</summary>
-    public string Id { get; init; } = "";
+    public string JobId { get; init; } = "";
 
     /// <summary>Gets the number of failed attempts before this one, plus 1. The stop or loss of a host does not count.</summary>
     public int Number { get; init; } = 1;
@@ -16,7 +16,7 @@ public sealed class JobAttempt
     /// <summary>Gets the time for which a schedule has added this job, in UTC. Null for all other jobs.</summary>
     public DateTimeOffset? PlannedTime { get; init; }
 
-    /// <summary>Gets the result for callers that wait. Its text is empty until <see cref="SetResult"/> is called.</summary>
+    /// <summary>Gets the result for callers that wait. Its text is empty until <see cref="SetResultText"/> is called.</summary>
     public JobResult Result { get; private set; } = JobResult.Empty;
 
     /// <summary>
@@ -30,7 +30,7 @@ public sealed class JobAttempt
 
     /// <summary>Sets the result for callers that wait. It is stored if the handler returns.</summary>
     /// <param name="text">At most 4,096 bytes. With a longer text, the job fails without retries, because they would repeat its work.</param>
-    public void SetResult(string text)
+    public void SetResultText(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
         Result = new JobResult { Text = text };

@@ -37,11 +37,7 @@ internal sealed class JobClient : IJobClient
         CancellationToken cancellationToken = default
     ) => AddAsync(job, options ?? NoOptions, options?.Group is null ? TimeSpan.Zero : ShortRetention, cancellationToken);
 
-    public async Task<JobResult> EnqueueAndWaitAsync<TJob>(
-        TJob job,
-        EnqueueOptions? options = null,
-        CancellationToken cancellationToken = default
-    )
+    public async Task<JobResult> EnqueueAndWaitAsync<TJob>(TJob job, EnqueueOptions? options, CancellationToken cancellationToken)
     {
         EnqueueResult added = await AddAsync(job, options ?? NoOptions, ShortRetention, cancellationToken);
         return await new JobQueue(GetQueue<TJob>(), Runner).WaitAsync(added.Id, cancellationToken);

@@ -2,7 +2,7 @@
 namespace Swarm.Hosting;
 
 /// <summary>Why an attempt of a job has failed. Immutable.</summary>
-public sealed record JobError
+public sealed class JobError
 {
     /// <summary>Gets the full name of the type of the exception. Null if there was none, for example if the job has ended its process.</summary>
     public string? ExceptionType { get; init; }

@@ -4,7 +4,7 @@ using Swarm.Api.Ext;
 namespace Swarm.Hosting;
 
 /// <summary>What the cluster knows about a job at one moment. Immutable.</summary>
-public sealed record JobInfo
+public sealed class JobInfo
 {
     /// <summary>Gets the id of the job in its queue.</summary>
     public required string Id { get; init; }

@@ -32,7 +32,7 @@ public class JobQueue
     /// <summary>Gets the name of the queue, in lower case.</summary>
     public virtual string Name => ClaimIds.GetName(_work);
 
-    /// <summary>Waits for the end of a job. It needs an <see cref="EnqueueOptions.Id"/>, because other jobs are deleted at their end.</summary>
+    /// <summary>Waits for the end of a job. It needs an <see cref="EnqueueOptions.Id"/> or a schedule, because other jobs are deleted at their end.</summary>
     /// <param name="id">The id of the job.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>The result of its handler.</returns>
@@ -62,15 +62,18 @@ public class JobQueue
         await CallAsync(ClaimAction.Get, id, cancellationToken) is { } claim ? JobInfo.Of(claim) : null;
 
     /// <summary>Lists jobs.</summary>
-    /// <param name="filter">Selects the jobs. Default: the first 1,000.</param>
+    /// <param name="options">Selects the jobs. Default: the first 1,000.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>The jobs, in the ordinal order of their ids.</returns>
-    public virtual async Task<IReadOnlyList<JobInfo>> ListAsync(JobFilter? filter = null, CancellationToken cancellationToken = default)
+    public virtual async Task<IReadOnlyList<JobInfo>> ListAsync(
+        JobListOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
     {
-        filter ??= new JobFilter();
-        ArgumentOutOfRangeException.ThrowIfLessThan(filter.Limit, 1);
-        var request = new ListClaimsRequest { Work = _work, Limit = (uint)filter.Limit };
-        if (filter.State is { } state)
+        options ??= new JobListOptions();
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.Limit, 1);
+        var request = new ListClaimsRequest { Work = _work, Limit = (uint)options.Limit };
+        if (options.State is { } state)
         {
             request.States.Add((State)state);
         }

@@ -3,10 +3,10 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>Options for a queue. They are named options, with the name of the queue. Each host uses its own. Not thread-safe.</summary>
+/// <summary>Options for a queue. They are named options, with the name of the queue. Each host has its own. Not thread-safe.</summary>
 public sealed class JobQueueOptions
 {
-    /// <summary>Gets or sets how many requests this host runs at the same time.</summary>
+    /// <summary>Gets or sets how many jobs this host runs at the same time.</summary>
     /// <value>Default: 10. From 0 to 10,000. With 0, this host only enqueues.</value>
     public int Concurrency { get; set; } = 10;
 

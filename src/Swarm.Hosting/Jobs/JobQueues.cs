@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting;
 
-/// <summary>The queues of this application, to find and change their jobs. Dependency injection provides it. Thread-safe.</summary>
+/// <summary>The queues of this application, to find, await and change their jobs. Dependency injection provides it. Thread-safe.</summary>
 public class JobQueues
 {
     private readonly JobClient _client;
@@ -29,4 +29,19 @@ public class JobQueues
                 ?? throw new InvalidOperationException($"This host has no queue '{name}'. Call AddJobQueue or AddSchedule with this name."),
             _client.Runner
         );
+
+    /// <summary>Stores a job, and waits for its end. It also has the errors of <see cref="IJobClient.EnqueueAsync"/>.</summary>
+    /// <typeparam name="TJob">The type that selects the queue.</typeparam>
+    /// <param name="job">The job. Its JSON can have at most 32 KiB. A derived type needs <c>JsonDerivedType</c>.</param>
+    /// <param name="options">The id, the group and the delay. Default: none of them.</param>
+    /// <param name="cancellationToken">Ends the wait. The job still runs.</param>
+    /// <returns>The result of its handler.</returns>
+    /// <exception cref="InvalidOperationException">This host has not added the queue.</exception>
+    /// <exception cref="JobFailedException">The job has failed.</exception>
+    /// <exception cref="Core.SwarmException">Aborted: the job was cancelled. NotFound: it does not exist.</exception>
+    public virtual Task<JobResult> EnqueueAndWaitAsync<TJob>(
+        TJob job,
+        EnqueueOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => _client.EnqueueAndWaitAsync(job, options, cancellationToken);
 }

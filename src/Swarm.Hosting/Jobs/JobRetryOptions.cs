@@ -5,7 +5,7 @@ namespace Swarm.Hosting;
 public sealed class JobRetryOptions
 {
     /// <summary>Gets or sets the number of further attempts after an exception or a timeout.</summary>
-    /// <value>Default: 3. At least 0.</value>
+    /// <value>Default: 3. At least 0. No other option raises or lowers this number.</value>
     public int MaxRetries { get; set; } = 3;
 
     /// <summary>Gets or sets the delay before the first retry. It doubles with each retry (exponential backoff).</summary>

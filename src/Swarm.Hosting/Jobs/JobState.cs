@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting;
 
-/// <summary>The states of a job.</summary>
+/// <summary>The states of a job. Later versions can add more.</summary>
 public enum JobState
 {
     /// <summary>It has not started, or waits for its next attempt. <see cref="JobInfo.WaitReason"/> says why.</summary>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting;
 
-/// <summary>Why a job waits. If there are several reasons, this is one of them.</summary>
+/// <summary>Why a job waits. If there are several reasons, this is one of them. Later versions can add more.</summary>
 public enum JobWaitReason
 {
     /// <summary>It does not wait, or starts in a moment.</summary>

@@ -37,7 +37,7 @@ internal abstract class QueueWork(string id, JobQueueOptions options, IServiceSc
         long started = runner.Mailbox.Time.GetTimestamp();
         var attempt = new JobAttempt
         {
-            Id = run.Claim.Key,
+            JobId = run.Claim.Key,
             Number = (int)run.Claim.Failures + 1,
             FencingToken = run.Claim.FencingToken,
             Run = run,

@@ -163,11 +163,16 @@ internal sealed class NodeContext
     /// <param name="configure">Changes a copy of the current options.</param>
     /// <returns>The new options. <see cref="UseOptions"/> applies them.</returns>
     /// <exception cref="SwarmException">An option is not valid.</exception>
-    public SwarmNodeOptions CreateOptions(Action<SwarmNodeOptions> configure)
+    public SwarmNodeOptions CreateOptions(Action<ClusterEntryOptions> configure)
     {
         SwarmNodeOptions options = _options.Copy();
-        (options.Addresses.Listen, options.Addresses.Advertise, options.Addresses.DataPath) = Addresses;
-        configure(options);
+        var entry = new ClusterEntryOptions { Availability = options.Placement.Availability, NewCluster = options.NewCluster };
+        (entry.Listen, entry.Advertise, entry.DataPath) = Addresses;
+        configure(entry);
+        options.Addresses.Listen = entry.Listen;
+        options.Addresses.Advertise = entry.Advertise;
+        options.Addresses.DataPath = entry.DataPath;
+        options.Placement.Availability = entry.Availability;
         options.Validate();
         return options.Copy();
     }

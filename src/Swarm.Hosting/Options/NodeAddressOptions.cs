@@ -4,6 +4,8 @@ namespace Swarm.Hosting;
 /// <summary>The addresses and ports of a node. Not thread-safe.</summary>
 public sealed class NodeAddressOptions
 {
+    internal const string DefaultListen = "127.0.0.1:0";
+
     /// <summary>
     /// Gets or sets the address on which a manager listens for other nodes, as ADDRESS:PORT. With port 0, the manager selects a free port,
     /// and uses it again after a restart if it is still free. A worker does not listen.
@@ -12,7 +14,7 @@ public sealed class NodeAddressOptions
     /// Default: <c>127.0.0.1:0</c>, which only nodes on this machine can reach. For nodes on other machines, set for example
     /// <c>0.0.0.0:4242</c>. With <see cref="SwarmNodeOptions.Peers"/>, port 0 means the entry of this node.
     /// </value>
-    public string Listen { get; set; } = "127.0.0.1:0";
+    public string Listen { get; set; } = DefaultListen;
 
     /// <summary>Gets or sets the address that other nodes use to connect to this manager, as HOST:PORT.</summary>
     /// <value>

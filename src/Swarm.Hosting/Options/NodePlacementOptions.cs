@@ -23,7 +23,7 @@ public sealed class NodePlacementOptions
     public IReadOnlyList<string> GenericResources { get; set; } = [];
 
     /// <summary>
-    /// Gets or sets whether the work of <c>AddWork</c> and <c>AddLeaderOnly</c> spreads by itself, for example after a host has joined.
+    /// Gets or sets whether replicas, keys and leader-only work spread by themselves, for example after a host has joined.
     /// Use the same value on all hosts.
     /// </summary>
     /// <value>Default: <see cref="RebalanceMode.Automatic"/>.</value>

@@ -2,6 +2,8 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Core;
@@ -60,13 +62,7 @@ public static class SwarmBuilderServiceExtensions
         configure?.Invoke(service);
         ServiceSpec spec = Build(service, name);
         ScopeValue<InProcessTaskContext>.AddTo(builder.Services, nameof(AddReplicated));
-        return builder
-            .UseInProcessExecutor(executor => executor.Register(name, static (context, stop) =>
-                {
-                    context.Services.GetRequiredService<ScopeValue<InProcessTaskContext>>().Value = context;
-                    return HostedWork.RunAsync<T>(context, stop);
-                }))
-            .DeclareService(spec, version);
+        return builder.UseInProcessExecutor(executor => executor.Register(name, RunReplicaAsync<T>)).DeclareService(spec, version);
     }
 
     /// <summary>
@@ -187,6 +183,25 @@ public static class SwarmBuilderServiceExtensions
             return await total(scope.ServiceProvider, cancellationToken);
         }));
         return builder;
+    }
+
+    // Logs the exception of a service that fails, as a host does for its own services.
+    private static async Task RunReplicaAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+        InProcessTaskContext context,
+        CancellationToken stop
+    )
+        where T : class, IHostedService
+    {
+        context.Services.GetRequiredService<ScopeValue<InProcessTaskContext>>().Value = context;
+        try
+        {
+            await HostedWork.RunAsync<T>(context.Services, onStarted: null, stop);
+        }
+        catch (Exception e) when (!(e is OperationCanceledException && stop.IsCancellationRequested))
+        {
+            DeclarationLog.WorkFailed(context.Services.GetService<ILogger<T>>() ?? NullLogger<T>.Instance, context.TaskName, e);
+            throw;
+        }
     }
 
     private static ServiceSpec Build(ServiceBuilder service, string name, string method = nameof(AddReplicated))

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Immutable;
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Core.Internal;
 
@@ -65,12 +66,14 @@ public sealed record SwarmNodeStatus
     /// <summary>
     /// Gets the addresses of all managers as HOST:PORT, by the ids of their nodes. Empty until a manager has reported them.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyDictionary<string, string> Managers { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>
     /// Gets the executors by name, each with a problem. An executor has a problem if it could not describe what it can run, for example
     /// because its engine does not respond. The problem is empty if the executor works.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyDictionary<string, string> Executors { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>Gets the number of managers that the peers of the node can provide. 0 without peers.</summary>

@@ -8,7 +8,7 @@ public sealed class ReminderHandler : IJobHandler<SendReminder>
 {
     public Task HandleAsync(SendReminder job, JobAttempt attempt, CancellationToken cancellationToken)
     {
-        attempt.SetResult($"sent the reminder for order {job.Order}");
+        attempt.SetResultText($"sent the reminder for order {job.Order}");
         return Task.CompletedTask;
     }
 }

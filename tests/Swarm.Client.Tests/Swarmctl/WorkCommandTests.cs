@@ -33,7 +33,7 @@ public sealed class WorkCommandTests
             """
             Kind    Name     Hosts  Waiting  Running  Failed  Paused
             ----    ----     -----  -------  -------  ------  ------
-            job     mail     0      1        0        2       yes
+            queue   mail     0      1        0        2       yes
             key     billing  0      0        0        0       no
             leader  billing  1      0        1        0       no
             lock    locks    0      1        1        0       no

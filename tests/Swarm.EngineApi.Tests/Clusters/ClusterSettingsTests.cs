@@ -13,11 +13,11 @@ public sealed class ClusterSettingsTests
     [InlineData("10.0.0.2:2377", "10.0.0.1:4242", "10.0.0.2:2377")]
     public void Read_AddressOfTheClientAndOfTheNode_UserDecidesFirst(string sent, string own, string expected)
     {
-        var created = new SwarmNodeOptions();
+        var created = new ClusterEntryOptions();
         ClusterSettings.Read(new DockerInitRequest { ListenAddr = sent }, own)(created);
-        var joined = new SwarmNodeOptions();
+        var joined = new ClusterEntryOptions();
         ClusterSettings.Read(new DockerJoinRequest { ListenAddr = sent }, own)(joined);
 
-        Assert.Equal((expected, expected), (created.Addresses.Listen, joined.Addresses.Listen));
+        Assert.Equal((expected, expected), (created.Listen, joined.Listen));
     }
 }

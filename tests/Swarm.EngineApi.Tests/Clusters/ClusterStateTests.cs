@@ -147,7 +147,7 @@ public sealed class ClusterStateTests : IAsyncDisposable
 
         // While the node is off, another program takes its address.
         app = await _kit.RestartAsync(app, () =>
-            other.Node.CreateClusterAsync(static o => o.Addresses.Listen = "10.0.0.1:2377", TestContext.Current.CancellationToken)
+            other.Node.CreateClusterAsync(static o => o.Listen = "10.0.0.1:2377", TestContext.Current.CancellationToken)
         );
 
         Assert.Equal("error", await app.GetStateAsync());

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Client;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests;
 

@@ -268,7 +268,7 @@ internal sealed record MailRun(string To, JobAttempt Attempt, SimulatedMachine H
 
     public Task ReturnAsync(string result)
     {
-        Attempt.SetResult(result);
+        Attempt.SetResultText(result);
         return Task.CompletedTask;
     }
 

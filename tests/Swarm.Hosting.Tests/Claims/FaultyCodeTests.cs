@@ -63,7 +63,7 @@ public sealed class FaultyCodeTests : IDisposable
         ActivitySource.AddActivityListener(listener);
         _world.OnMail = static _ => throw new UnreadableException();
 
-        SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
+        SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a")));
 
         Assert.Contains("while its error was read or logged", error.Message, StringComparison.Ordinal);
     }

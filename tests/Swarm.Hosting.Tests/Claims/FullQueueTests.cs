@@ -70,7 +70,7 @@ public sealed class FullQueueTests : IDisposable
     public void BesideAFullQueue_AJobWithoutResultsRunsAllThatItHasAccepted()
     {
         Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Other>().PauseAsync());
-        _world.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("retained")));
+        _world.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("retained")));
         while (_world.Begin(0, static c => c.Jobs.EnqueueAsync(new Other(new string('x', 20_000)))) is var call && IsStored(call)) { }
 
         _world.Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
@@ -254,7 +254,7 @@ public sealed class FullQueueTests : IDisposable
 
     private void RequireOtherWork()
     {
-        _world.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Other()));
+        _world.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Other()));
         _world.Call(0, static c => c.Keys.AddAsync("key"));
         _world.Until(() => _world.Tenants.Count == 1);
         _world.Call(0, _ => _world.Tenants[0].Context.SaveCheckpointAsync(new string('x', 4_000)));

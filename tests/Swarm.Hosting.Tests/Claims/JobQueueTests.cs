@@ -46,7 +46,7 @@ public sealed class JobQueueTests : IDisposable
     {
         _world.OnMail = static run => run.ReturnAsync(new string('x', 5_000));
 
-        SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
+        SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a")));
 
         Assert.Contains("the limit is 4096", error.Message, StringComparison.Ordinal);
         Assert.Single(_world.Mails);
@@ -114,11 +114,11 @@ public sealed class JobQueueTests : IDisposable
         _world.Start(hosts: 4);
         _world.OnMail = static run =>
         {
-            run.Attempt.SetResult($"sent to {run.To}");
+            run.Attempt.SetResultText($"sent to {run.To}");
             return Task.CompletedTask;
         };
 
-        Assert.Equal("sent to ann", _world.Call(3, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("ann"))).Text);
+        Assert.Equal("sent to ann", _world.Call(3, static c => c.Queues.EnqueueAndWaitAsync(new Mail("ann"))).Text);
     }
 
     [Fact]
@@ -222,8 +222,8 @@ public sealed class JobQueueTests : IDisposable
         Enqueue("slow");
         _world.RunFor(3);
 
-        Assert.Equal(
-            new()
+        Assert.Equivalent(
+            new JobInfo
             {
                 Id = "slow",
                 State = JobState.Waiting,

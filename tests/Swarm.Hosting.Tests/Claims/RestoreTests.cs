@@ -56,7 +56,7 @@ public sealed class RestoreTests : IDisposable
         Start(_new).Restore(_old.SaveBackup());
         _new.Until(() => _new.Mails.Count == ids.Length);
 
-        Assert.Equal(ids, _new.Mails.Select(static run => run.Attempt.Id));
+        Assert.Equal(ids, _new.Mails.Select(static run => run.Attempt.JobId));
     }
 
     [Fact]
@@ -131,7 +131,7 @@ public sealed class RestoreTests : IDisposable
 
         Assert.Equal(["work/queue/mail has changed since the backup"], _old.Restore(backup).Differences);
 
-        _old.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
+        _old.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a")));
     }
 
     [Fact]
@@ -144,7 +144,7 @@ public sealed class RestoreTests : IDisposable
 
         Assert.Equal(["work/queue/mail has changed since the backup"], _new.Restore(backup).Differences);
 
-        _new.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
+        _new.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a")));
     }
 
     [Fact]
@@ -202,7 +202,7 @@ public sealed class RestoreTests : IDisposable
     private static void FillRandomly(ClaimWorld world, SeededRandom random)
     {
         world.OnMail = static run =>
-            run.Attempt.Id.StartsWith("fails", StringComparison.Ordinal) ? throw new IOException() : Task.CompletedTask;
+            run.Attempt.JobId.StartsWith("fails", StringComparison.Ordinal) ? throw new IOException() : Task.CompletedTask;
         for (int i = random.Next(6); i > 0; i--)
         {
             Enqueue(world, $"{(random.Next(2) == 0 ? "fails" : "succeeds")}-{i}", bytes: 1, group: null);
@@ -305,7 +305,7 @@ public sealed class RestoreTests : IDisposable
         world.Mails.Clear();
         world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
         world.RunFor(60);
-        return [.. world.Mails.Select(static run => run.Attempt.Id).OrderBy(id => groups[id], StringComparer.Ordinal)];
+        return [.. world.Mails.Select(static run => run.Attempt.JobId).OrderBy(id => groups[id], StringComparer.Ordinal)];
     }
 
     private static void Enqueue(ClaimWorld world, string id, int bytes, string? group, int delay = 0) =>

@@ -33,7 +33,7 @@ public sealed class ScheduledJobTests : IDisposable
         _world.Start().RunFor(70);
 
         Assert.Equal(["00:01"], Started);
-        Assert.Equal("2026-01-01T00:01Z", _world.Mails[0].Attempt.Id);
+        Assert.Equal("2026-01-01T00:01Z", _world.Mails[0].Attempt.JobId);
         Assert.Equal("2026-01-01 00:01 UTC: ran (run 1)", ScheduleRecords.Describe(Assert.Single(Schedule.History)));
     }
 

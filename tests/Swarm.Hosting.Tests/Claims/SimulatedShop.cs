@@ -186,8 +186,8 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     private void OnAttempt(SimulatedHost host, JobAttempt attempt)
     {
         ClaimRun run = attempt.Run!;
-        _hostsOfJob.TryAdd(attempt.Id, []);
-        _hostsOfJob[attempt.Id].Add(host);
+        _hostsOfJob.TryAdd(attempt.JobId, []);
+        _hostsOfJob[attempt.JobId].Add(host);
         Require(!NodesStay || run.Claim.Deaths <= _stops.Keys.Count(HasDied), $"{run.Id} is blamed for more deaths than there were");
         if (run.Claim.Deaths > 0)
         {
@@ -307,7 +307,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
                 throw new IOException("the mail server is busy");
             }
 
-            shop._completed.Add(attempt.Id);
+            shop._completed.Add(attempt.JobId);
         }
     }
 
@@ -315,7 +315,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     {
         public async Task HandleAsync(Report job, JobAttempt attempt, CancellationToken cancellationToken)
         {
-            using Holder holder = branch.Enter(attempt.Id, attempt.FencingToken, () => attempt.IsHeld, cancellationToken);
+            using Holder holder = branch.Enter(attempt.JobId, attempt.FencingToken, () => attempt.IsHeld, cancellationToken);
             branch.Shop.OnAttempt(branch.Host, attempt);
             branch.Shop.Reports++;
             await Task.Delay(job.Time, branch.Host.Time, cancellationToken);

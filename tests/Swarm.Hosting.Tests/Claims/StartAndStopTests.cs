@@ -69,7 +69,7 @@ public sealed class StartAndStopTests : IDisposable
     {
         Use(isFirst: false, start: (caller, time, stop) =>
             waitsForARequest
-                ? caller.Jobs.EnqueueAndWaitAsync(new Mail("seed"), null, stop)
+                ? caller.Queues.EnqueueAndWaitAsync(new Mail("seed"), null, stop)
                 : Task.Delay(Timeout.InfiniteTimeSpan, time, stop)
         );
 

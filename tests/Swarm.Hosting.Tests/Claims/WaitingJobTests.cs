@@ -101,7 +101,7 @@ public sealed class WaitingJobTests : IDisposable
         _world.OnMail = static _ => throw new IOException("no paper");
         _world.With(static queue => queue.Retry.MaxRetries = 0).Start(hosts: 1);
 
-        JobInfo job = Assert.IsType<JobFailedException>(_world.Fails(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")))).Job;
+        JobInfo job = Assert.IsType<JobFailedException>(_world.Fails(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a")))).Job;
 
         Assert.Equal((JobState.Failed, 1, "System.IO.IOException"), (job.State, job.Failures, job.Error?.ExceptionType));
     }
@@ -178,7 +178,7 @@ public sealed class WaitingJobTests : IDisposable
             await (
                 kind == "lock"
                     ? (Task)run.Caller.Locks.AcquireAsync(run.To, run.Stop)
-                    : run.Caller.Jobs.EnqueueAndWaitAsync(new Mail("child"), child, run.Stop)
+                    : run.Caller.Queues.EnqueueAndWaitAsync(new Mail("child"), child, run.Stop)
             );
         }
     }
@@ -188,7 +188,7 @@ public sealed class WaitingJobTests : IDisposable
     {
         _world.Application = static node =>
             node.AddJobQueue<Mail, MailHandler>(static queue => queue.Concurrency = 1).AddJobQueue<Letter, LetterHandler>();
-        _world.OnMail = static run => run.Caller.Jobs.EnqueueAndWaitAsync(new Letter(), null, run.Stop);
+        _world.OnMail = static run => run.Caller.Queues.EnqueueAndWaitAsync(new Letter(), null, run.Stop);
         _world.Start(hosts: 1).Enqueue("a");
 
         _world.RunFor(15);
@@ -220,9 +220,9 @@ public sealed class WaitingJobTests : IDisposable
 
     private sealed record Letter;
 
-    private sealed class LetterHandler(IJobClient jobs) : IJobHandler<Letter>
+    private sealed class LetterHandler(JobQueues queues) : IJobHandler<Letter>
     {
         public Task HandleAsync(Letter job, JobAttempt attempt, CancellationToken cancellationToken) =>
-            jobs.EnqueueAndWaitAsync(new Mail("b"), null, cancellationToken);
+            queues.EnqueueAndWaitAsync(new Mail("b"), null, cancellationToken);
     }
 }

@@ -2,6 +2,7 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Swarm.Hosting.Internal;
 using Swarm.Hosting.Tests.Hosts;
 using Swarm.Testing;
 

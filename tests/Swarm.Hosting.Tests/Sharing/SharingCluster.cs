@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api.Objects;
+using Swarm.Hosting.Internal;
 using Swarm.Hosting.Tests.Life;
 using Swarm.Runtime;
 using Swarm.Testing;

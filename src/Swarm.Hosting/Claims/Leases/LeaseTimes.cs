@@ -9,7 +9,7 @@ namespace Swarm.Hosting;
 internal sealed record LeaseTimes(TimeSpan Duration)
 {
     /// <summary>The shortest times with which the work continues during an election.</summary>
-    public static readonly LeaseTimes Default = new(TimeSpan.FromSeconds(6));
+    public static readonly LeaseTimes Default = new(NodeLeaseOptions.DefaultDuration);
 
     /// <summary>The time after which a job asks for the long lease.</summary>
     public static readonly TimeSpan LongRunTime = TimeSpan.FromSeconds(10);

@@ -120,7 +120,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             "swarm.cluster.work.claims",
             ClaimsOfWork,
             "{claim}",
-            "Requests, keys, leader-only work and locks that are waiting, running or failed"
+            "Jobs, keys, leader-only work and locks that are waiting, running or failed"
         );
         meter.CreateObservableGauge("swarm.cluster.objects", () => OfState("kind", CountObjects), "{object}", "Stored objects by kind");
     }

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Swarm.Rpc.Internal;
 
-namespace Microsoft.AspNetCore.Hosting;
+namespace Swarm.Hosting.Internal;
 
 /// <summary>Protects a node from the clients of other web servers in its process.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SwarmListenOptionsExtensions
 {
     /// <summary>

@@ -2,7 +2,7 @@
 namespace Swarm.Hosting;
 
 /// <summary>Selects jobs of a queue. Immutable.</summary>
-public sealed record JobFilter
+public sealed record JobListOptions
 {
     /// <summary>Gets the state of the jobs.</summary>
     /// <value>Default: null, which means all states.</value>
