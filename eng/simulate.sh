@@ -27,7 +27,7 @@ cd "$(dirname "$0")/.."
 # These simulations allocate much memory, and almost all of it is soon unused. A larger first generation saves most garbage collections.
 large_generation=(DOTNET_GCgen0size=0x4000000 DOTNET_TieredPGO=1)
 
-# seeds FIRST_SEED SEEDS: selects the seeds of a test. See tests/Shared/TestSeeds.cs.
+# seeds FIRST_SEED SEEDS: selects the seeds of a test. See tests/Swarm.Tests.Support/TestSeeds.cs.
 seeds() {
   [[ $1 =~ ^[0-9]+$ && $2 =~ ^[1-9][0-9]*$ ]] || { echo "Error: the first seed and the number of seeds must be numbers; see --help." >&2; exit 2; }
   export SWARM_SEEDS=$1-$((10#$1 + $2 - 1))

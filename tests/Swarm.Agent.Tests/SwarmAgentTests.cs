@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Agent.Tests.Fakes;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.RegularExpressions;
+using System.Xml.Linq;
 
 namespace Swarm.Architecture.Tests;
 
@@ -184,6 +185,18 @@ public sealed partial class TidyTests
                 .Where(p => !solution.Contains(p, StringComparison.Ordinal))
         );
     }
+
+    // Shared code belongs into a library. The exception has its reason in its project file.
+    [Fact]
+    public void TestsAndBenchmarks_CompileOnlyTheirOwnFiles() =>
+        AssertNone(
+            from file in RepositoryRoot.Files("tests", "*").Concat(RepositoryRoot.Files("benchmarks", "*"))
+            where Path.GetExtension(file) is ".csproj" or ".props" or ".targets"
+            from include in XDocument.Load(file).Descendants("Compile").Attributes("Include")
+            where
+                (Path.GetFileName(file), include.Value) is not ("Swarm.Networking.Tests.csproj", "../Swarm.Kernel.Tests/Overlays/*Tests.cs")
+            select $"{RepositoryRoot.Relative(file)} includes {include.Value}: move it into a library Swarm.Tests.*"
+        );
 
     private static IEnumerable<string> CSharp() => CodeFolders.SelectMany(f => RepositoryRoot.Files(f, "*.cs"));
 

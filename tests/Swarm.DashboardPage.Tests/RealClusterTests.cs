@@ -11,8 +11,8 @@ public sealed class RealClusterTests
     public async Task Link_OpensThePage_WithMeasurementsAndAShellOnAnotherNode()
     {
         string[] processes = ["--executor", "process", "--process-user", Environment.UserName];
-        string address = $"127.0.0.1:{TestCluster.FreePort()}";
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 1, node =>
+        string address = $"127.0.0.1:{ProcessCluster.FreePort()}";
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 1, node =>
             node == "node-1" ? [.. processes, "--dashboard", address] : processes
         );
         await using var browser = new Chromium();

@@ -11,7 +11,6 @@ using Swarm.Dashboard;
 using Swarm.DashboardPage.Tests.Browsing;
 using Swarm.DashboardPage.Tests.Simulation;
 using Swarm.Testing;
-using TestCluster = Swarm.Testing.TestCluster;
 
 namespace Swarm.DashboardPage.Tests;
 

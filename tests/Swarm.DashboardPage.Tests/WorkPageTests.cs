@@ -4,9 +4,8 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Swarm.Dashboard.Tests.Support;
 using Swarm.DashboardPage.Tests.Browsing;
-using TestCluster = Swarm.Testing.TestCluster;
+using Swarm.Testing;
 
 namespace Swarm.DashboardPage.Tests;
 

@@ -9,10 +9,10 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Docker.Testing;
 using Swarm.Runtime.Docker;
 using Swarm.Store;
 using Swarm.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 

@@ -13,7 +13,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Microsoft.Win32.SafeHandles;
-using Swarm.Docker.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Text;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Docker.Testing;
+using Swarm.Tests.Engines;
 using ContainerInspectResponse = Docker.DotNet.Models.ContainerInspectResponse;
 using ImageTagParameters = Docker.DotNet.Models.ImageTagParameters;
 using MountType = Swarm.Api.Mount.Types.Type;

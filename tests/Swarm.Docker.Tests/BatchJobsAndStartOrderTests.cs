@@ -4,7 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Docker.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 

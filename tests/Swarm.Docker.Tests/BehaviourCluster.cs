@@ -5,8 +5,8 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core.Internal;
-using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
+using Swarm.Tests.Engines;
 using Engines = Docker.DotNet.Models;
 
 namespace Swarm.Docker.Tests;
@@ -29,7 +29,7 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
     private readonly Dictionary<string, int> _engineOfName = [];
     private readonly Dictionary<string, int> _engineOfId = [];
     private int? _nodeWithLongGracePeriod;
-    private TestCluster? _cluster;
+    private ProcessCluster? _cluster;
     private SwarmClient? _client;
 
     internal SwarmClient Client => _client!;
@@ -40,7 +40,7 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
         {
             await Task.WhenAll(Enumerable.Range(0, _engines.Length).Select(StartEngineAsync));
             _engineOfName["node-1"] = 0;
-            _cluster = await TestCluster.StartAsync(workers: 0, ExecutorOf, heartbeatPeriod: SwarmDefaults.HeartbeatPeriod);
+            _cluster = await ProcessCluster.StartAsync(workers: 0, ExecutorOf, heartbeatPeriod: SwarmDefaults.HeartbeatPeriod);
             _nodes[0] = ("node-1", _cluster.ManagerProcess);
             _client = new SwarmClient(_cluster.Socket);
             _engineOfId[(await Client.Nodes.ResolveAsync("node-1")).Id] = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
@@ -26,7 +26,7 @@ public sealed class ClusterVolumeTests : IDisposable
         await using PrivateEngine second = await PrivateEngine.StartAsync(new PrivateEngineOptions { Name = "engine-2" }, Cancel);
         await using var plugins = new VolumePluginProcesses(_directory);
         await plugins.StartAsync("node-1", "node-2");
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 1, node =>
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 1, node =>
             [
                 "--executor",
                 "docker",
@@ -63,7 +63,7 @@ public sealed class ClusterVolumeTests : IDisposable
     }
 
     // Each start of the container adds a line to the same file.
-    private async Task UntilStartedAsync(TestCluster cluster, int starts)
+    private async Task UntilStartedAsync(ProcessCluster cluster, int starts)
     {
         string file = Path.Combine(_directory, "shared", "volumes", "data", "starts");
         await cluster.WaitUntilAsync($"the service has started {starts} times with the same volume", async () =>

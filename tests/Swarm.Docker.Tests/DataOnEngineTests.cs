@@ -3,9 +3,9 @@ using Docker.DotNet.Models;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Docker.Testing;
 using Swarm.Runtime;
 using Swarm.Runtime.Internal;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 

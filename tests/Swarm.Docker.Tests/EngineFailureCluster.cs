@@ -5,12 +5,11 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
 using Swarm.Runtime.Docker;
 using Swarm.Store;
 using Swarm.Testing;
-using TestCluster = Swarm.Testing.TestCluster;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 

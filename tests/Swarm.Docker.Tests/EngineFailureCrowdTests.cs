@@ -15,7 +15,7 @@ public sealed class EngineFailureCrowdTests
     [Fact]
     public async Task CreateService_TwoHundredReplicasOnOneEngine_AllRunWithoutAnErrorAndAllGo()
     {
-        await using EngineFailureCluster on = await EngineFailureCluster.StartAsync(new Swarm.Docker.Testing.PrivateEngineOptions());
+        await using EngineFailureCluster on = await EngineFailureCluster.StartAsync(new Swarm.Tests.Engines.PrivateEngineOptions());
         ServiceSpec spec = EngineFailureCluster.Spec("crowd", Count);
         var watch = Stopwatch.StartNew();
 

@@ -18,7 +18,7 @@ public sealed class EngineFailureDiskTests
     public async Task DiskFull_NewServiceAndUpdate_SayWhyAndRecoverOnceThereIsSpace()
     {
         await using EngineFailureCluster on = await EngineFailureCluster.StartAsync(
-            new Swarm.Docker.Testing.PrivateEngineOptions { DataSize = "64m" }
+            new Swarm.Tests.Engines.PrivateEngineOptions { DataSize = "64m" }
         );
         ServiceSpec spec = EngineFailureCluster.Spec("before", 2);
         spec.Update = new UpdateConfig { Parallelism = 1, Monitor = Duration.FromTimeSpan(TimeSpan.FromMilliseconds(500)) };

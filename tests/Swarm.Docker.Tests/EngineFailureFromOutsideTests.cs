@@ -187,7 +187,7 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
         internal EngineFailureCluster Cluster { get; private set; } = null!;
 
         public async ValueTask InitializeAsync() =>
-            Cluster = await EngineFailureCluster.StartAsync(new Swarm.Docker.Testing.PrivateEngineOptions());
+            Cluster = await EngineFailureCluster.StartAsync(new Swarm.Tests.Engines.PrivateEngineOptions());
 
         public ValueTask DisposeAsync() => Cluster?.DisposeAsync() ?? default;
     }

@@ -3,7 +3,7 @@ using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
-using Swarm.Docker.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 

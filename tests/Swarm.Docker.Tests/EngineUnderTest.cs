@@ -2,9 +2,9 @@
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
-using Swarm.Docker.Testing;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 

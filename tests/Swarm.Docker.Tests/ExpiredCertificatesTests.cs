@@ -16,7 +16,7 @@ public sealed class ExpiredCertificatesTests
     [Fact]
     public async Task Cluster_StartedAgain_GetsNewCertificatesAndRunsItsServices()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(
             workers: 1,
             _ => ["--executor", "process", "--process-user", Environment.UserName],
             _ => CreateClock()
@@ -39,7 +39,7 @@ public sealed class ExpiredCertificatesTests
         Assert.Contains("SwarmNode[80]", worker.Output, StringComparison.Ordinal);
     }
 
-    private static async Task<string[]> ReadIdsAsync(TestCluster cluster) =>
+    private static async Task<string[]> ReadIdsAsync(ProcessCluster cluster) =>
         [.. (await cluster.CtlAsync("node", "ls", "--quiet")).Succeeded().Lines.Order()];
 
     private Dictionary<string, string> CreateClock() =>

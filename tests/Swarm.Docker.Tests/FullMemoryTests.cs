@@ -2,9 +2,9 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Docker.Testing;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 

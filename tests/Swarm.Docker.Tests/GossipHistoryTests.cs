@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Swarm.Agent.Networking;
-using Swarm.Agent.Networking.Tests.Gossip;
 using Swarm.Docker.Tests.Gossip;
+using Swarm.Tests.Gossip;
 
 namespace Swarm.Docker.Tests;
 

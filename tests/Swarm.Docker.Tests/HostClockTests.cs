@@ -5,8 +5,8 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core.Internal;
-using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
+using Swarm.Tests.Engines;
 using Engines = Docker.DotNet.Models;
 
 namespace Swarm.Docker.Tests;
@@ -27,7 +27,7 @@ public sealed class HostClockTests : IAsyncLifetime
     private readonly DirectoryInfo _clocks = Directory.CreateTempSubdirectory("swarm-clocks-");
     private PrivateEngine? _engine;
     private DockerClient? _docker;
-    private TestCluster? _cluster;
+    private ProcessCluster? _cluster;
     private SwarmClient? _client;
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -42,7 +42,7 @@ public sealed class HostClockTests : IAsyncLifetime
             Set(Worker, TimeSpan.Zero);
             _engine = await PrivateEngine.StartAsync(new PrivateEngineOptions { Name = "clock" }, Cancel);
             _docker = new DockerClientBuilder().WithEndpoint(_engine.Endpoint).Build();
-            _cluster = await TestCluster.StartAsync(
+            _cluster = await ProcessCluster.StartAsync(
                 1,
                 name =>
                     name == Manager ? ["--executor", "process"] : ["--executor", "docker", "--engine-addr", _engine.Endpoint.ToString()],

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
 using Swarm.Api.Ext;
-using Swarm.Docker.Testing;
 using Swarm.Runtime;
 using Swarm.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
@@ -31,7 +31,7 @@ public sealed class PageCommandTests : IAsyncLifetime
             "--engine-addr",
             _engine.Endpoint.OriginalString,
             "--listen-remote-api",
-            $"127.0.0.1:{TestCluster.FreePort()}",
+            $"127.0.0.1:{ProcessCluster.FreePort()}",
             "--listen-control-api",
             Socket,
             "--generic-node-resources",

@@ -2,7 +2,7 @@
 using System.Diagnostics;
 using Docker.DotNet;
 using Docker.DotNet.Models;
-using Swarm.Docker.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 

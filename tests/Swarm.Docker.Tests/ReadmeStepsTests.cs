@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet;
 using Docker.DotNet.Models;
-using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
@@ -67,7 +67,7 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
             ("/var/lib/app", home),
             (Endpoint, engine),
             ("nginx:alpine", PrivateEngine.Image),
-            ("127.0.0.1:4242", $"127.0.0.1:{TestCluster.FreePort()}")
+            ("127.0.0.1:4242", $"127.0.0.1:{ProcessCluster.FreePort()}")
         );
         string one = await DocumentedCode.RunAsync("docs/reference/executors.md", "new DockerExecutor(", (Endpoint, engine));
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet;
 using Docker.DotNet.Models;
-using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
@@ -20,7 +20,7 @@ public sealed class ReadmeTourTests
         var environment = new Dictionary<string, string>
         {
             ["DOCKER_HOST"] = $"unix://{engine.Endpoint.AbsolutePath}",
-            ["SWARM_WALKTHROUGH_ADDRESS"] = $"127.0.0.1:{TestCluster.FreePort()}",
+            ["SWARM_WALKTHROUGH_ADDRESS"] = $"127.0.0.1:{ProcessCluster.FreePort()}",
         };
 
         ToolResult tour = await Tool.RunLongProgramAsync(

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
-using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
@@ -37,7 +37,7 @@ public sealed class RegistryTests : IAsyncLifetime
             "--engine-addr",
             _engine.Endpoint.OriginalString,
             "--listen-remote-api",
-            $"127.0.0.1:{TestCluster.FreePort()}",
+            $"127.0.0.1:{ProcessCluster.FreePort()}",
             "--listen-control-api",
             Socket
         );

@@ -24,7 +24,7 @@ public sealed class SecretDriverTests : IDisposable
     public async Task Job_SecretFromAPlugin_EachTaskGetsItsOwnData()
     {
         await using WebApplication plugin = await StartPluginAsync();
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 1);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 1);
         (await cluster.CtlAsync("secret", "create", "password", "--driver", _name)).Succeeded();
 
         (

@@ -6,10 +6,10 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
 using Swarm.Hosting;
 using Swarm.Runtime;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
@@ -20,7 +20,7 @@ namespace Swarm.Docker.Tests;
 internal sealed class SeveralExecutorsCluster : IAsyncDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-several-").FullName;
-    private readonly string _manager = $"127.0.0.1:{TestCluster.FreePort()}";
+    private readonly string _manager = $"127.0.0.1:{ProcessCluster.FreePort()}";
     private readonly List<IHost> _hosts = [];
     private readonly ConcurrentDictionary<string, PrivateEngine> _engines = [];
     private readonly ConcurrentDictionary<string, string> _inProcess = [];

@@ -3,10 +3,10 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Docker.Testing;
 using Swarm.Runtime;
 using Swarm.Runtime.Process;
 using Swarm.Scheduler;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 

@@ -9,7 +9,7 @@ namespace Swarm.EndToEnd.Testing;
 /// </summary>
 public sealed partial class DocumentedShell : IDisposable
 {
-    private readonly string _address = $"127.0.0.1:{TestCluster.FreePort()}";
+    private readonly string _address = $"127.0.0.1:{ProcessCluster.FreePort()}";
 
     public DocumentedShell() => Launcher.CreateAll(Directory);
 

@@ -13,8 +13,8 @@ public sealed partial class AlertTests
     public async Task EachFault_HasAnAlertWithItsName()
     {
         string[] names = ["node-1", "node-2", "node-3", "node-4", "node-5"];
-        var metrics = names.ToDictionary(static n => n, static _ => $"127.0.0.1:{TestCluster.FreePort()}", StringComparer.Ordinal);
-        await using TestCluster cluster = await TestCluster.StartAsync(
+        var metrics = names.ToDictionary(static n => n, static _ => $"127.0.0.1:{ProcessCluster.FreePort()}", StringComparer.Ordinal);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(
             workers: 1,
             name => ["--executor", "process", "--process-user", Environment.UserName, "--listen-metrics", metrics[name]],
             heartbeatPeriod: TimeSpan.FromSeconds(1)
@@ -72,7 +72,7 @@ public sealed partial class AlertTests
                 "--join-token",
                 cluster.ManagerToken,
                 "--listen-remote-api",
-                $"127.0.0.1:{TestCluster.FreePort()}",
+                $"127.0.0.1:{ProcessCluster.FreePort()}",
                 "--listen-control-api",
                 Path.Combine(cluster.Directory, name, "swarm.sock")
             );

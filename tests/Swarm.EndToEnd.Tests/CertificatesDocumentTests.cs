@@ -15,7 +15,7 @@ public sealed class CertificatesDocumentTests : IDisposable
     [Fact]
     public async Task Commands_InOrder_ReplaceTheRootCertificate()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 2);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 2);
         (await cluster.CreateSleeperAsync("web", 2)).Succeeded();
         string first = (await RunAsync(cluster, "# Replace certificates")).Output;
         Assert.StartsWith("-----BEGIN CERTIFICATE-----", first, StringComparison.Ordinal);
@@ -63,14 +63,14 @@ public sealed class CertificatesDocumentTests : IDisposable
         await cluster.WaitForReplicasAsync("web", "2/2");
     }
 
-    private Task<ToolResult> RunAsync(TestCluster cluster, string heading, Uri? authority = null) =>
+    private Task<ToolResult> RunAsync(ProcessCluster cluster, string heading, Uri? authority = null) =>
         RunScriptAsync(
             cluster,
             string.Join('\n', DocumentedShell.Blocks(Document, heading))
                 .Replace("https://ca.example.com:8888/api/v1/cfssl/sign", authority?.ToString(), StringComparison.Ordinal)
         );
 
-    private async Task<ToolResult> RunScriptAsync(TestCluster cluster, string commands)
+    private async Task<ToolResult> RunScriptAsync(ProcessCluster cluster, string commands)
     {
         string script = $$"""
             set -e

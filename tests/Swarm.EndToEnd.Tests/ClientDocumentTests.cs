@@ -69,9 +69,9 @@ public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) 
     /// <summary>A manager and two workers. All tests of this class share them.</summary>
     public sealed class ThreeNodes : IAsyncLifetime
     {
-        internal TestCluster Cluster { get; private set; } = null!;
+        internal ProcessCluster Cluster { get; private set; } = null!;
 
-        public async ValueTask InitializeAsync() => Cluster = await TestCluster.StartAsync(workers: 2);
+        public async ValueTask InitializeAsync() => Cluster = await ProcessCluster.StartAsync(workers: 2);
 
         public ValueTask DisposeAsync() => Cluster.DisposeAsync();
     }

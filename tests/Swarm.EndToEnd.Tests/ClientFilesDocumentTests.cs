@@ -7,7 +7,7 @@ public sealed class ClientFilesDocumentTests(OneWorkerCluster fixture) : IDispos
 {
     private const string Document = "docs/guides/client-files.md";
 
-    private readonly TestCluster _cluster = fixture.Cluster;
+    private readonly ProcessCluster _cluster = fixture.Cluster;
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-clients-").FullName;
 
     public void Dispose() => Directory.Delete(_home, recursive: true);

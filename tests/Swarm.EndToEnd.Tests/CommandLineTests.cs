@@ -6,7 +6,7 @@ namespace Swarm.EndToEnd.Tests;
 [Collection(OneWorkerCluster.Name)]
 public sealed class CommandLineTests(OneWorkerCluster fixture)
 {
-    private readonly TestCluster _cluster = fixture.Cluster;
+    private readonly ProcessCluster _cluster = fixture.Cluster;
 
     /// <summary>Gets the paths of our swarmctl and of the program in SWARM_REFERENCE_SWARMCTL.</summary>
     public static TheoryData<string> Programs

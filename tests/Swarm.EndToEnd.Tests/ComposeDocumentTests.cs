@@ -5,9 +5,9 @@ namespace Swarm.EndToEnd.Tests;
 public sealed class ComposeDocumentTests : IAsyncLifetime
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-compose-").FullName;
-    private TestCluster _cluster = null!;
+    private ProcessCluster _cluster = null!;
 
-    public async ValueTask InitializeAsync() => _cluster = await TestCluster.StartAsync(workers: 1);
+    public async ValueTask InitializeAsync() => _cluster = await ProcessCluster.StartAsync(workers: 1);
 
     public async ValueTask DisposeAsync()
     {

@@ -10,7 +10,7 @@ namespace Swarm.EndToEnd.Tests;
 [Needs("curl")]
 public sealed class ControlConnectionTests(OneWorkerCluster fixture)
 {
-    private readonly TestCluster _cluster = fixture.Cluster;
+    private readonly ProcessCluster _cluster = fixture.Cluster;
 
     /// <summary>gRPC for Go sends the path of the socket as :authority. Older versions send it as it is, newer versions encode
     /// it.</summary>

@@ -22,7 +22,7 @@ public sealed class DashboardTests : IDisposable
     [Fact]
     public async Task Link_OpensTheDashboard()
     {
-        int port = TestCluster.FreePort();
+        int port = ProcessCluster.FreePort();
         await using NodeProcess node = Start("--dashboard", $"127.0.0.1:{port}");
         string link = await CreateLinkAsync(node);
         Assert.StartsWith($"http://127.0.0.1:{port}/login#", link, StringComparison.Ordinal);
@@ -46,7 +46,7 @@ public sealed class DashboardTests : IDisposable
     {
         string certificates = Directory.CreateDirectory(Path.Combine(_home, "certs")).FullName;
         using X509Certificate2 root = ServerCertificates.Write(certificates);
-        await using NodeProcess node = Start("--dashboard", $"127.0.0.1:{TestCluster.FreePort()}", "--dashboard-certs", certificates);
+        await using NodeProcess node = Start("--dashboard", $"127.0.0.1:{ProcessCluster.FreePort()}", "--dashboard-certs", certificates);
         string link = await CreateLinkAsync(node);
         var trust = new X509ChainPolicy
         {
@@ -71,7 +71,7 @@ public sealed class DashboardTests : IDisposable
     [Fact]
     public async Task RevokedClient_LosesItsSessionAndItsLinks()
     {
-        await using NodeProcess node = Start("--dashboard", $"127.0.0.1:{TestCluster.FreePort()}");
+        await using NodeProcess node = Start("--dashboard", $"127.0.0.1:{ProcessCluster.FreePort()}");
         await CreateLinkAsync(node);
         string file = Path.Combine(_home, "alice.swarm");
         ToolResult? created = null;
@@ -190,7 +190,7 @@ public sealed class DashboardTests : IDisposable
             "--networks",
             "off",
             "--listen-remote-api",
-            $"127.0.0.1:{TestCluster.FreePort()}",
+            $"127.0.0.1:{ProcessCluster.FreePort()}",
             "--listen-control-api",
             SocketPath,
             .. options,

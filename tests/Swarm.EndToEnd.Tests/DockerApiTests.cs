@@ -58,7 +58,7 @@ public sealed class DockerApiTests : IDisposable
             "--listen-control-api",
             Path.Combine(_home, "second.sock"),
             "--listen-remote-api",
-            $"127.0.0.1:{TestCluster.FreePort()}"
+            $"127.0.0.1:{ProcessCluster.FreePort()}"
         );
 
         string error = Assert.Single((await second.WaitForExitAsync()).Split('\n'), static l =>
@@ -83,7 +83,7 @@ public sealed class DockerApiTests : IDisposable
             server.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem(),
             Cancellation
         );
-        int port = TestCluster.FreePort();
+        int port = ProcessCluster.FreePort();
         await using NodeProcess node = Start("--idle", "--docker-api", $"tcp://127.0.0.1:{port}", "--docker-api-certs", certificates);
 
         using X509Certificate2 client = authority.Issue("localhost", TestAuthority.ClientUsage);
@@ -101,7 +101,7 @@ public sealed class DockerApiTests : IDisposable
     [Fact]
     public async Task Insecure_AllowsEveryone_AndSaysSo()
     {
-        int port = TestCluster.FreePort();
+        int port = ProcessCluster.FreePort();
         await using NodeProcess node = Start("--idle", "--docker-api", $"tcp://127.0.0.1:{port}", "--insecure-docker-api");
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}"), Timeout = TestLimits.Hang };
 
@@ -117,7 +117,7 @@ public sealed class DockerApiTests : IDisposable
     [Fact]
     public async Task Insecure_RejectsWebPages()
     {
-        int port = TestCluster.FreePort();
+        int port = ProcessCluster.FreePort();
         await using NodeProcess node = Start("--idle", "--docker-api", $"tcp://127.0.0.1:{port}", "--insecure-docker-api");
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}"), Timeout = TestLimits.Hang };
         Assert.Equal("inactive", await ReadStateAsync(http, node));

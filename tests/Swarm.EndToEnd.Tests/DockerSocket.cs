@@ -40,7 +40,7 @@ public static class DockerSocket
 
     /// <summary>Creates a cluster, as <c>docker swarm init</c> does.</summary>
     public static Task InitAsync(HttpClient http) =>
-        PostAsync(http, "/v1.50/swarm/init", $$"""{"ListenAddr":"127.0.0.1:{{TestCluster.FreePort()}}","AdvertiseAddr":"127.0.0.1"}""");
+        PostAsync(http, "/v1.50/swarm/init", $$"""{"ListenAddr":"127.0.0.1:{{ProcessCluster.FreePort()}}","AdvertiseAddr":"127.0.0.1"}""");
 
     /// <summary>Sends a request that must succeed.</summary>
     public static async Task PostAsync(HttpClient http, string path, string json)

@@ -86,7 +86,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
         Assert.Equal(3, tour.Output.Split('\n').Count(static line => line.StartsWith("kill -9 of host-", StringComparison.Ordinal)));
     }
 
-    private static int FreePort() => TestCluster.FreePort();
+    private static int FreePort() => ProcessCluster.FreePort();
 
     private NodeProcess Start(string command) =>
         NodeProcess.StartProgram(

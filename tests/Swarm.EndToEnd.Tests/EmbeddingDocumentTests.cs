@@ -32,7 +32,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
             "docs/guides/extend-managers.md",
             "class FewerReplicasAtNight",
             (">= 22 or < 6", night),
-            ("127.0.0.1:4242", $"127.0.0.1:{TestCluster.FreePort()}"),
+            ("127.0.0.1:4242", $"127.0.0.1:{ProcessCluster.FreePort()}"),
             ("/var/lib/app/node", Path.Combine(_home, "night"))
         );
 
@@ -44,7 +44,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/join-with-a-token.md",
             "AddReplicated<Report>",
-            ("10.0.0.5:4242", $"127.0.0.1:{TestCluster.FreePort()}"),
+            ("10.0.0.5:4242", $"127.0.0.1:{ProcessCluster.FreePort()}"),
             ("/var/lib/app/node", Path.Combine(_home, "node"))
         );
         return printed.Split('\n', StringSplitOptions.RemoveEmptyEntries);

@@ -14,7 +14,7 @@ public sealed class ExecTerminalTests(OneWorkerCluster fixture)
     private const string Program = "trap 'exit 7' INT; echo ready; while :; do sleep 1000; done";
     private static readonly byte[] CtrlC = [3];
 
-    private readonly TestCluster _cluster = fixture.Cluster;
+    private readonly ProcessCluster _cluster = fixture.Cluster;
 
     // Without -i, swarmctl itself ends. With -i, the program in the task receives the key.
     [Theory]

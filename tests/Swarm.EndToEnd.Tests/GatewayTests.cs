@@ -26,8 +26,8 @@ public sealed class GatewayTests
     [Fact]
     public async Task Service_ScaledAndUpdated_NoRequestFails()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 1);
-        string address = $"http://127.0.0.1:{TestCluster.FreePort()}";
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 1);
+        string address = $"http://127.0.0.1:{ProcessCluster.FreePort()}";
         await using var swarm = new SwarmClient(cluster.Socket);
         await using WebApplication gateway = await StartGatewayAsync(swarm, address);
         ServiceHandle web = await swarm.Services.CreateAsync(

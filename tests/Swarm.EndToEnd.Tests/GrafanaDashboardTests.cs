@@ -13,10 +13,10 @@ public sealed partial class GrafanaDashboardTests
     {
         var metrics = new Dictionary<string, string>(StringComparer.Ordinal)
         {
-            ["node-1"] = $"127.0.0.1:{TestCluster.FreePort()}",
-            ["node-2"] = $"127.0.0.1:{TestCluster.FreePort()}",
+            ["node-1"] = $"127.0.0.1:{ProcessCluster.FreePort()}",
+            ["node-2"] = $"127.0.0.1:{ProcessCluster.FreePort()}",
         };
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 1, name =>
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 1, name =>
             ["--executor", "process", "--process-user", Environment.UserName, "--listen-metrics", metrics[name]]
         );
         (await cluster.CreateSleeperAsync("runs", 2)).Succeeded();

@@ -14,14 +14,14 @@ public sealed class HttpsTests
     private const string First = "127.0.0.2";
     private const string Second = "127.0.0.3";
 
-    private readonly int _http = TestCluster.FreePort();
-    private readonly int _https = TestCluster.FreePort();
+    private readonly int _http = ProcessCluster.FreePort();
+    private readonly int _https = ProcessCluster.FreePort();
 
     [Fact]
     public async Task Certificate_GatewayDiesDuringTheChallenge_ComesThroughAnotherGateway_AndIsRenewed()
     {
         // The worker has the second gateway, and only the manager runs tasks.
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0, name =>
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0, name =>
             [
                 "--executor",
                 "process",
@@ -113,7 +113,7 @@ public sealed class HttpsTests
     [Fact]
     public async Task Request_ServiceHasScaledToZero_StartsATask()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0, _ =>
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0, _ =>
             [
                 "--executor",
                 "process",
@@ -169,7 +169,7 @@ public sealed class HttpsTests
                 "AddSwarmGateway()",
                 (
                     "AddSwarmNode()",
-                    $"AddSwarmNode(n => (n.StateDirectory, n.Listen) = (\"{home}\", \"127.0.0.1:{TestCluster.FreePort()}\"))"
+                    $"AddSwarmNode(n => (n.StateDirectory, n.Listen) = (\"{home}\", \"127.0.0.1:{ProcessCluster.FreePort()}\"))"
                 ),
                 ("AddSwarmGateway()", $"AddSwarmGateway(g => (g.Http, g.Https) = (\"127.0.0.1:{_http}\", \"127.0.0.1:{_https}\"))"),
                 (

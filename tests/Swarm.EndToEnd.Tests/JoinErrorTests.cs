@@ -8,7 +8,7 @@ namespace Swarm.EndToEnd.Tests;
 /// <summary>Tests nodes that cannot join or start. They print one line, return an exit code and leave no files.</summary>
 public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<ManagerOnlyCluster>
 {
-    private readonly TestCluster _cluster = fixture.Cluster;
+    private readonly ProcessCluster _cluster = fixture.Cluster;
 
     [Fact]
     public Task NoToken_SaysHowToGetOne() => RejectedAsync(["--join-addr", _cluster.Address], "join token", "swarmctl cluster inspect");
@@ -41,7 +41,7 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
     [Fact]
     public async Task TokenOfAnotherCluster_IsRejectedByTheDigestOfItsRoot()
     {
-        await using TestCluster other = await TestCluster.StartAsync(workers: 0);
+        await using ProcessCluster other = await ProcessCluster.StartAsync(workers: 0);
 
         await RejectedAsync(
             ["--join-addr", _cluster.Address, "--join-token", other.WorkerToken],
@@ -55,7 +55,7 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
     [Fact]
     public async Task ManagerUnreachable_WaitsAndSaysWhichAddress()
     {
-        string address = $"127.0.0.1:{TestCluster.FreePort()}";
+        string address = $"127.0.0.1:{ProcessCluster.FreePort()}";
         string state = Path.Combine(_cluster.Directory, "waiting");
         await using NodeProcess node = NodeProcess.Start(
             "-d",
@@ -78,7 +78,7 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
     [Fact]
     public async Task StateOfAnotherCluster_IsNotOverwritten()
     {
-        await using TestCluster other = await TestCluster.StartAsync(workers: 1);
+        await using ProcessCluster other = await ProcessCluster.StartAsync(workers: 1);
         string state = other.StateOf("node-2");
         await other.DisposeAsyncButKeepFiles();
         string before = await File.ReadAllTextAsync(Path.Combine(state, "certificates", "swarm-node.crt"));
@@ -136,7 +136,7 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
     [Fact]
     public Task SocketInUse_SaysWhich() =>
         RejectedAsync(
-            ["--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}", "--listen-control-api", _cluster.Socket],
+            ["--listen-remote-api", $"127.0.0.1:{ProcessCluster.FreePort()}", "--listen-control-api", _cluster.Socket],
             _cluster.Socket,
             "in use"
         );
@@ -146,7 +146,7 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
         RejectedAsync(
             [
                 "--listen-remote-api",
-                $"127.0.0.1:{TestCluster.FreePort()}",
+                $"127.0.0.1:{ProcessCluster.FreePort()}",
                 "--listen-control-api",
                 Path.Combine(_cluster.Directory, new string('s', 120)),
             ],
@@ -156,7 +156,7 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
     [Fact]
     public async Task NoEngine_StartsAndSaysHowToRunProcesses()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         string engine = Path.Combine(cluster.Directory, "no-engine.sock");
         await using NodeProcess node = NodeProcess.StartProgram(
             Tool.Path("swarmd"),
@@ -190,9 +190,9 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
     [Fact]
     public async Task Worker_OpensNeitherRemoteApiNorControlSocket()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         string socket = Path.Combine(cluster.Directory, "worker.sock");
-        int port = TestCluster.FreePort();
+        int port = ProcessCluster.FreePort();
         cluster.Start(
             "node-2",
             "--join-addr",

@@ -194,7 +194,7 @@ internal sealed class KeyValueGroup : IAsyncDisposable
     {
         while (_ports.Count <= i)
         {
-            _ports.Add(TestCluster.FreePort());
+            _ports.Add(ProcessCluster.FreePort());
         }
 
         return _ports[i];

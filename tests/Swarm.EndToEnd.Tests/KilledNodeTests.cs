@@ -11,7 +11,7 @@ public sealed class KilledNodeTests
     public async Task KilledAgent_ComesBack_ItsTasksGoOnAndAreNotStartedTwice()
     {
         // The node keeps its tasks for three heartbeat periods. So the agent has time to start again on a busy machine.
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         NodeProcess worker = cluster.StartWorker("node-2");
         await cluster.WaitForNodesAsync(2);
         (await cluster.CreateSleeperAsync("sleep", 4, "--constraint", "node.hostname==node-2")).Succeeded();
@@ -33,7 +33,7 @@ public sealed class KilledNodeTests
     [Fact]
     public async Task KilledWorker_TasksMove_AndItGetsNoneOfThemTwiceWhenItComesBack()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 1, heartbeatPeriod: SwarmDefaults.HeartbeatPeriod);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 1, heartbeatPeriod: SwarmDefaults.HeartbeatPeriod);
         NodeProcess lost = cluster.StartWorker("node-3");
         await cluster.WaitForNodesAsync(3);
         (await cluster.CreateSleeperAsync("sleep", 6, "--restart-delay", "100ms")).Succeeded();
@@ -58,7 +58,7 @@ public sealed class KilledNodeTests
     [Fact]
     public async Task ManagerRestarted_InTheMiddleOfARollout_RemembersEverything_AndTasksRunOn()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 1);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 1);
         (
             await cluster.CreateSleeperAsync(
                 "sleep",
@@ -84,5 +84,5 @@ public sealed class KilledNodeTests
         Assert.True(before.Intersect(Sleepers(cluster)).Count() >= 3, "healthy tasks were restarted");
     }
 
-    private static int[] Sleepers(TestCluster cluster) => [.. TaskProcess.AllUnder(cluster.Directory).Select(p => p.Pid).Order()];
+    private static int[] Sleepers(ProcessCluster cluster) => [.. TaskProcess.AllUnder(cluster.Directory).Select(p => p.Pid).Order()];
 }

@@ -10,7 +10,7 @@ public sealed class LostManagerTests
     [Fact]
     public async Task FirstManager_StartsWithoutItsDirectory_AcceptsNoRequests_AndSaysWhatToDo()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         await AddManagersAsync(cluster);
         await cluster.ManagerProcess.KillAsync();
         Directory.Delete(cluster.StateOf("node-1"), recursive: true);
@@ -26,7 +26,7 @@ public sealed class LostManagerTests
     [Fact]
     public async Task Leader_IsSilent_TheOthersWaitAtLeastThreeSeconds()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         NodeProcess[] others = await AddManagersAsync(cluster);
         var silence = Stopwatch.StartNew();
 
@@ -41,7 +41,7 @@ public sealed class LostManagerTests
         Assert.True(silence.Elapsed > TimeSpan.FromSeconds(2.4), $"The election began after {silence.Elapsed}.");
     }
 
-    private static async Task<NodeProcess[]> AddManagersAsync(TestCluster cluster)
+    private static async Task<NodeProcess[]> AddManagersAsync(ProcessCluster cluster)
     {
         NodeProcess[] started = [Start("node-2"), Start("node-3")];
         await cluster.WaitUntilAsync("three managers can vote", async () =>
@@ -54,7 +54,7 @@ public sealed class LostManagerTests
             string[] listen =
             [
                 "--listen-remote-api",
-                $"127.0.0.1:{TestCluster.FreePort()}",
+                $"127.0.0.1:{ProcessCluster.FreePort()}",
                 "--listen-control-api",
                 Path.Combine(cluster.Directory, name + ".sock"),
             ];

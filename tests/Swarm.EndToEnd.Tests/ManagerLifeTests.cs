@@ -8,7 +8,7 @@ public sealed class ManagerLifeTests : IAsyncDisposable
 {
     private readonly Dictionary<string, string[]> _flags = [];
     private readonly Dictionary<string, NodeProcess> _processes = [];
-    private TestCluster _cluster = null!;
+    private ProcessCluster _cluster = null!;
 
     public ValueTask DisposeAsync() => _cluster?.DisposeAsync() ?? ValueTask.CompletedTask;
 
@@ -163,7 +163,7 @@ public sealed class ManagerLifeTests : IAsyncDisposable
 
     private async Task StartThreeAsync()
     {
-        _cluster = await TestCluster.StartAsync(workers: 0);
+        _cluster = await ProcessCluster.StartAsync(workers: 0);
         _flags["node-1"] = ["--listen-control-api", _cluster.Socket, "--listen-remote-api", _cluster.Address];
         _processes["node-1"] = _cluster.ManagerProcess;
         await JoinAsync("node-2", _cluster.ManagerToken);
@@ -175,7 +175,7 @@ public sealed class ManagerLifeTests : IAsyncDisposable
     private async Task JoinAsync(string name, string token)
     {
         // A worker uses these addresses only after its promotion.
-        _flags[name] = ["--listen-control-api", SocketOf(name), "--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}"];
+        _flags[name] = ["--listen-control-api", SocketOf(name), "--listen-remote-api", $"127.0.0.1:{ProcessCluster.FreePort()}"];
         Start(name, "--join-addr", _cluster.Address, "--join-token", token);
         if (token == _cluster.ManagerToken)
         {

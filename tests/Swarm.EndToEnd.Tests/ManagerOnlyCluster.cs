@@ -4,9 +4,9 @@ namespace Swarm.EndToEnd.Tests;
 /// <summary>A manager without workers. All tests of a class share it.</summary>
 public sealed class ManagerOnlyCluster : IAsyncLifetime
 {
-    internal TestCluster Cluster { get; private set; } = null!;
+    internal ProcessCluster Cluster { get; private set; } = null!;
 
-    public async ValueTask InitializeAsync() => Cluster = await TestCluster.StartAsync(workers: 0);
+    public async ValueTask InitializeAsync() => Cluster = await ProcessCluster.StartAsync(workers: 0);
 
     public ValueTask DisposeAsync() => Cluster.DisposeAsync();
 }

@@ -9,7 +9,7 @@ public sealed class ManagersTests
     [Fact]
     public async Task ManagerKilled_StartedAgain_KnowsNodesServicesAndTokens()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 1);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 1);
         (await cluster.CreateSleeperAsync("sleep", 3)).Succeeded();
         await cluster.WaitForReplicasAsync("sleep", "3/3");
         string token = cluster.WorkerToken;
@@ -29,7 +29,7 @@ public sealed class ManagersTests
     [Level(TestLevel.Smoke)]
     public async Task ThreeManagers_LeaderKilled_TheOthersGoOn_NoHealthyTaskIsRestarted()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 1);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 1);
         string second = await JoinAsync(cluster, "node-3");
         string third = await JoinAsync(cluster, "node-4");
         await cluster.WaitForNodesAsync(4);
@@ -56,7 +56,7 @@ public sealed class ManagersTests
     [Fact]
     public async Task LogLost_ManagerDoesNotStart_AndSaysWhatToDo()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         await cluster.ManagerProcess.KillAsync();
         Directory.Delete(Path.Combine(cluster.StateOf("node-1"), "raft"), recursive: true);
         File.Delete(Path.Combine(cluster.StateOf("node-1"), "raft-members"));
@@ -69,7 +69,7 @@ public sealed class ManagersTests
         Assert.Contains("swarmctl node demote", again.Output, StringComparison.Ordinal);
     }
 
-    private static async Task<string> JoinAsync(TestCluster cluster, string name)
+    private static async Task<string> JoinAsync(ProcessCluster cluster, string name)
     {
         string socket = Path.Combine(cluster.Directory, name, "swarm.sock");
         cluster.Start(
@@ -81,7 +81,7 @@ public sealed class ManagersTests
             "--listen-control-api",
             socket,
             "--listen-remote-api",
-            $"127.0.0.1:{TestCluster.FreePort()}"
+            $"127.0.0.1:{ProcessCluster.FreePort()}"
         );
         await cluster.WaitUntilAsync($"{name} answers", async () => (await Swarmctl.RunAsync(socket, "node", "ls")).ExitCode == 0);
         return socket;

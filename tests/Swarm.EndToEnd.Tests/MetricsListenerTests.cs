@@ -14,7 +14,7 @@ public sealed class MetricsListenerTests : IDisposable
     [Fact]
     public async Task Metrics_OfAManager_IncludeItsClusterItsCallsAndTheRuntime()
     {
-        string address = $"127.0.0.1:{TestCluster.FreePort()}";
+        string address = $"127.0.0.1:{ProcessCluster.FreePort()}";
         await using NodeProcess node = Start(address);
         using var http = new HttpClient { Timeout = TestLimits.Hang };
         string metrics = "";
@@ -51,7 +51,7 @@ public sealed class MetricsListenerTests : IDisposable
     [Fact]
     public async Task Metrics_HaveTheNamesOfSwarmKit_AndTheNodeReportsItsHealth()
     {
-        string address = $"127.0.0.1:{TestCluster.FreePort()}";
+        string address = $"127.0.0.1:{ProcessCluster.FreePort()}";
         string document = await File.ReadAllTextAsync(
             Path.Combine(Tool.Root, "docs", "guides", "monitoring.md"),
             TestContext.Current.CancellationToken
@@ -160,7 +160,7 @@ public sealed class MetricsListenerTests : IDisposable
             "--listen-control-api",
             Path.Combine(_home, "swarm.sock"),
             "--listen-remote-api",
-            $"127.0.0.1:{TestCluster.FreePort()}",
+            $"127.0.0.1:{ProcessCluster.FreePort()}",
             .. options,
         ]);
 }

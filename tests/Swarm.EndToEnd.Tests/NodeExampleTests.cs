@@ -87,7 +87,7 @@ public sealed class NodeExampleTests : IDisposable
     [Fact]
     public async Task Node_LeavesItsCluster_AndJoinsAnotherOne()
     {
-        string address = $"127.0.0.1:{TestCluster.FreePort()}";
+        string address = $"127.0.0.1:{ProcessCluster.FreePort()}";
         using IHost manager = ExampleNodes.CreateBuilder($"{_home}/manager", address).Build();
         await manager.StartAsync();
         SwarmClient client = manager.Services.GetRequiredService<SwarmClient>();

@@ -9,7 +9,7 @@ public sealed class NodeWithoutRootTests
     public async Task Worker_BesideANodeOfRoot_RunsProcesses()
     {
         // The manager creates the directory for the cgroups of tasks. Only root can write to it.
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         string home = Directory.CreateDirectory(cluster.StateOf("nobody")).FullName;
         (await Tool.RunProgramAsync("chmod", null, "o+x", cluster.Directory)).Succeeded();
         (await Tool.RunProgramAsync("chown", null, "nobody", home)).Succeeded();
@@ -34,7 +34,7 @@ public sealed class NodeWithoutRootTests
         string[] listen =
         [
             "--listen-remote-api",
-            $"127.0.0.1:{TestCluster.FreePort()}",
+            $"127.0.0.1:{ProcessCluster.FreePort()}",
             "--listen-control-api",
             Path.Combine(directory.FullName, "sock"),
         ];

@@ -16,12 +16,12 @@ public sealed class ObservabilityDocumentTests : IDisposable
             "AddPrometheusExporter",
             (
                 "node => node.StateDirectory = \"/var/lib/app/node\"",
-                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Listen = \"127.0.0.1:{TestCluster.FreePort()}\"; }}"
+                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Listen = \"127.0.0.1:{ProcessCluster.FreePort()}\"; }}"
             ),
             (
                 "await app.RunAsync(\"http://127.0.0.1:9323\");",
                 $$"""
-                app.Urls.Add("http://127.0.0.1:{{TestCluster.FreePort()}}");
+                app.Urls.Add("http://127.0.0.1:{{ProcessCluster.FreePort()}}");
                 await app.StartAsync();
                 using var http = new HttpClient();
                 Console.WriteLine(await http.GetStringAsync(app.Urls.First() + "/metrics"));

@@ -8,9 +8,9 @@ public sealed class OneWorkerCluster : ICollectionFixture<OneWorkerCluster>, IAs
     /// <summary>The name of the test collection.</summary>
     public const string Name = "one worker";
 
-    internal TestCluster Cluster { get; private set; } = null!;
+    internal ProcessCluster Cluster { get; private set; } = null!;
 
-    public async ValueTask InitializeAsync() => Cluster = await TestCluster.StartAsync(workers: 1);
+    public async ValueTask InitializeAsync() => Cluster = await ProcessCluster.StartAsync(workers: 1);
 
     public ValueTask DisposeAsync() => Cluster.DisposeAsync();
 }

@@ -17,7 +17,7 @@ public sealed class OwnExecutorDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             Document,
             "CreateApplicationBuilder",
-            ("127.0.0.1:4242", $"127.0.0.1:{TestCluster.FreePort()}"),
+            ("127.0.0.1:4242", $"127.0.0.1:{ProcessCluster.FreePort()}"),
             ("/var/lib/app/node", Path.Combine(_home, "node")),
             ("/var/lib/app/folders", Path.Combine(_home, "folders")),
             ("/srv/site", source)

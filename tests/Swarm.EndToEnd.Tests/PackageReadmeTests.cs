@@ -142,13 +142,13 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
     /// <summary>A manager with a client, the web server <c>shop</c>, and the service <c>hello</c>, which waits for a suitable node.</summary>
     public sealed class ShopCluster : IAsyncLifetime
     {
-        internal TestCluster Cluster { get; private set; } = null!;
+        internal ProcessCluster Cluster { get; private set; } = null!;
 
         internal string ClientFile => Path.Combine(Cluster.Directory, "readme.swarm");
 
         public async ValueTask InitializeAsync()
         {
-            Cluster = await TestCluster.StartAsync(workers: 0);
+            Cluster = await ProcessCluster.StartAsync(workers: 0);
             await using var swarm = new SwarmClient(Cluster.Socket);
             (await swarm.Clients.CreateAsync("readme")).Save(ClientFile);
             await swarm.Services.CreateAsync(ServiceBuilder.Replicated("hello").Work("hello"));

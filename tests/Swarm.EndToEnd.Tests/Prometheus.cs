@@ -27,7 +27,7 @@ internal sealed class Prometheus : IAsyncDisposable
     /// <param name="rules">The content of the file with alerts. Null: none.</param>
     public static async Task<Prometheus> StartAsync(string directory, IEnumerable<string> targets, string? rules = null)
     {
-        string address = $"127.0.0.1:{TestCluster.FreePort()}";
+        string address = $"127.0.0.1:{ProcessCluster.FreePort()}";
         string configuration = Path.Combine(directory, "prometheus.yml");
         await File.WriteAllTextAsync(Path.Combine(directory, "rules.yml"), rules ?? "", TestContext.Current.CancellationToken);
         await File.WriteAllTextAsync(

@@ -17,7 +17,7 @@ public sealed partial class RaftKeyValueDocumentTests
         );
 
         ToolResult done = (
-            await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, walk), null, $"{TestCluster.FirstOfFreePorts(6)}")
+            await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, walk), null, $"{ProcessCluster.FirstOfFreePorts(6)}")
         ).Succeeded();
 
         Assert.Contains("returns the colour red", done.Output, StringComparison.Ordinal);
@@ -36,7 +36,7 @@ public sealed partial class RaftKeyValueDocumentTests
         string Localised(string line) =>
             Port()
                 .Replace(line.Replace(" kv/", $" {home}/", StringComparison.Ordinal), m =>
-                    $":{(ports.TryGetValue(m.Value, out int port) ? port : ports[m.Value] = TestCluster.FreePort())}"
+                    $":{(ports.TryGetValue(m.Value, out int port) ? port : ports[m.Value] = ProcessCluster.FreePort())}"
                 );
         var members = new List<NodeProcess>();
         int asked = 0;

@@ -253,7 +253,7 @@ public sealed partial class RaftKeyValueTests
     {
         (KeyValueGroup group, _) = await KeyValueGroup.OfThreeAsync();
         await using KeyValueGroup owned = group;
-        string free = $"127.0.0.1:{TestCluster.FreePort()}";
+        string free = $"127.0.0.1:{ProcessCluster.FreePort()}";
 
         ToolResult inUse = await Tool.RunAsync(
             "RaftKeyValue",

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Runtime.Process;
 using Swarm.Store;
 using Swarm.Testing;
-using TestCluster = Swarm.Testing.TestCluster;
 
 namespace Swarm.EndToEnd.Tests;
 

@@ -9,7 +9,7 @@ public sealed class ServiceDiscoveryDocumentTests(OneWorkerCluster fixture) : ID
 {
     private const string Document = "docs/guides/service-discovery.md";
 
-    private readonly TestCluster _cluster = fixture.Cluster;
+    private readonly ProcessCluster _cluster = fixture.Cluster;
     private readonly string _home = Directory.CreateTempSubdirectory("discovery-").FullName;
 
     public void Dispose() => Directory.Delete(_home, recursive: true);
@@ -42,7 +42,7 @@ public sealed class ServiceDiscoveryDocumentTests(OneWorkerCluster fixture) : ID
             (
                 "await app.RunAsync(\"http://0.0.0.0:8080\");",
                 $$"""
-                app.Urls.Add("http://127.0.0.1:{{TestCluster.FreePort()}}");
+                app.Urls.Add("http://127.0.0.1:{{ProcessCluster.FreePort()}}");
                 await app.StartAsync();
                 using var http = new HttpClient();
                 using var request = new HttpRequestMessage(HttpMethod.Get, app.Urls.First());

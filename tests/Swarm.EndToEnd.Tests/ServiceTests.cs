@@ -5,7 +5,7 @@ namespace Swarm.EndToEnd.Tests;
 [Collection(OneWorkerCluster.Name)]
 public sealed class ServiceTests(OneWorkerCluster fixture)
 {
-    private readonly TestCluster _cluster = fixture.Cluster;
+    private readonly ProcessCluster _cluster = fixture.Cluster;
 
     [Fact]
     [Level(TestLevel.Smoke)]

@@ -11,7 +11,7 @@ public sealed class StateDirectoryTests
     [Fact]
     public async Task StateDirectory_RelativeAndNew_ServesTasksOfOtherUsersToo()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         File.SetUnixFileMode(cluster.Directory, PassThrough);
         string relative = Path.GetRelativePath(Environment.CurrentDirectory, cluster.StateOf("node-2"));
         await using NodeProcess worker = NodeProcess.Start(
@@ -38,7 +38,7 @@ public sealed class StateDirectoryTests
     [Fact]
     public async Task Stop_TaskThatTakesItsTime_IsNotLeftBehind()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         string ended = Path.Combine(cluster.Directory, "ended");
         (
             await cluster.CtlAsync(
@@ -69,7 +69,7 @@ public sealed class StateDirectoryTests
     [InlineData("stopping", "the host is stopping", 0)]
     public async Task Stop_KeepTasks_LeavesThemRunningOnlyIfTheMachineContinues(string machine, string status, int processes)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         string programs = Directory.CreateDirectory(Path.Combine(cluster.Directory, "programs")).FullName;
         string systemctl = Path.Combine(programs, "systemctl");
         await File.WriteAllTextAsync(systemctl, $"#!/bin/sh\necho {machine}\n", TestContext.Current.CancellationToken);
@@ -105,7 +105,7 @@ public sealed class StateDirectoryTests
     [Fact]
     public async Task Start_WithoutTheExecutorOfEarlierProcesses_EndsThem()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         string id = Path.Combine(cluster.Directory, "process-id");
         (
             await cluster.CtlAsync(
@@ -168,7 +168,7 @@ public sealed class StateDirectoryTests
                 "--listen-control-api",
                 "",
                 "--listen-remote-api",
-                $"127.0.0.1:{TestCluster.FreePort()}"
+                $"127.0.0.1:{ProcessCluster.FreePort()}"
             );
 
             Assert.Contains(
@@ -200,7 +200,7 @@ public sealed class StateDirectoryTests
             "--listen-control-api",
             Path.Combine(state, "control.sock"),
             "--listen-remote-api",
-            $"127.0.0.1:{TestCluster.FreePort()}",
+            $"127.0.0.1:{ProcessCluster.FreePort()}",
         ];
         try
         {
@@ -258,7 +258,7 @@ public sealed class StateDirectoryTests
             "--listen-control-api",
             "",
             "--listen-remote-api",
-            $"127.0.0.1:{TestCluster.FreePort()}",
+            $"127.0.0.1:{ProcessCluster.FreePort()}",
         ];
         try
         {

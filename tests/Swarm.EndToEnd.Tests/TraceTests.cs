@@ -14,7 +14,7 @@ public sealed class TraceTests
     public async Task ServiceCreate_IsOneTrace_FromTheCallToTheRunningTask()
     {
         var spans = new ConcurrentQueue<Span>();
-        string collector = $"http://127.0.0.1:{TestCluster.FreePort()}";
+        string collector = $"http://127.0.0.1:{ProcessCluster.FreePort()}";
         await using WebApplication app = WebApplication.CreateSlimBuilder().Build();
         app.Urls.Add(collector);
         app.Run(async context =>
@@ -29,7 +29,7 @@ public sealed class TraceTests
             context.Response.StatusCode = StatusCodes.Status200OK;
         });
         await app.StartAsync(TestContext.Current.CancellationToken);
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 1, _ =>
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 1, _ =>
             ["--executor", "process", "--process-user", Environment.UserName, "--send-traces", collector + "/proxy/"]
         );
 

@@ -13,7 +13,7 @@ public sealed class VolumesDocumentTests : IDisposable
     {
         await using var plugins = new VolumePluginProcesses(_directory);
         await plugins.StartAsync("node-1", "node-2", "node-3");
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 2, node =>
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 2, node =>
             ["--executor", "process", "--process-user", Environment.UserName, .. plugins.ArgumentsFor(node)]
         );
         string file = Path.Combine(_directory, "commands.sh");

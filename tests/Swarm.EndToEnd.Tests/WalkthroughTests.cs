@@ -11,7 +11,7 @@ public sealed partial class WalkthroughTests
     [Fact]
     public async Task Tour_EachStepConverges()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(workers: 2);
+        await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 2);
         (
             await cluster.CtlAsync(
                 "service",
@@ -54,7 +54,7 @@ public sealed partial class WalkthroughTests
         await cluster.WaitUntilAsync("no task exists", async () => !(await cluster.CtlAsync("task", "ls", "--all")).Rows.Any());
     }
 
-    private static async Task<int> PortAsync(TestCluster cluster, string task)
+    private static async Task<int> PortAsync(ProcessCluster cluster, string task)
     {
         // A node reports the ports of a task shortly after the task starts.
         Match port = Match.Empty;

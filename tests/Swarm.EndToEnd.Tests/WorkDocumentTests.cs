@@ -22,7 +22,7 @@ public sealed class WorkDocumentTests : IDisposable
             words,
             (
                 "node => node.StateDirectory = \"/var/lib/app/node\"",
-                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Addresses.Listen = \"127.0.0.1:{TestCluster.FreePort()}\"; }}"
+                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Addresses.Listen = \"127.0.0.1:{ProcessCluster.FreePort()}\"; }}"
             ),
             ("await builder.Build().RunAsync();", RunUntil(expected))
         );

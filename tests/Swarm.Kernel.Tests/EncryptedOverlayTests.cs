@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Security.Cryptography;
-using Swarm.Kernel.Tests.Overlays;
 using Swarm.Networking.Ipsec;
 using Swarm.Networking.Overlays;
+using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests;
 

@@ -3,9 +3,9 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using Swarm.Api.Objects;
-using Swarm.Docker.Testing;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
+using Swarm.Tests.Engines;
 
 namespace DockerLoad;
 

@@ -5,6 +5,7 @@ using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using Scenarios;
+using Swarm.Tests;
 
 namespace ShopTour;
 

@@ -2,7 +2,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
-using Swarm.Docker.Testing;
+using Swarm.Tests.Engines;
 
 namespace WaitingClients;
 

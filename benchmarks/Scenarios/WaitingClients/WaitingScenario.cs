@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
-using Swarm.Docker.Testing;
+using Swarm.Tests.Engines;
 
 namespace WaitingClients;
 

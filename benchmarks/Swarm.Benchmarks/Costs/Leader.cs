@@ -4,8 +4,8 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Manager;
-using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
+using Swarm.Tests;
 
 namespace Swarm.Benchmarks.Costs;
 

@@ -6,9 +6,9 @@ using Google.Protobuf;
 using Swarm.Agent.Networking.Tests.Host;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Kernel.Tests.Overlays;
 using Swarm.Networking;
 using Swarm.Runtime.Internal;
+using Swarm.Tests.Overlays;
 using static Swarm.Agent.Networking.Tests.Mapping.Cluster;
 using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 

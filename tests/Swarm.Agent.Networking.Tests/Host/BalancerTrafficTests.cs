@@ -3,9 +3,9 @@ using System.Net;
 using System.Net.Sockets;
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
-using Swarm.Kernel.Tests.Overlays;
 using Swarm.Networking;
 using Swarm.Runtime.Internal;
+using Swarm.Tests.Overlays;
 using static Swarm.Agent.Networking.Tests.Mapping.Cluster;
 using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 

@@ -8,12 +8,12 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
-using Swarm.Kernel.Tests.Overlays;
 using Swarm.Networking;
 using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
 using Swarm.Runtime;
 using Swarm.Runtime.Internal;
+using Swarm.Tests.Overlays;
 using static Swarm.Agent.Networking.Tests.Mapping.Cluster;
 using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
 using Swarm.Agent.Logs;
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests.Logs;
 

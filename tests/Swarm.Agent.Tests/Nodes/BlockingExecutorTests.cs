@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 

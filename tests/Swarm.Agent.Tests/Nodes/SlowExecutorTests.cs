@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Core.Internal;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 

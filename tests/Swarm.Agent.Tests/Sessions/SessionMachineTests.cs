@@ -2,9 +2,9 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Agent.Sessions;
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests.Sessions;
 

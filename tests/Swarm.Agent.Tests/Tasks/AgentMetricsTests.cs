@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 

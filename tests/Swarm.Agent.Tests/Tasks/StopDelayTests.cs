@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Runtime;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 

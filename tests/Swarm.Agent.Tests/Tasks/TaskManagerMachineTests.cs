@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
 using Swarm.Agent.Tasks;
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Internal;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests.Tasks;
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Testing;
+using Swarm.Tests.Agents;
 using Csi = Swarm.Api.Csi;
 
 namespace Swarm.Agent.Tests.Volumes;

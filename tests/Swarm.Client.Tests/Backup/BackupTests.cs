@@ -7,7 +7,6 @@ using Swarm.Api.Objects;
 using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Manager;
-using Swarm.Manager.Tests.Backup;
 using Swarm.Store;
 
 namespace Swarm.Client.Tests.Backup;

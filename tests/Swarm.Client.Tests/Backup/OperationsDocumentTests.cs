@@ -2,7 +2,6 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
 using Swarm.Api.Objects;
-using Swarm.Manager.Tests.Backup;
 using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Backup;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
-using Swarm.Client.Tests.Images;
 
 namespace Swarm.Client.Tests.Swarmctl;
 

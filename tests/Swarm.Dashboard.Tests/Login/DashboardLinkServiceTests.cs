@@ -2,7 +2,6 @@
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Dashboard.Login;
-using Swarm.Manager.Tests.ControlApi;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 

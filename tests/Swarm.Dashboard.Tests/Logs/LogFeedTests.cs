@@ -4,7 +4,6 @@ using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Time.Testing;
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Dashboard.Contract;

@@ -9,7 +9,6 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.DashboardPage.Tests.Browsing;
 using Swarm.Testing;
-using TestCluster = Swarm.Testing.TestCluster;
 
 namespace Swarm.DashboardPage.Tests.Simulation;
 

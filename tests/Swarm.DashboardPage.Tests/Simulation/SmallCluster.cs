@@ -19,7 +19,6 @@ using Swarm.Dashboard.Live;
 using Swarm.DashboardPage.Tests.Browsing;
 using Swarm.Rpc.Internal;
 using Swarm.Testing;
-using TestCluster = Swarm.Testing.TestCluster;
 
 namespace Swarm.DashboardPage.Tests.Simulation;
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.RegularExpressions;
 using Swarm.EndToEnd.Testing;
-using Swarm.Install.Tests;
 
 namespace Swarm.DockerClients.Tests;
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.RegularExpressions;
 using Swarm.EndToEnd.Testing;
-using Swarm.Install.Tests;
-using Swarm.Packages.Tests;
 
 namespace Swarm.DockerClients.Tests;
 

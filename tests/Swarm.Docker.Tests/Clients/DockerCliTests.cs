@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.DockerClients.Tests;
 

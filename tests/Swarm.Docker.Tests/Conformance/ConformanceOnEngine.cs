@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet;
 using Docker.DotNet.Models;
-using Swarm.Docker.Testing;
 using Swarm.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests.Conformance;
 

@@ -6,12 +6,12 @@ using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Docker.Testing;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Raft.Storage;
 using Swarm.Runtime;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests.Gossip;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet;
 using Docker.DotNet.Models;
-using Swarm.Docker.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests.Networks;
 

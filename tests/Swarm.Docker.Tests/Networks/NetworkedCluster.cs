@@ -10,10 +10,10 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core.Internal;
-using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
 using Swarm.Hosting;
 using Swarm.Networking;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests.Networks;
 
@@ -29,7 +29,7 @@ public sealed class NetworkedCluster : IAsyncLifetime
     private const int PublishedPort = 30080;
 
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-networks-").FullName;
-    private readonly string _manager = $"127.0.0.1:{TestCluster.FreePort()}";
+    private readonly string _manager = $"127.0.0.1:{ProcessCluster.FreePort()}";
     private readonly PrivateEngine?[] _engines = new PrivateEngine?[2];
     private readonly EngineContainers?[] _containers = new EngineContainers?[2];
     private readonly IHost?[] _hosts = new IHost?[2];

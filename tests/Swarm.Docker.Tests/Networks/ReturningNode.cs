@@ -4,10 +4,10 @@ using Microsoft.Extensions.Hosting;
 using Swarm.Agent.Internal;
 using Swarm.Agent.Networking;
 using Swarm.Core.Internal;
-using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
 using Swarm.Hosting;
 using Swarm.Networking;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests.Networks;
 
@@ -24,7 +24,7 @@ public sealed class ReturningNode : IAsyncLifetime
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-returns-").FullName;
     private PrivateEngine? _engine;
     private EngineContainers? _containers;
-    private TestCluster? _cluster;
+    private ProcessCluster? _cluster;
     private IHost? _host;
 
     public PrivateEngine Engine => _engine!;
@@ -42,7 +42,7 @@ public sealed class ReturningNode : IAsyncLifetime
         await _engine.InNetworkAsync(Cancel, "ip", "address", "add", Address + "/32", "dev", "lo");
 
         // The managers must notice that a node does not return.
-        _cluster = await TestCluster.StartAsync(
+        _cluster = await ProcessCluster.StartAsync(
             workers: 0,
             static _ => ["--executor", "process", "--networks", "off", "--process-user", Environment.UserName],
             heartbeatPeriod: SwarmDefaults.HeartbeatPeriod

@@ -22,17 +22,17 @@ public sealed class ThreeManagers : ICollectionFixture<ThreeManagers>, IAsyncLif
     private const int Workers = 2;
     private readonly Dictionary<string, Manager> _managers = new(StringComparer.Ordinal);
 
-    internal TestCluster Cluster { get; private set; } = null!;
+    internal ProcessCluster Cluster { get; private set; } = null!;
 
     public async ValueTask InitializeAsync()
     {
-        Cluster = await TestCluster.StartAsync(Workers);
+        Cluster = await ProcessCluster.StartAsync(Workers);
         _managers["node-1"] = new Manager(Cluster.Socket, Cluster.StartManager, Cluster.ManagerProcess);
         for (int i = 0; i < Managers - 1; i++)
         {
             string name = $"node-{Workers + 2 + i}";
             string socket = Path.Combine(Cluster.StateOf(name), "swarm.sock");
-            string address = $"127.0.0.1:{TestCluster.FreePort()}";
+            string address = $"127.0.0.1:{ProcessCluster.FreePort()}";
             NodeProcess Start() =>
                 Cluster.Start(
                     name,

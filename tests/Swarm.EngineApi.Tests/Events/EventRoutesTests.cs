@@ -6,7 +6,7 @@ using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Tests.Forwarding;
 using Swarm.EngineApi.Tests.Support;
-using Swarm.Runtime.Docker.Tests.Engine;
+using Swarm.Tests.Engines;
 
 namespace Swarm.EngineApi.Tests.Events;
 

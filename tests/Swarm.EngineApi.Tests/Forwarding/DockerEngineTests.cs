@@ -2,7 +2,7 @@
 using Microsoft.Extensions.Time.Testing;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Tests.Support;
-using Swarm.Runtime.Docker.Tests.Engine;
+using Swarm.Tests.Engines;
 
 namespace Swarm.EngineApi.Tests.Forwarding;
 

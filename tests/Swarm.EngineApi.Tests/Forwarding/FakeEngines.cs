@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.EngineApi.Tests.Support;
-using Swarm.Runtime.Docker.Tests.Engine;
+using Swarm.Tests.Engines;
 
 namespace Swarm.EngineApi.Tests.Forwarding;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.EngineApi.Tests.Support;
-using Swarm.Runtime.Docker.Tests.Engine;
+using Swarm.Tests.Engines;
 
 namespace Swarm.EngineApi.Tests.Forwarding;
 

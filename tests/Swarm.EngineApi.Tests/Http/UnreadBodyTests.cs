@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.EngineApi.Tests.Forwarding;
 using Swarm.EngineApi.Tests.Support;
-using Swarm.Runtime.Docker.Tests.Engine;
+using Swarm.Tests.Engines;
 
 namespace Swarm.EngineApi.Tests.Http;
 

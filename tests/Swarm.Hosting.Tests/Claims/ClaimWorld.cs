@@ -3,7 +3,6 @@ using System.Diagnostics.Metrics;
 using Grpc.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Agent.Internal;
-using Swarm.Agent.Networking.Tests.Following;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;

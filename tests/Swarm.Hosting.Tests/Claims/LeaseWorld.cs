@@ -3,7 +3,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
-using Swarm.Manager.Tests.Consensus;
 using Swarm.Raft;
 using Swarm.Rpc;
 using Swarm.Testing;

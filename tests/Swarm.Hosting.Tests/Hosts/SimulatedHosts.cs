@@ -4,7 +4,6 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent.Internal;
-using Swarm.Agent.Networking.Tests.Following;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;

@@ -3,7 +3,6 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Agent;
-using Swarm.Agent.Networking.Tests.Following;
 using Swarm.Hosting.Internal;
 using Swarm.Hosting.Tests.Life;
 using Swarm.Raft.Storage;

@@ -4,7 +4,6 @@ using System.Diagnostics;
 using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
-using ShopTour;
 
 namespace Swarm.Install.Tests;
 

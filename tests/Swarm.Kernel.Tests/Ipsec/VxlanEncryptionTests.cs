@@ -2,6 +2,7 @@
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Swarm.Networking.Ipsec;
+using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests.Ipsec;
 

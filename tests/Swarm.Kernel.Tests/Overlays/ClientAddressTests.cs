@@ -9,7 +9,8 @@ using Swarm.Networking.Internal;
 using Swarm.Networking.Ipsec;
 using Swarm.Networking.Netlink;
 using Swarm.Networking.Overlays;
-using Host = Swarm.Kernel.Tests.Overlays.OverlayHosts.Host;
+using Swarm.Tests.Overlays;
+using Host = Swarm.Tests.Overlays.OverlayHosts.Host;
 
 namespace Swarm.Kernel.Tests.Overlays;
 

@@ -2,6 +2,7 @@
 using System.Security.Cryptography;
 using Swarm.Networking.Ipsec;
 using Swarm.Networking.Netlink;
+using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests.Overlays;
 

@@ -9,6 +9,7 @@ using Swarm.Networking.Internal;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.Links;
 using Swarm.Networking.Overlays;
+using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests.Overlays;
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking;
 using Swarm.Networking.Overlays;
+using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests.Overlays;
 

@@ -8,6 +8,7 @@ using Swarm.Networking.Dns;
 using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
 using Swarm.Networking.Overlays;
+using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests.Overlays;
 

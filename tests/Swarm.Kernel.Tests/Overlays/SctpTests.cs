@@ -6,6 +6,7 @@ using System.Numerics;
 using Swarm.Networking;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.Overlays;
+using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests.Overlays;
 

@@ -7,6 +7,7 @@ using Swarm.Networking;
 using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
 using Swarm.Networking.Overlays;
+using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests.Overlays;
 

@@ -5,7 +5,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Manager.Tests.ControlApi;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Store;

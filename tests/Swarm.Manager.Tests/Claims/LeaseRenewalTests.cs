@@ -2,7 +2,6 @@
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
-using Swarm.Manager.Tests.Consensus;
 using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Claims;

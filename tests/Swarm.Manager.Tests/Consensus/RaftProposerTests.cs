@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
-using Swarm.Raft.Tests.Node;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Store;

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
-using Swarm.Manager.Tests.Consensus;
 using Swarm.Rpc;
 using Swarm.Store;
 using Swarm.Testing;

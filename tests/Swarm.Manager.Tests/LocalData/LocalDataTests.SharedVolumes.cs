@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Manager.Tests.ControlApi;
 using static Swarm.Manager.Tests.Orchestration.Support.TestSpecs;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
-using Swarm.Manager.Tests.Consensus;
 using State = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Manager.Tests.Networking;

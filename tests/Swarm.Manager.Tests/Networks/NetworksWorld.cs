@@ -3,7 +3,6 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
-using Swarm.Manager.Tests.Consensus;
 using Swarm.Store;
 using Swarm.Testing;
 

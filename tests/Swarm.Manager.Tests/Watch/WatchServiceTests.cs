@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Manager.Tests.ControlApi;
 using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
 using static Swarm.Api.WatchActionKind;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
-using Swarm.Kernel.Tests.Ipsec;
 using Swarm.Networking.Firewall;
 using Swarm.Networking.Overlays;
+using Swarm.Tests.Overlays;
 
 namespace Swarm.Networking.Tests.Overlays;
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
 using System.Text;
-using Swarm.Raft.Tests.Node;
 
 namespace Swarm.Raft.Tests.Transport;
 

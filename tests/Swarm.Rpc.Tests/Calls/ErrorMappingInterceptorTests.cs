@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
-using Swarm.Manager.Tests.ControlApi;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Tests;

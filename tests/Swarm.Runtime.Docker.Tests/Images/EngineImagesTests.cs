@@ -2,7 +2,6 @@
 using System.Text;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Runtime.Docker.Tests.Engine;
 
 namespace Swarm.Runtime.Docker.Tests.Images;
 

@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Networks;
-using Swarm.Runtime.Docker.Tests.Engine;
 using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Tests.Networks;

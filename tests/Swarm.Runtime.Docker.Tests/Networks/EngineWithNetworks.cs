@@ -2,7 +2,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Swarm.Runtime.Docker.Tests.Engine;
 
 namespace Swarm.Runtime.Docker.Tests.Networks;
 

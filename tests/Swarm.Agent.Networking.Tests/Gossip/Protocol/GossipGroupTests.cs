@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Tests.Gossip;
 
 namespace Swarm.Agent.Networking.Tests.Gossip;
 

@@ -2,6 +2,7 @@
 using System.Net;
 using Google.Protobuf;
 using Swarm.Agent.Networking.Wire;
+using Swarm.Tests.Gossip;
 using Change = Swarm.Agent.Networking.Wire.EntryEvent.Types.Change;
 
 namespace Swarm.Agent.Networking.Tests.Gossip;

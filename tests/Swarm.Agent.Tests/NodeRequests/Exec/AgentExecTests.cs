@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Grpc.Core;
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests.Requests;
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Runtime;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests.Requests;
 

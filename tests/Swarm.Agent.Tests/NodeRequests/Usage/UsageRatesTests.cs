@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Agent.Requests;
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api.Ext;
 using Swarm.Runtime;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests.Requests;
 

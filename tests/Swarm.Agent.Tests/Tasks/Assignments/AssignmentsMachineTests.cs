@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
 using Swarm.Agent.Assignments;
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests.Assignments;
 

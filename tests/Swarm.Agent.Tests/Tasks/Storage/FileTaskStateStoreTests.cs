@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Docker.Testing;
 using Swarm.Docker.Tests;
 using Swarm.EndToEnd.Testing;
+using Swarm.Tests.Engines;
 
 namespace Swarm.DockerClients.Tests.Replay;
 

@@ -2,7 +2,6 @@
 using System.Threading.Channels;
 using Grpc.Core;
 using Swarm.Api.Ext;
-using Swarm.Manager.Tests.ControlApi;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 

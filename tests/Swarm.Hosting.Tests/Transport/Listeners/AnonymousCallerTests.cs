@@ -20,7 +20,7 @@ public sealed class AnonymousCallerTests
     private const string RootMethod = "/docker.swarmkit.v1.CA/GetRootCACertificate";
     private const string WorkerMethod = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
 
-    private readonly TestCluster _cluster = new();
+    private readonly TlsCluster _cluster = new();
 
     [Fact]
     public async Task Call_NotAllowed_IsRejectedBeforeItsBodyArrives()
@@ -77,8 +77,8 @@ public sealed class AnonymousCallerTests
                 await client.GetStream().WriteAsync(new byte[] { 22, 3, 1, 1, 0 }, TestContext.Current.CancellationToken);
             }
 
-            await using IRpcConnection joining = TestCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem));
-            Assert.StartsWith("None|", await TestCluster.CallAsync(joining, RootMethod), StringComparison.Ordinal);
+            await using IRpcConnection joining = TlsCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem));
+            Assert.StartsWith("None|", await TlsCluster.CallAsync(joining, RootMethod), StringComparison.Ordinal);
         }
         finally
         {
@@ -120,8 +120,8 @@ public sealed class AnonymousCallerTests
             l.MaxCallsPerConnection = 2;
             l.MinRequestRate = 0.001;
         });
-        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem));
-        await TestCluster.CallAsync(connection, RootMethod);
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem));
+        await TlsCluster.CallAsync(connection, RootMethod);
 
         // Two of the calls stay open, because their requests never end. So the rejected call is the first that ends.
         Task<StatusCode>[] calls = [.. Enumerable.Range(0, 3).Select(_ => SendWithoutEndAsync(connection))];
@@ -136,7 +136,7 @@ public sealed class AnonymousCallerTests
     public async Task Call_Unfinished_EndsAfterTheTimeout()
     {
         await using RpcServer server = await ServeAsync(static l => l.CallTimeout = TimeSpan.FromMilliseconds(100));
-        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem));
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem));
         StatusCode result = await SendWithoutEndAsync(connection).WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
         Assert.Equal(StatusCode.DeadlineExceeded, result);
     }
@@ -157,7 +157,7 @@ public sealed class AnonymousCallerTests
     {
         await using RpcServer server = await ServeAsync(l => l.MaxConnections = 3, o => o.MaxConnections = 1);
         await using var node = new KeptConnection(server.RemoteEndPoint!, _cluster.Issue("w1", NodeRole.Worker));
-        await TestCluster.CallAsync(node, WorkerMethod);
+        await TlsCluster.CallAsync(node, WorkerMethod);
         AnonymousClient[] clients = [.. Enumerable.Range(0, 20).Select(_ => new AnonymousClient(server))];
         foreach (AnonymousClient client in clients)
         {
@@ -166,9 +166,9 @@ public sealed class AnonymousCallerTests
 
         await Task.WhenAll(clients[..17].Select(c => c.Ended)).WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
         Assert.All(clients[17..], c => Assert.False(c.Ended.IsCompleted));
-        await using IRpcConnection joining = TestCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem));
-        Assert.StartsWith("None|", await TestCluster.CallAsync(joining, RootMethod), StringComparison.Ordinal);
-        Assert.StartsWith("Worker|w1|", await TestCluster.CallAsync(node, WorkerMethod), StringComparison.Ordinal);
+        await using IRpcConnection joining = TlsCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem));
+        Assert.StartsWith("None|", await TlsCluster.CallAsync(joining, RootMethod), StringComparison.Ordinal);
+        Assert.StartsWith("Worker|w1|", await TlsCluster.CallAsync(node, WorkerMethod), StringComparison.Ordinal);
         Assert.False(node.Ended.IsCompleted);
         Array.ForEach(clients, c => c.Dispose());
     }
@@ -197,11 +197,11 @@ public sealed class AnonymousCallerTests
                 open.Remove(ended);
             }
 
-            await using IRpcConnection node = TestCluster.Connect(
+            await using IRpcConnection node = TlsCluster.Connect(
                 server,
                 RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker)))
             );
-            Assert.StartsWith("Worker|w1|", await TestCluster.CallAsync(node, WorkerMethod), StringComparison.Ordinal);
+            Assert.StartsWith("Worker|w1|", await TlsCluster.CallAsync(node, WorkerMethod), StringComparison.Ordinal);
         }
         finally
         {
@@ -235,7 +235,7 @@ public sealed class AnonymousCallerTests
     private static async Task<StatusCode> SendWithoutEndAsync(IRpcConnection connection)
     {
         using AsyncDuplexStreamingCall<byte[], byte[]> call = connection.Invoker.AsyncDuplexStreamingCall(
-            TestCluster.MethodOf(JoinMethod),
+            TlsCluster.MethodOf(JoinMethod),
             null,
             new CallOptions()
         );
@@ -266,7 +266,7 @@ public sealed class AnonymousCallerTests
             [
                 Control.BindService(new NoControl()),
                 NodeCA.BindService(new NoNodeCa()),
-                .. TestCluster.Services(static m => m is RootMethod or WorkerMethod),
+                .. TlsCluster.Services(static m => m is RootMethod or WorkerMethod),
             ];
             limit?.Invoke(o.AnonymousCallers);
             set?.Invoke(o);

@@ -13,7 +13,7 @@ public sealed class CallMetricsTests
     private const string Succeeds = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
     private const string IsRejected = "/docker.swarmkit.v1.Health/Check";
 
-    private readonly TestCluster _cluster = new();
+    private readonly TlsCluster _cluster = new();
 
     [Fact]
     public async Task Calls_HaveTheirGrpcStatusInTheMetricOfAspNet()
@@ -22,9 +22,9 @@ public sealed class CallMetricsTests
         await using (RpcServer server = await _cluster.ServeAsync())
         {
             var worker = new NodeCredentialsSource(_cluster.Issue("worker1", NodeRole.Worker));
-            await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(worker));
-            await TestCluster.CallAsync(connection, Succeeds);
-            await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, IsRejected));
+            await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(worker));
+            await TlsCluster.CallAsync(connection, Succeeds);
+            await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, IsRejected));
         }
 
         AssertMeasured(calls, ("http.route", Succeeds), ("rpc.grpc.status_code", $"{(int)StatusCode.OK}"));
@@ -39,7 +39,7 @@ public sealed class CallMetricsTests
         var isThisTest = new AsyncLocal<bool> { Value = true };
         var ofClient = new List<string>();
         Activity? ofServer = null;
-        Method<byte[], byte[]> any = TestCluster.MethodOf(Succeeds);
+        Method<byte[], byte[]> any = TlsCluster.MethodOf(Succeeds);
         var method = new Method<byte[], byte[]>(MethodType.Unary, any.ServiceName, any.Name, any.RequestMarshaller, any.ResponseMarshaller);
         using var listener = new ActivityListener
         {
@@ -64,7 +64,7 @@ public sealed class CallMetricsTests
         await using RpcServer server = await _cluster.ServeAsync(options =>
             options.RemoteServices = [ServerServiceDefinition.CreateBuilder().AddMethod(method, ServeAsync).Build()]
         );
-        await using IRpcConnection connection = TestCluster.Connect(
+        await using IRpcConnection connection = TlsCluster.Connect(
             server,
             RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("worker1", NodeRole.Worker)))
         );
@@ -89,10 +89,10 @@ public sealed class CallMetricsTests
     {
         using var rejected = new MetricRecorder("swarm.rpc.connections.rejected");
         await using RpcServer server = await _cluster.ServeAsync();
-        var stranger = new NodeCredentialsSource(_cluster.Foreign(new TestCluster().Ca, "worker1", NodeRole.Worker));
-        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(stranger));
+        var stranger = new NodeCredentialsSource(_cluster.Foreign(new TlsCluster().Ca, "worker1", NodeRole.Worker));
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(stranger));
 
-        await Assert.ThrowsAnyAsync<Exception>(() => TestCluster.CallAsync(connection, Succeeds));
+        await Assert.ThrowsAnyAsync<Exception>(() => TlsCluster.CallAsync(connection, Succeeds));
 
         AssertMeasured(rejected, ("reason", "certificate"));
     }

@@ -13,7 +13,7 @@ public sealed class CfsslAuthorityTests
 {
     private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
     private readonly CertificateKeyPair _root = Issuer.CreateRoot(DateTimeOffset.UtcNow);
-    private readonly TestCluster _cluster = new();
+    private readonly TlsCluster _cluster = new();
 
     [Fact]
     public async Task Sign_RequestOfAManager_ReturnsTheCertificateOfTheNode()

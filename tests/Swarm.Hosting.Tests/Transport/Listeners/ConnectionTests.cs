@@ -22,13 +22,13 @@ public sealed class ConnectionTests
     private const string WorkerMethod = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
     private const string ManagerMethod = "/docker.swarmkit.v1.Health/Check";
 
-    private readonly TestCluster _cluster = new();
+    private readonly TlsCluster _cluster = new();
 
     [Fact]
     public async Task Connect_ServerOfAnotherCluster_IsUnauthenticatedWithOneLine()
     {
-        await using RpcServer server = await new TestCluster().ServeAsync();
-        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem));
+        await using RpcServer server = await new TlsCluster().ServeAsync();
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem));
         await FailsAsync(connection, SwarmErrorCode.Unauthenticated, "cannot trust the server");
     }
 
@@ -39,7 +39,7 @@ public sealed class ConnectionTests
         await using RpcServer server = await _cluster.ServeAsync(credentials: worker);
         foreach (string name in new[] { SwarmRoleNames.Manager, SwarmRoleNames.CertificateAuthority })
         {
-            await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem), name);
+            await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem), name);
             await FailsAsync(connection, SwarmErrorCode.Unauthenticated, $"not valid for {name}");
         }
     }
@@ -51,8 +51,8 @@ public sealed class ConnectionTests
     public async Task Connect_NamesOfAManager_AreTaken(string name)
     {
         await using RpcServer server = await _cluster.ServeAsync();
-        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem), name);
-        Assert.StartsWith("None|", await TestCluster.CallAsync(connection, AnyoneMethod), StringComparison.Ordinal);
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem), name);
+        Assert.StartsWith("None|", await TlsCluster.CallAsync(connection, AnyoneMethod), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class ConnectionTests
     [Fact]
     public async Task Root_Replaced_NewConnectionsAreJudgedByIt()
     {
-        var next = new TestCluster();
+        var next = new TlsCluster();
         var own = new NodeCredentialsSource(_cluster.Issue("manager1", NodeRole.Manager));
         await using RpcServer server = await _cluster.ServeAsync(credentials: own);
         own.Replace(next.Issue("manager1", NodeRole.Manager));
@@ -89,13 +89,13 @@ public sealed class ConnectionTests
         NodeCredentials stale = _cluster
             .Foreign(_cluster.Ca, "w", NodeRole.Worker)
             .WithRoot(OperatingSystemCertificateIssuer.Instance, next.Ca.CertificatePem);
-        await using IRpcConnection rejected = TestCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(stale)));
+        await using IRpcConnection rejected = TlsCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(stale)));
         await FailsAsync(rejected, SwarmErrorCode.Unauthenticated, "rejected this node's certificate", WorkerMethod);
-        await using IRpcConnection taken = TestCluster.Connect(
+        await using IRpcConnection taken = TlsCluster.Connect(
             server,
             RpcTrust.Mutual(new NodeCredentialsSource(next.Issue("w", NodeRole.Worker)))
         );
-        Assert.StartsWith("Worker|w|", await TestCluster.CallAsync(taken, WorkerMethod), StringComparison.Ordinal);
+        Assert.StartsWith("Worker|w|", await TlsCluster.CallAsync(taken, WorkerMethod), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed class ConnectionTests
         ByteString cross = CrossSign(_cluster.Ca, renewed);
         NodeCredentials Rotated(string id, NodeRole role)
         {
-            NodeCredentials plain = renewed.IssueCredentials(id, role, TestCluster.Id, TimeSpan.FromDays(1), DateTimeOffset.UtcNow);
+            NodeCredentials plain = renewed.IssueCredentials(id, role, TlsCluster.Id, TimeSpan.FromDays(1), DateTimeOffset.UtcNow);
             ByteString chain = ByteString.CopyFrom([.. plain.Pair.CertificatePem, .. cross]);
             return NodeCredentials.Create(
                 OperatingSystemCertificateIssuer.Instance,
@@ -116,18 +116,18 @@ public sealed class ConnectionTests
         }
 
         await using RpcServer rotated = await _cluster.ServeAsync(credentials: new NodeCredentialsSource(Rotated("m", NodeRole.Manager)));
-        await using IRpcConnection toRotated = TestCluster.Connect(
+        await using IRpcConnection toRotated = TlsCluster.Connect(
             rotated,
             RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("w", NodeRole.Worker)))
         );
-        Assert.StartsWith("Worker|w|", await TestCluster.CallAsync(toRotated, WorkerMethod), StringComparison.Ordinal);
+        Assert.StartsWith("Worker|w|", await TlsCluster.CallAsync(toRotated, WorkerMethod), StringComparison.Ordinal);
 
         await using RpcServer plainServer = await _cluster.ServeAsync();
-        await using IRpcConnection fromRotated = TestCluster.Connect(
+        await using IRpcConnection fromRotated = TlsCluster.Connect(
             plainServer,
             RpcTrust.Mutual(new NodeCredentialsSource(Rotated("w2", NodeRole.Worker)))
         );
-        Assert.StartsWith("Worker|w2|", await TestCluster.CallAsync(fromRotated, WorkerMethod), StringComparison.Ordinal);
+        Assert.StartsWith("Worker|w2|", await TlsCluster.CallAsync(fromRotated, WorkerMethod), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -136,30 +136,30 @@ public sealed class ConnectionTests
         await using RpcServer server = await _cluster.ServeAsync(o => o.IsBlacklisted = static id => id == "removed");
         Metadata Origin(CallerRole role, string id) =>
             ForwardedIdentity.Write(
-                new CallerIdentity(role, id, role == CallerRole.None ? "" : TestCluster.Id, "10.0.0.9:1234"),
+                new CallerIdentity(role, id, role == CallerRole.None ? "" : TlsCluster.Id, "10.0.0.9:1234"),
                 "10.0.0.1:4242"
             );
 
-        await using IRpcConnection manager = TestCluster.Connect(
+        await using IRpcConnection manager = TlsCluster.Connect(
             server,
             RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("manager2", NodeRole.Manager)))
         );
         Assert.Equal(
             "Worker|w7|False|manager2|10.0.0.9:1234",
-            await TestCluster.CallAsync(manager, WorkerMethod, Origin(CallerRole.Worker, "w7"))
+            await TlsCluster.CallAsync(manager, WorkerMethod, Origin(CallerRole.Worker, "w7"))
         );
-        Assert.Equal("None||False|manager2|10.0.0.9:1234", await TestCluster.CallAsync(manager, AnyoneMethod, Origin(CallerRole.None, "")));
+        Assert.Equal("None||False|manager2|10.0.0.9:1234", await TlsCluster.CallAsync(manager, AnyoneMethod, Origin(CallerRole.None, "")));
         await DeniedAsync(manager, ManagerMethod, Origin(CallerRole.Worker, "w7"));
         await DeniedAsync(manager, WorkerMethod, Origin(CallerRole.None, ""));
         await DeniedAsync(manager, WorkerMethod, Origin(CallerRole.Worker, "removed"));
 
-        await using IRpcConnection worker = TestCluster.Connect(
+        await using IRpcConnection worker = TlsCluster.Connect(
             server,
             RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker)))
         );
         Assert.StartsWith(
             "Worker|w1|False||127.0.0.1:",
-            await TestCluster.CallAsync(worker, WorkerMethod, Origin(CallerRole.Manager, "m")),
+            await TlsCluster.CallAsync(worker, WorkerMethod, Origin(CallerRole.Manager, "m")),
             StringComparison.Ordinal
         );
         await DeniedAsync(worker, ManagerMethod, Origin(CallerRole.Manager, "manager2"));
@@ -213,7 +213,7 @@ public sealed class ConnectionTests
         await using IRpcConnection connection = new GrpcTransport()
             .CreateConnector(RpcTrust.RootOnly(_cluster.Ca.CertificatePem))
             .Connect(listener.LocalEndpoint.ToString()!, SwarmRoleNames.Manager);
-        Task<string> call = TestCluster.CallAsync(connection, AnyoneMethod);
+        Task<string> call = TlsCluster.CallAsync(connection, AnyoneMethod);
 
         using TcpClient accepted = await listener.AcceptTcpClientAsync(TestContext.Current.CancellationToken);
         await using (var tls = new SslStream(accepted.GetStream()))
@@ -274,7 +274,7 @@ public sealed class ConnectionTests
     public async Task Errors_OfAService_KeepTheirCodeAndReasonOverTheWire()
     {
         await using RpcServer server = await _cluster.ServeAsync(o => o.RemoteServices = [Control.BindService(new EchoControl())]);
-        await using IRpcConnection connection = TestCluster.Connect(
+        await using IRpcConnection connection = TlsCluster.Connect(
             server,
             RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("m2", NodeRole.Manager)))
         );
@@ -301,7 +301,7 @@ public sealed class ConnectionTests
 
     private static async Task FailsAsync(IRpcConnection connection, SwarmErrorCode code, string text, string method = AnyoneMethod)
     {
-        var e = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, method));
+        var e = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, method));
         SwarmException error = RpcErrors.ToSwarmException(e);
         Assert.True(error.Code == code, e.ToString());
         Assert.Contains(text, error.Message, StringComparison.Ordinal);
@@ -310,7 +310,7 @@ public sealed class ConnectionTests
 
     private static async Task DeniedAsync(IRpcConnection connection, string method, Metadata headers)
     {
-        var e = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, method, headers));
+        var e = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, method, headers));
         Assert.Equal(StatusCode.PermissionDenied, e.StatusCode);
     }
 

@@ -47,9 +47,9 @@ public sealed class DemotedManagerTests
     [InlineData("/docker.swarmkit.v1.Dispatcher/Session", false)]
     public async Task StreamFromBeforeTheDemotion_EndsIfItIsOnlyForManagers(string name, bool ends)
     {
-        var cluster = new TestCluster();
+        var cluster = new TlsCluster();
         var demoted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Method<byte[], byte[]> method = TestCluster.MethodOf(name);
+        Method<byte[], byte[]> method = TlsCluster.MethodOf(name);
         ServerServiceDefinition service = ServerServiceDefinition
             .CreateBuilder()
             .AddMethod(method, async (IAsyncStreamReader<byte[]> _, IServerStreamWriter<byte[]> responses, ServerCallContext _) =>
@@ -65,7 +65,7 @@ public sealed class DemotedManagerTests
             options.IsWorker = _ => demoted.Task.IsCompleted;
         });
         var manager = new NodeCredentialsSource(cluster.Issue("manager2", NodeRole.Manager));
-        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(manager));
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(manager));
         using AsyncDuplexStreamingCall<byte[], byte[]> call = connection.Invoker.AsyncDuplexStreamingCall(method, null, default);
         Assert.True(await call.ResponseStream.MoveNext());
 
@@ -86,9 +86,9 @@ public sealed class DemotedManagerTests
         string expected
     )
     {
-        var cluster = new TestCluster();
+        var cluster = new TlsCluster();
         var opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Method<byte[], byte[]> method = TestCluster.MethodOf(name);
+        Method<byte[], byte[]> method = TlsCluster.MethodOf(name);
         CallerRole role = CallerRole.None;
         ServerServiceDefinition service = ServerServiceDefinition
             .CreateBuilder()
@@ -106,7 +106,7 @@ public sealed class DemotedManagerTests
             options.IsBlacklisted = _ => opened.Task.IsCompleted && isRemoved;
         });
         var manager = new NodeCredentialsSource(cluster.Issue("manager2", NodeRole.Manager));
-        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(manager));
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(manager));
         using AsyncDuplexStreamingCall<byte[], byte[]> call = connection.Invoker.AsyncDuplexStreamingCall(method, null, default);
         await opened.Task.WaitAsync(TestLimits.Hang);
 
@@ -119,10 +119,10 @@ public sealed class DemotedManagerTests
     [Fact]
     public async Task Client_IsRevokedWhileItSends_ItsNextMessageIsRejected()
     {
-        var cluster = new TestCluster();
+        var cluster = new TlsCluster();
         var received = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         int count = 0;
-        Method<byte[], byte[]> method = TestCluster.MethodOf("/docker.swarmkit.v1.Control/CreateService");
+        Method<byte[], byte[]> method = TlsCluster.MethodOf("/docker.swarmkit.v1.Control/CreateService");
         ServerServiceDefinition service = ServerServiceDefinition
             .CreateBuilder()
             .AddMethod(method, async (IAsyncStreamReader<byte[]> requests, IServerStreamWriter<byte[]> _, ServerCallContext _) =>
@@ -139,7 +139,7 @@ public sealed class DemotedManagerTests
             options.RemoteServices = [service];
             options.IsBlacklisted = _ => received.Task.IsCompleted;
         });
-        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Client(cluster.IssueClient("alice")));
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Client(cluster.IssueClient("alice")));
         using AsyncDuplexStreamingCall<byte[], byte[]> call = connection.Invoker.AsyncDuplexStreamingCall(method, null, default);
         await call.RequestStream.WriteAsync([1]);
         await received.Task.WaitAsync(TestLimits.Hang);

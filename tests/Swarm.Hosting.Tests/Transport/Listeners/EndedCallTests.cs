@@ -19,12 +19,12 @@ public sealed class EndedCallTests
     public async Task ServiceEndsDuringAWrite_ClientDoesNotRead_CallEnds()
     {
         CancellationToken cancellationToken = TestContext.Current.CancellationToken;
-        var cluster = new TestCluster();
+        var cluster = new TlsCluster();
         var started = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
         ServerServiceDefinition service = ServerServiceDefinition
             .CreateBuilder()
             .AddMethod(
-                TestCluster.MethodOf(Method),
+                TlsCluster.MethodOf(Method),
                 (IAsyncStreamReader<byte[]> _, IServerStreamWriter<byte[]> responses, ServerCallContext _) =>
                 {
                     started.SetResult(responses.WriteAsync(new byte[LargeMessage]));
@@ -33,12 +33,12 @@ public sealed class EndedCallTests
             )
             .Build();
         await using RpcServer server = await cluster.ServeAsync(o => o.RemoteServices = [service]);
-        await using IRpcConnection connection = TestCluster.Connect(
+        await using IRpcConnection connection = TlsCluster.Connect(
             server,
             RpcTrust.Mutual(new NodeCredentialsSource(cluster.Issue("worker1", NodeRole.Worker)))
         );
         using AsyncDuplexStreamingCall<byte[], byte[]> call = connection.Invoker.AsyncDuplexStreamingCall(
-            TestCluster.MethodOf(Method),
+            TlsCluster.MethodOf(Method),
             null,
             new CallOptions(cancellationToken: cancellationToken)
         );

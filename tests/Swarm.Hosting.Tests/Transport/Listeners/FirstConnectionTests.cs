@@ -14,7 +14,7 @@ public sealed class FirstConnectionTests
 {
     private const string Heartbeat = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
 
-    private readonly TestCluster _cluster = new();
+    private readonly TlsCluster _cluster = new();
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
@@ -84,8 +84,8 @@ public sealed class FirstConnectionTests
 
     private async Task<string> CallAsync(RpcServer server)
     {
-        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(new(_cluster.Issue("w1", NodeRole.Worker))));
-        return await TestCluster.CallAsync(connection, Heartbeat);
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(new(_cluster.Issue("w1", NodeRole.Worker))));
+        return await TlsCluster.CallAsync(connection, Heartbeat);
     }
 
     private async Task<(SwarmException Error, List<string> Callers)> JoinAsync(NodeCredentials credentials)

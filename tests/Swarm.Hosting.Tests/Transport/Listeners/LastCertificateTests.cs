@@ -15,7 +15,7 @@ public sealed class LastCertificateTests
 {
     private const string RenewalMethod = "/docker.swarmkit.v1.NodeCA/IssueNodeCertificate";
     private const string WorkerMethod = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
-    private readonly TestCluster _cluster = new();
+    private readonly TlsCluster _cluster = new();
 
     [Fact]
     public async Task ExpiredCertificate_CanOnlyBeRenewed()
@@ -28,10 +28,10 @@ public sealed class LastCertificateTests
             o.Time = clock;
             o.IsLastCertificate = Accept(node);
         });
-        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(node)));
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(node)));
 
-        Assert.StartsWith("Worker|w1|", await TestCluster.CallAsync(connection, RenewalMethod), StringComparison.Ordinal);
-        var rejected = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, WorkerMethod));
+        Assert.StartsWith("Worker|w1|", await TlsCluster.CallAsync(connection, RenewalMethod), StringComparison.Ordinal);
+        var rejected = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, WorkerMethod));
         Assert.Contains("expired", rejected.Status.Detail, StringComparison.Ordinal);
     }
 
@@ -43,11 +43,11 @@ public sealed class LastCertificateTests
         NodeCredentials forged = _cluster.Foreign(former, "w1", NodeRole.Worker);
         await using RpcServer server = await _cluster.ServeAsync(o => o.IsLastCertificate = Accept(known));
 
-        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(known)));
-        Assert.StartsWith("Worker|w1|", await TestCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(known)));
+        Assert.StartsWith("Worker|w1|", await TlsCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
 
-        await using IRpcConnection other = TestCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(forged)));
-        var rejected = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(other, WorkerMethod));
+        await using IRpcConnection other = TlsCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(forged)));
+        var rejected = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(other, WorkerMethod));
         Assert.True(
             RpcErrors.ToSwarmException(rejected).Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated,
             rejected.ToString()

@@ -20,7 +20,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
     // The service then never reads, and ignores its cancellation.
     private static readonly Metadata Hanging = new() { { "hang", "" } };
 
-    private readonly TestCluster _cluster = new();
+    private readonly TlsCluster _cluster = new();
     private readonly TaskCompletionSource _testEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<string> _callers = [];
     private RpcServer _server = null!;
@@ -32,7 +32,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
         ServerServiceDefinition.Builder services = ServerServiceDefinition.CreateBuilder();
         foreach (string method in MethodRoles.All.Keys)
         {
-            services.AddMethod(TestCluster.MethodOf(method), ServeAsync);
+            services.AddMethod(TlsCluster.MethodOf(method), ServeAsync);
         }
 
         _server = await _cluster.ServeAsync(options =>
@@ -62,7 +62,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
         {
             "removed" => _cluster.Issue("removed", NodeRole.Manager),
             "other cluster" => _cluster.Issue("m2", NodeRole.Manager, "cluster2"),
-            "other authority" => _cluster.Foreign(new TestCluster().Ca, "m2", NodeRole.Manager),
+            "other authority" => _cluster.Foreign(new TlsCluster().Ca, "m2", NodeRole.Manager),
             "same name" => _cluster.Foreign(_cluster.Rogue(), "m2", NodeRole.Manager),
             "expired" => _cluster.Issue("m2", NodeRole.Manager, now: DateTimeOffset.UtcNow.AddDays(-2)),
             _ => null,
@@ -125,7 +125,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
     [InlineData("demoted", NodeRole.Manager)]
     public async Task Worker_ClaimsToForwardForAManager_ReachesOnlyVitalMethods_AndNeverAsAManager(string id, NodeRole role)
     {
-        Metadata forged = ForwardedIdentity.Write(new CallerIdentity(CallerRole.Manager, "manager1", TestCluster.Id), "192.0.2.1:1");
+        Metadata forged = ForwardedIdentity.Write(new CallerIdentity(CallerRole.Manager, "manager1", TlsCluster.Id), "192.0.2.1:1");
         using RawLink link = await ConnectAsync(id, role);
         uint number = 0;
 

@@ -17,7 +17,7 @@ public sealed class LinkTests
     private const string Vital = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
     private const string Other = "/docker.swarmkit.v1.LogBroker/PublishLogs";
 
-    private readonly TestCluster _cluster = new();
+    private readonly TlsCluster _cluster = new();
 
     [Fact]
     public async Task OnlyVitalMethods_UseALink()
@@ -25,8 +25,8 @@ public sealed class LinkTests
         await using RpcServer server = await ServeAsync();
         await using IRpcConnection connection = Connect(server, new(_cluster.Issue("w1", NodeRole.Worker)));
 
-        Assert.Equal("w1 link", await TestCluster.CallAsync(connection, Vital));
-        Assert.Equal("w1 http2", await TestCluster.CallAsync(connection, Other));
+        Assert.Equal("w1 link", await TlsCluster.CallAsync(connection, Vital));
+        Assert.Equal("w1 http2", await TlsCluster.CallAsync(connection, Other));
     }
 
     [Fact]
@@ -39,13 +39,13 @@ public sealed class LinkTests
         for (int i = 0; i <= LinkListener.MaxLinksOfWorker; i++)
         {
             connections.Add(Connect(server, worker));
-            ways.Add(await TestCluster.CallAsync(connections[i], Vital));
+            ways.Add(await TlsCluster.CallAsync(connections[i], Vital));
         }
 
         AsyncDuplexStreamingCall<byte[], byte[]>[] open = [.. Enumerable.Range(0, 32).Select(_ => Open(connections[0]))];
 
         Assert.Equal([.. Enumerable.Repeat("w1 link", LinkListener.MaxLinksOfWorker), "w1 http2"], ways);
-        Assert.Equal("w1 http2", await TestCluster.CallAsync(connections[0], Vital));
+        Assert.Equal("w1 http2", await TlsCluster.CallAsync(connections[0], Vital));
         Array.ForEach(open, static call => call.Dispose());
         await Task.WhenAll(connections.Select(static connection => connection.DisposeAsync().AsTask()));
     }
@@ -76,7 +76,7 @@ public sealed class LinkTests
         byte[][] messages = [.. Enumerable.Range(1, 5).Select(static n => Enumerable.Repeat((byte)n, n * 800_000).ToArray())];
 
         Task writing = WriteAllAsync();
-        Assert.Equal("m2 link", await TestCluster.CallAsync(connection, Vital));
+        Assert.Equal("m2 link", await TlsCluster.CallAsync(connection, Vital));
         Assert.False(writing.IsCompleted);
 
         foreach (byte[] message in messages)
@@ -108,7 +108,7 @@ public sealed class LinkTests
         client.Replace(_cluster.Issue("after", NodeRole.Manager));
 
         Assert.Equal(1, connection.Generation);
-        Assert.Equal("after link", await TestCluster.CallAsync(connection, Vital));
+        Assert.Equal("after link", await TlsCluster.CallAsync(connection, Vital));
         Assert.Equal("before link", await AskAsync(open));
     }
 
@@ -138,7 +138,7 @@ public sealed class LinkTests
         await link.StartAsync(1, Vital);
         await link.ReadEndAsync();
 
-        own.Replace(new TestCluster().Issue("manager1", NodeRole.Manager));
+        own.Replace(new TlsCluster().Issue("manager1", NodeRole.Manager));
 
         Assert.Null(await link.ReadEndAsync());
         using RawLink next = await RawLink.ConnectAsync(server, worker);
@@ -156,7 +156,7 @@ public sealed class LinkTests
         await using RpcServer server = await _cluster.ServeAsync(credentials: new(shown));
         await using IRpcConnection connection = Connect(server, new(_cluster.Issue("w1", NodeRole.Worker)));
 
-        var error = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, Vital));
+        var error = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, Vital));
 
         Assert.Equal(SwarmErrorCode.Unauthenticated, RpcErrors.ToSwarmException(error).Code);
     }
@@ -175,10 +175,10 @@ public sealed class LinkTests
     }
 
     private static IRpcConnection Connect(RpcServer server, NodeCredentialsSource credentials) =>
-        TestCluster.ConnectWithLinks(server, RpcTrust.Mutual(credentials));
+        TlsCluster.ConnectWithLinks(server, RpcTrust.Mutual(credentials));
 
     private static AsyncDuplexStreamingCall<byte[], byte[]> Open(IRpcConnection connection) =>
-        connection.Invoker.AsyncDuplexStreamingCall(TestCluster.MethodOf(Vital), null, default);
+        connection.Invoker.AsyncDuplexStreamingCall(TlsCluster.MethodOf(Vital), null, default);
 
     private static async Task<string> AskAsync(AsyncDuplexStreamingCall<byte[], byte[]> call)
     {
@@ -206,8 +206,8 @@ public sealed class LinkTests
             options.RemoteServices = [
                 ServerServiceDefinition
                     .CreateBuilder()
-                    .AddMethod(TestCluster.MethodOf(Vital), EchoAsync)
-                    .AddMethod(TestCluster.MethodOf(Other), EchoAsync)
+                    .AddMethod(TlsCluster.MethodOf(Vital), EchoAsync)
+                    .AddMethod(TlsCluster.MethodOf(Other), EchoAsync)
                     .Build(),
             ]
         );

@@ -10,7 +10,7 @@ namespace Swarm.Hosting.Tests.Transport;
 /// <summary>Calls every method with every kind of caller on a real server.</summary>
 public class MethodRoleTests : IAsyncLifetime
 {
-    private readonly TestCluster _cluster = new();
+    private readonly TlsCluster _cluster = new();
     private RpcServer _server = null!;
 
     public async ValueTask InitializeAsync() =>
@@ -90,7 +90,7 @@ public class MethodRoleTests : IAsyncLifetime
     {
         ClientCredentials expired = _cluster.IssueClient("alice", now: DateTimeOffset.UtcNow.AddDays(-2));
         await using IRpcConnection connection = Connect(_server, RpcTrust.Client(expired));
-        var e = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, MethodRoles.All.Keys.First()));
+        var e = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, MethodRoles.All.Keys.First()));
         SwarmException error = RpcErrors.ToSwarmException(e);
         Assert.Equal(SwarmErrorCode.Unauthenticated, error.Code);
         Assert.Contains("rejected this client's certificate", error.Message, StringComparison.Ordinal);
@@ -98,7 +98,7 @@ public class MethodRoleTests : IAsyncLifetime
 
     [Fact]
     public Task CertificateOfAnotherAuthority_IsRejectedByTheConnection() =>
-        CheckRejectedAsync(_cluster.Foreign(new TestCluster().Ca, "manager2", NodeRole.Manager));
+        CheckRejectedAsync(_cluster.Foreign(new TlsCluster().Ca, "manager2", NodeRole.Manager));
 
     [Fact]
     public Task CertificateOfRogueAuthorityOfTheSameName_IsRejectedByTheConnection() =>
@@ -120,11 +120,11 @@ public class MethodRoleTests : IAsyncLifetime
             if (allowed.HasFlag(AllowedCallers.Worker) || (allowed.HasFlag(client) && !allowed.HasFlag(AllowedCallers.ExceptWorkers)))
             {
                 CallerRole seen = allowed.HasFlag(AllowedCallers.Worker) ? CallerRole.Worker : role;
-                Assert.StartsWith($"{seen}|worker1|", await TestCluster.CallAsync(connection, method), StringComparison.Ordinal);
+                Assert.StartsWith($"{seen}|worker1|", await TlsCluster.CallAsync(connection, method), StringComparison.Ordinal);
             }
             else
             {
-                var e = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, method));
+                var e = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, method));
                 Assert.Equal((method, StatusCode.PermissionDenied), (method, e.StatusCode));
             }
         }
@@ -138,12 +138,12 @@ public class MethodRoleTests : IAsyncLifetime
         );
         await using IRpcConnection connection = Connect(server, With(_cluster.Issue("worker1", NodeRole.Worker)));
 
-        var e = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, "/docker.swarmkit.v1.Control/ListNodes"));
+        var e = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, "/docker.swarmkit.v1.Control/ListNodes"));
 
         Assert.Equal((StatusCode.Unavailable, "the manager is starting"), (e.StatusCode, e.Status.Detail));
     }
 
-    private protected virtual IRpcConnection Connect(RpcServer server, RpcTrust trust) => TestCluster.Connect(server, trust);
+    private protected virtual IRpcConnection Connect(RpcServer server, RpcTrust trust) => TlsCluster.Connect(server, trust);
 
     private static RpcTrust With(NodeCredentials credentials) => RpcTrust.Mutual(new NodeCredentialsSource(credentials));
 
@@ -154,11 +154,11 @@ public class MethodRoleTests : IAsyncLifetime
         {
             if (allows(allowed))
             {
-                Assert.StartsWith(caller, await TestCluster.CallAsync(connection, method), StringComparison.Ordinal);
+                Assert.StartsWith(caller, await TlsCluster.CallAsync(connection, method), StringComparison.Ordinal);
             }
             else
             {
-                var e = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, method));
+                var e = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, method));
                 Assert.Equal((method, StatusCode.PermissionDenied), (method, e.StatusCode));
                 Assert.StartsWith("Permission denied", e.Status.Detail, StringComparison.Ordinal);
                 Assert.Contains(reason, e.Status.Detail, StringComparison.Ordinal);
@@ -172,7 +172,7 @@ public class MethodRoleTests : IAsyncLifetime
         {
             // Use a new connection for each method. The rejection must not depend on the method or on earlier calls.
             await using IRpcConnection connection = Connect(_server, With(credentials));
-            var e = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, method));
+            var e = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, method));
             SwarmException error = RpcErrors.ToSwarmException(e);
             Assert.True(error.Code == SwarmErrorCode.Unauthenticated, error.ToString());
             Assert.Contains("rejected this node's certificate", error.Message, StringComparison.Ordinal);
@@ -183,5 +183,5 @@ public class MethodRoleTests : IAsyncLifetime
 /// <summary>Makes the same calls with links.</summary>
 public sealed class MethodRoleLinkTests : MethodRoleTests
 {
-    private protected override IRpcConnection Connect(RpcServer server, RpcTrust trust) => TestCluster.ConnectWithLinks(server, trust);
+    private protected override IRpcConnection Connect(RpcServer server, RpcTrust trust) => TlsCluster.ConnectWithLinks(server, trust);
 }

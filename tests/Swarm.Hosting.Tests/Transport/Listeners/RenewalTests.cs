@@ -13,7 +13,7 @@ namespace Swarm.Hosting.Tests.Transport;
 public sealed class RenewalTests
 {
     private const string WorkerMethod = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
-    private readonly TestCluster _cluster = new();
+    private readonly TlsCluster _cluster = new();
 
     [Fact]
     public async Task Credentials_Replaced_NewCallsShowThemOpenOnesGoOn()
@@ -21,8 +21,8 @@ public sealed class RenewalTests
         var client = new NodeCredentialsSource(_cluster.Issue("before", NodeRole.Worker));
         var publications = new Publications();
         await using RpcServer server = await ServeAsync(publications);
-        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(client));
-        Assert.StartsWith("Worker|before|", await TestCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(client));
+        Assert.StartsWith("Worker|before|", await TlsCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
         using AsyncClientStreamingCall<PublishLogsMessage, PublishLogsResponse> open = new LogBroker.LogBrokerClient(
             connection.Invoker
         ).PublishLogs(cancellationToken: TestContext.Current.CancellationToken);
@@ -31,7 +31,7 @@ public sealed class RenewalTests
 
         client.Replace(_cluster.Issue("after", NodeRole.Manager));
         Assert.Equal(1, connection.Generation);
-        Assert.StartsWith("Manager|after|", await TestCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
+        Assert.StartsWith("Manager|after|", await TlsCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
         Assert.Equal(1, connection.Generation);
         await open.RequestStream.WriteAsync(new PublishLogsMessage { SubscriptionId = "2" }, TestContext.Current.CancellationToken);
         await open.RequestStream.CompleteAsync();
@@ -44,17 +44,17 @@ public sealed class RenewalTests
     {
         var client = new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker));
         await using RpcServer server = await ServeAsync(new Publications());
-        IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(client));
+        IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(client));
         using AsyncClientStreamingCall<PublishLogsMessage, PublishLogsResponse> open = new LogBroker.LogBrokerClient(
             connection.Invoker
         ).PublishLogs(cancellationToken: TestContext.Current.CancellationToken);
         await open.RequestStream.WriteAsync(new PublishLogsMessage(), TestContext.Current.CancellationToken);
         client.Replace(_cluster.Issue("w1", NodeRole.Worker));
-        await TestCluster.CallAsync(connection, WorkerMethod);
+        await TlsCluster.CallAsync(connection, WorkerMethod);
 
         await connection.DisposeAsync();
         await Assert.ThrowsAsync<RpcException>(() => open.ResponseAsync);
-        await Assert.ThrowsAsync<ObjectDisposedException>(() => TestCluster.CallAsync(connection, WorkerMethod));
+        await Assert.ThrowsAsync<ObjectDisposedException>(() => TlsCluster.CallAsync(connection, WorkerMethod));
     }
 
     [Fact]
@@ -67,13 +67,13 @@ public sealed class RenewalTests
         await using IRpcConnection connection = new GrpcTransport(new RpcClientOptions { Time = clock })
             .CreateConnector(RpcTrust.Mutual(client))
             .Connect(server.RemoteEndPoint!.ToString(), SwarmRoleNames.Manager);
-        await TestCluster.CallAsync(connection, WorkerMethod);
+        await TlsCluster.CallAsync(connection, WorkerMethod);
 
         clock.Advance(TimeSpan.FromDays(2));
-        var rejected = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, WorkerMethod));
+        var rejected = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, WorkerMethod));
         Assert.Contains("cannot trust the server", RpcErrors.ToSwarmException(rejected).Message, StringComparison.Ordinal);
         own.Replace(Issue90Days("manager1", NodeRole.Manager, clock));
-        Assert.StartsWith("Worker|w1|", await TestCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
+        Assert.StartsWith("Worker|w1|", await TlsCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -82,17 +82,17 @@ public sealed class RenewalTests
         var clock = new FakeTimeProvider(DateTimeOffset.UtcNow);
         await using RpcServer server = await _cluster.ServeAsync(o => o.Time = clock);
         await using var connection = new KeptConnection(server.RemoteEndPoint!, _cluster.Issue("before", NodeRole.Worker));
-        Assert.StartsWith("Worker|before|", await TestCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
+        Assert.StartsWith("Worker|before|", await TlsCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
 
         Task ended = connection.Ended;
         connection.Shown = Issue90Days("after", NodeRole.Worker, clock);
-        Assert.StartsWith("Worker|before|", await TestCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
+        Assert.StartsWith("Worker|before|", await TlsCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
         clock.Advance(TimeSpan.FromHours(13));
         await ended.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
-        Assert.StartsWith("Worker|after|", await TestCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
+        Assert.StartsWith("Worker|after|", await TlsCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
 
         clock.Advance(TimeSpan.FromDays(2));
-        Assert.StartsWith("Worker|after|", await TestCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
+        Assert.StartsWith("Worker|after|", await TlsCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed class RenewalTests
             connection.Invoker
         ).PublishLogs(cancellationToken: TestContext.Current.CancellationToken);
         await open.RequestStream.WriteAsync(new PublishLogsMessage { SubscriptionId = "1" }, TestContext.Current.CancellationToken);
-        await TestCluster.CallAsync(connection, WorkerMethod);
+        await TlsCluster.CallAsync(connection, WorkerMethod);
         Task ended = connection.Ended;
 
         connection.Shown = Issue90Days("after", NodeRole.Worker, clock);
@@ -114,7 +114,7 @@ public sealed class RenewalTests
 
         // The old certificate is used until the server's notification arrives.
         await Eventually.TrueAsync("the server ends the connection", async () =>
-            (await TestCluster.CallAsync(connection, WorkerMethod)).StartsWith("Worker|after|", StringComparison.Ordinal)
+            (await TlsCluster.CallAsync(connection, WorkerMethod)).StartsWith("Worker|after|", StringComparison.Ordinal)
         );
 
         Assert.False(ended.IsCompleted);
@@ -130,18 +130,18 @@ public sealed class RenewalTests
     {
         var clock = new FakeTimeProvider(DateTimeOffset.UtcNow);
         await using RpcServer server = await _cluster.ServeAsync(o => o.Time = clock);
-        await using IRpcConnection connection = TestCluster.Connect(
+        await using IRpcConnection connection = TlsCluster.Connect(
             server,
             RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker)))
         );
-        Assert.StartsWith("Worker|w1|", await TestCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
+        Assert.StartsWith("Worker|w1|", await TlsCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
         clock.Advance(TimeSpan.FromDays(2));
 
         // The certificate is rejected on the old connection and on a new one. One call can fail because the old connection ends.
-        var rejected = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, WorkerMethod));
+        var rejected = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, WorkerMethod));
         if (RpcErrors.ToSwarmException(rejected).Code == SwarmErrorCode.Unavailable)
         {
-            rejected = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, WorkerMethod));
+            rejected = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, WorkerMethod));
         }
 
         Assert.True(
@@ -156,16 +156,16 @@ public sealed class RenewalTests
         var own = new NodeCredentialsSource(_cluster.Issue("manager1", NodeRole.Manager));
         await using RpcServer server = await _cluster.ServeAsync(credentials: own);
         await using var connection = new KeptConnection(server.RemoteEndPoint!, _cluster.Issue("w1", NodeRole.Worker));
-        await TestCluster.CallAsync(connection, WorkerMethod);
+        await TlsCluster.CallAsync(connection, WorkerMethod);
 
         Task ended = connection.Ended;
-        own.Replace(new TestCluster().Issue("manager1", NodeRole.Manager));
+        own.Replace(new TlsCluster().Issue("manager1", NodeRole.Manager));
         await ended.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
-        await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, WorkerMethod));
+        await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, WorkerMethod));
     }
 
     private NodeCredentials Issue90Days(string id, NodeRole role, TimeProvider clock) =>
-        _cluster.Ca.IssueCredentials(id, role, TestCluster.Id, TimeSpan.FromDays(90), clock.GetUtcNow());
+        _cluster.Ca.IssueCredentials(id, role, TlsCluster.Id, TimeSpan.FromDays(90), clock.GetUtcNow());
 
     private Task<RpcServer> ServeAsync(Publications publications, TimeProvider? clock = null) =>
         _cluster.ServeAsync(o =>
@@ -175,7 +175,7 @@ public sealed class RenewalTests
         });
 
     private static IEnumerable<ServerServiceDefinition> Echoes() =>
-        TestCluster.Services(static method => !method.Contains(".LogBroker/", StringComparison.Ordinal));
+        TlsCluster.Services(static method => !method.Contains(".LogBroker/", StringComparison.Ordinal));
 
     private sealed class Publications : LogBroker.LogBrokerBase
     {

@@ -12,7 +12,7 @@ namespace Swarm.Hosting.Tests.Transport;
 /// <summary>Tests what a server writes to the log of its application.</summary>
 public sealed class ServerLogTests
 {
-    private readonly TestCluster _cluster = new();
+    private readonly TlsCluster _cluster = new();
 
     [Fact]
     public async Task Calls_AtLevelInformation_LeaveNoLine() =>
@@ -60,7 +60,7 @@ public sealed class ServerLogTests
         const string Method = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
         ServerServiceDefinition service = ServerServiceDefinition
             .CreateBuilder()
-            .AddMethod(TestCluster.MethodOf(Method), (IAsyncStreamReader<byte[]> _, IServerStreamWriter<byte[]> _, ServerCallContext _) =>
+            .AddMethod(TlsCluster.MethodOf(Method), (IAsyncStreamReader<byte[]> _, IServerStreamWriter<byte[]> _, ServerCallContext _) =>
                 throw new IOException(message)
             )
             .Build();
@@ -68,9 +68,9 @@ public sealed class ServerLogTests
         using ILoggerFactory loggers = LoggerFactory.Create(b => b.SetMinimumLevel(LogLevel.Warning).AddProvider(log));
         await using RpcServer server = await _cluster.ServeAsync(o => o.RemoteServices = [service], loggers: loggers);
         var worker = new NodeCredentialsSource(_cluster.Issue("worker1", NodeRole.Worker));
-        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(worker));
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(worker));
 
-        await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, Method));
+        await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, Method));
 
         Assert.Equal(errors, log.Categories.Count);
     }
@@ -83,9 +83,9 @@ public sealed class ServerLogTests
         await using (RpcServer server = await _cluster.ServeAsync(loggers: loggers))
         {
             var worker = new NodeCredentialsSource(_cluster.Issue("worker1", NodeRole.Worker));
-            await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(worker));
-            await TestCluster.CallAsync(connection, "/docker.swarmkit.v1.Dispatcher/Heartbeat");
-            await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, "/docker.swarmkit.v1.Health/Check"));
+            await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(worker));
+            await TlsCluster.CallAsync(connection, "/docker.swarmkit.v1.Dispatcher/Heartbeat");
+            await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, "/docker.swarmkit.v1.Health/Check"));
         }
 
         return select?.Invoke(log) ?? log.Categories;

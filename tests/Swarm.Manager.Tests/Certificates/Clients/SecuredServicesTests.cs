@@ -92,7 +92,7 @@ public sealed class SecuredServicesTests
         {
             if (select(MethodRoles.Of(method.FullName)))
             {
-                var context = new ControlApi.TestCallContext(CancellationToken.None);
+                var context = new TestCallContext(CancellationToken.None);
                 context.SetCaller(new CallerIdentity(CallerRole.Client, "unknown", "cluster", IsLocal: false));
                 Exception? error = Record.Exception(() => world.Do(world.Mailbox, () => call(context)));
                 Errors.Add(method.FullName, error?.Message ?? "");

@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
-using Swarm.Manager.Tests.Backup;
 using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Consensus;

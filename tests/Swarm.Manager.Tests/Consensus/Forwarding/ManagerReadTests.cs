@@ -2,7 +2,6 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Manager.Internal;
-using Swarm.Manager.Tests.Consensus;
 using Serving = Swarm.Api.HealthCheckResponse.Types.ServingStatus;
 
 namespace Swarm.Manager.Tests.Forwarding;

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Manager.Tests.Consensus;
 using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Forwarding;

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Manager.Internal;
-using Swarm.Manager.Tests.ControlApi;
 using Swarm.Raft;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;

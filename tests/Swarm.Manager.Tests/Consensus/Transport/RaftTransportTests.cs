@@ -4,7 +4,6 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
-using Swarm.Raft.Tests.Node;
 using Swarm.Rpc;
 
 namespace Swarm.Manager.Tests;

@@ -6,7 +6,6 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
-using Swarm.Raft.Tests.Node;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Testing;

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Agent;
+using Swarm.Api;
+using Swarm.Rpc;
+using Swarm.Runtime;
+using Swarm.Testing;
+
+namespace Swarm.Tests.Agents;
+
+/// <summary>An agent on a simulated machine. The disk and the running work survive a crash of the agent.</summary>
+internal sealed class AgentWorld
+{
+    private readonly IReadOnlyList<FakeManager> _managers;
+    private int _hosts;
+
+    internal AgentWorld(ulong seed, params FakeManager[] managers)
+    {
+        Loop = new SimulationLoop(seed, Samples.Start);
+        _managers = managers;
+        Connector = new FakeConnector(managers);
+        Executors = [Executor];
+    }
+
+    internal SimulationLoop Loop { get; }
+
+    internal InMemoryTaskStateStore Store { get; } = new();
+
+    internal FakeExecutor Executor { get; } = new();
+
+    internal IReadOnlyList<IExecutor> Executors { get; set; }
+
+    internal FakeConnector Connector { get; }
+
+    internal RecordingObserver Observer { get; } = new();
+
+    internal SwarmAgentOptions Options { get; } = Samples.Options();
+
+    internal SimulatedHost Host { get; private set; } = null!;
+
+    internal SwarmAgent Agent { get; private set; } = null!;
+
+    internal ITaskStateStore? OtherStore { get; set; }
+
+    internal ILogger? Logger { get; set; }
+
+    /// <summary>Starts an agent, or starts it again after a crash.</summary>
+    internal AgentWorld Start()
+    {
+        Host = Loop.AddHost($"host-{_hosts++}");
+        ManagerPicker picker = Samples.Managers([.. _managers.Select(static manager => manager.Address)]);
+        Agent = new SwarmAgent(Options, Executors, OtherStore ?? Store, Connector, picker, Host, Loop.ForkRandom(), Observer, Logger);
+        Task started = Agent.StartAsync(CancellationToken.None);
+        Until(() => started.IsCompleted, "the agent to start");
+        started.GetAwaiter().GetResult();
+        return this;
+    }
+
+    /// <summary>Ends the agent's process without a shutdown.</summary>
+    internal void Crash() => Host.Crash();
+
+    internal void Stop(bool drain)
+    {
+        Task stopped = Agent.StopAsync(drain);
+        Until(() => stopped.IsCompleted, "the agent to stop", TimeSpan.FromMinutes(5));
+        stopped.GetAwaiter().GetResult();
+    }
+
+    internal void Until(Func<bool> condition, string what, TimeSpan? limit = null) =>
+        Assert.True(Loop.RunUntil(condition, limit ?? TimeSpan.FromMinutes(1)), $"timed out while waiting for {what} (seed {Loop.Seed})");
+
+    /// <summary>Waits until a manager has received a state of a task in its latest session.</summary>
+    internal void UntilReported(string taskId, TaskState state) =>
+        Until(() => _managers.Any(m => m.Sessions.LastOrDefault()?.Last(taskId)?.State == state), $"task {taskId} to be reported {state}");
+
+    internal void For(TimeSpan time) => Loop.RunFor(time);
+}

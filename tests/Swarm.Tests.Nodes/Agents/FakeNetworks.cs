@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Agent.Internal;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Runtime.Internal;
+
+namespace Swarm.Tests.Agents;
+
+/// <summary>The networks of a node that only record their calls.</summary>
+/// <param name="calls">Receives all calls, in the form NAME DETAIL. Use the list of an executor to see the order of all calls.</param>
+internal sealed class FakeNetworks(List<string> calls) : INodeNetworks
+{
+    /// <summary>The exceptions that the next calls throw. The key is NAME DETAIL.</summary>
+    internal Dictionary<string, Queue<Exception>> Failures { get; } = [];
+
+    /// <summary>Descriptions, changes and the removal of old connections wait for this task, and ignore their cancellation.</summary>
+    internal Task Ready { get; set; } = Task.CompletedTask;
+
+    /// <summary>Returns a task that completes when a drain ends.</summary>
+    internal Func<string, CancellationToken, Task> Draining { get; set; } = static (_, _) => Task.CompletedTask;
+
+    /// <summary>Returns a task that completes when a release ends.</summary>
+    internal Func<CancellationToken, Task> Releasing { get; set; } = static _ => Task.CompletedTask;
+
+    /// <summary>Sends the description to the managers.</summary>
+    internal Action DescriptionChanged { get; private set; } = static () => { };
+
+    /// <summary>Completes when the token is cancelled.</summary>
+    internal static async Task UntilCancelledAsync(CancellationToken cancellationToken)
+    {
+        var end = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using CancellationTokenRegistration registration = cancellationToken.Register(() => end.TrySetCanceled(cancellationToken));
+        await end.Task;
+    }
+
+    /// <summary>Creates a task with an address in a network.</summary>
+    internal static ClusterTask CreateTask(string id, TaskState desired = TaskState.Running)
+    {
+        ClusterTask task = Samples.Task(id, desired);
+        task.Networks.Add(
+            new NetworkAttachment
+            {
+                Network = new Network { Id = "net" },
+                Addresses = { "10.0.1.5/24" },
+            }
+        );
+        return task;
+    }
+
+    public Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
+        Task.FromResult<TaskNamespace?>(new TaskNamespace($"/run/netns/{task.Id}", ""));
+
+    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(
+        ClusterTask task,
+        CancellationToken cancellationToken = default
+    ) => Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
+
+    public Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default)
+    {
+        Note("drain", task.Id);
+        return Draining(task.Id, cancellationToken);
+    }
+
+    public Task ReleaseAsync(string taskId, CancellationToken cancellationToken = default)
+    {
+        Note("release", taskId);
+        return Releasing(cancellationToken);
+    }
+
+    public async Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
+    {
+        Note("describe", "networks");
+        await Ready;
+        var engine = new EngineDescription { Labels = { ["link"] = "10.9.0.1" } };
+        engine.Plugins.Add(new PluginDescription { Type = "Network", Name = "overlay" });
+        return new NodeDescription { Engine = engine };
+    }
+
+    public void WatchDescription(Action onChanged) => DescriptionChanged = onChanged;
+
+    public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) => NoteAsync("settings", node.Id);
+
+    public Task SetKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default) =>
+        NoteAsync("network-keys", $"{keys.Count}");
+
+    public Task SetManagersAsync(IReadOnlyList<string> addresses, CancellationToken cancellationToken = default) =>
+        NoteAsync("managers", string.Join(',', addresses));
+
+    public Task ReconcileAsync(IReadOnlyCollection<string>? knownTaskIds, CancellationToken cancellationToken = default) =>
+        NoteAsync("connections", knownTaskIds is null ? "of all tasks" : string.Join(',', knownTaskIds));
+
+    public Task FollowAsync(CallInvoker manager, string sessionId, CancellationToken closed)
+    {
+        Note("follow", sessionId);
+        return UntilCancelledAsync(closed);
+    }
+
+    private Task NoteAsync(string call, string detail)
+    {
+        Note(call, detail);
+        return Ready;
+    }
+
+    private void Note(string call, string detail)
+    {
+        calls.Add($"{call} {detail}");
+        if (Failures.TryGetValue($"{call} {detail}", out Queue<Exception>? failures) && failures.TryDequeue(out Exception? failure))
+        {
+            throw failure;
+        }
+    }
+}

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Client;
+using Swarm.Manager;
+using Swarm.Store;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Tests;
+
+/// <summary>Work of all kinds. Its host exists only as a long lease, so nothing ends by itself.</summary>
+internal static class SampleWork
+{
+    public const string Data = "private";
+
+    /// <summary>Stores the work in a cluster with one node.</summary>
+    /// <returns>A client for which the job "report" has a schedule.</returns>
+    public static async Task<SwarmClient> AddAsync(Testing.TestCluster cluster)
+    {
+        string node = cluster.State.All<Node>().Single().Id;
+        await cluster.Writer.SubmitAsync("test", tx => Write(tx, node), TestContext.Current.CancellationToken);
+        await Eventually.TrueAsync("four claims have a holder", async () =>
+            (await cluster.Client.Work.ListAsync()).Sum(static w => w.Running) == 4
+        );
+        return new SwarmClient(cluster.Client.Invoker.Intercept(new FixedSchedule()));
+    }
+
+    private static void Write(IStoreTransaction tx, string node)
+    {
+        var lease = new HostLease
+        {
+            Id = "l1",
+            NodeId = node,
+            DurationMs = 3_600_000,
+        };
+        foreach (string work in (string[])["queue/mail", "key/tenant", "leader/billing", "lock/"])
+        {
+            lease.Offers.Add(new WorkOffer { Work = work, Concurrency = 1 });
+            ClaimRecords.Write(tx, new WorkStatus { Work = work });
+        }
+
+        ClaimRecords.Write(tx, lease);
+        ClaimRecords.Write(tx, new WorkStatus { Work = "queue/report" });
+        long position = 0;
+        Add("key/tenant", "acme.com/eu", new Claim());
+        Add(
+            "lock/",
+            "l1/1",
+            new Claim
+            {
+                Group = "import",
+                LeaseId = lease.Id,
+                NodeId = node,
+            }
+        );
+        for (int i = 100; i < 220; i++)
+        {
+            Add("queue/mail", $"order-{i}", new Claim());
+        }
+
+        foreach (string key in (string[])["refund-1", "refund-2"])
+        {
+            Add(
+                "queue/mail",
+                key,
+                new Claim
+                {
+                    State = State.Failed,
+                    Failures = 4,
+                    FailedNodeId = node,
+                    Error = "<b>no server</b>",
+                }
+            );
+        }
+
+        void Add(string work, string key, Claim claim)
+        {
+            position++;
+            claim.Work = work;
+            claim.Key = key;
+            claim.Position = position;
+            claim.Data = ByteString.CopyFromUtf8(Data);
+            claim.SinceMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+            ClaimRecords.Write(tx, claim);
+        }
+    }
+
+    // A real schedule would depend on the time of the test.
+    private sealed class FixedSchedule : Interceptor
+    {
+        public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
+            TRequest request,
+            ClientInterceptorContext<TRequest, TResponse> context,
+            AsyncUnaryCallContinuation<TRequest, TResponse> continuation
+        )
+        {
+            AsyncUnaryCall<TResponse> call = continuation(request, context);
+            return new(ReadAsync(call), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
+        }
+
+        private static async Task<T> ReadAsync<T>(AsyncUnaryCall<T> call)
+        {
+            T response = await call;
+            if (response is ListWorkResponse list)
+            {
+                list.Work.Single(static w => w.Work == "queue/report").Schedule = new ScheduleStatus
+                {
+                    Rule = "@daily",
+                    Next = DateTimeOffset.UtcNow.AddHours(3).ToTimestamp(),
+                    History =
+                    {
+                        new PlannedRun
+                        {
+                            Outcome = PlannedRun.Types.Outcome.Missed,
+                            Times = new() { First = new Timestamp() },
+                        },
+                    },
+                };
+            }
+
+            return response;
+        }
+    }
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text;
+using Swarm.Raft;
+
+namespace Swarm.Tests;
+
+/// <summary>A state machine that stores all entries in a list. The result of an entry is its position.</summary>
+internal sealed class ListMachine : IRaftStateMachine, IRaftObserver
+{
+    public List<string> Said { get; } = [];
+
+    public List<(ulong Term, ulong Last)> Began { get; } = [];
+
+    public List<ulong> Ended { get; } = [];
+
+    public List<Exception> Failures { get; } = [];
+
+    public ConfState? Members { get; private set; }
+
+    public Action? OnMembersChanged { get; set; }
+
+    public int Restored { get; private set; }
+
+    public ulong Leader { get; private set; }
+
+    public object? Apply(in LogEntry entry)
+    {
+        if (entry.Type != EntryType.Normal || entry.Data.IsEmpty)
+        {
+            return null;
+        }
+
+        string said = Encoding.UTF8.GetString(entry.Data.Span);
+        if (said == "throw")
+        {
+            throw new InvalidOperationException("the state machine cannot apply this entry");
+        }
+
+        Said.Add(said);
+        return Said.Count;
+    }
+
+    public void MembersChanged(in LogEntry entry, ConfState members)
+    {
+        Members = members;
+        OnMembersChanged?.Invoke();
+    }
+
+    public void Snapshot(Action<IRaftSnapshotSource> captured) => captured(new Source([.. Said]));
+
+    public void Restore(SnapshotMetadata snapshot, Stream content)
+    {
+        using var reader = new StreamReader(content);
+        Said.Clear();
+        while (reader.ReadLine() is { } line)
+        {
+            Said.Add(line);
+        }
+
+        Members = snapshot.Configuration;
+        Restored++;
+    }
+
+    public void StartedLeading(ulong term, ulong lastIndex) => Began.Add((term, lastIndex));
+
+    public void StoppedLeading(ulong term) => Ended.Add(term);
+
+    public void LeaderChanged(ulong leader, ulong term) => Leader = leader;
+
+    public void Failed(Exception reason) => Failures.Add(reason);
+
+    private sealed class Source(string[] said) : IRaftSnapshotSource
+    {
+        public void WriteTo(Stream content, CancellationToken cancellationToken)
+        {
+            using var writer = new StreamWriter(content, leaveOpen: true);
+            foreach (string line in said)
+            {
+                writer.WriteLine(line);
+            }
+        }
+
+        public void Dispose() { }
+    }
+}

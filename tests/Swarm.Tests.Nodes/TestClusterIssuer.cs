@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Testing;
+
+namespace Swarm.Tests;
+
+/// <summary>An assembly fixture that lets each <see cref="TestCluster"/> of a test project use <see cref="TestIssuer"/>.</summary>
+public sealed class TestClusterIssuer
+{
+    public TestClusterIssuer() => TestCluster.Issuer = TestIssuer.Instance;
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Reflection;
+using Xunit.Sdk;
+using Xunit.v3;
+
+namespace Swarm.Tests;
+
+/// <summary>
+/// Gives each test the trait <c>Level</c>, and skips tests whose needs are not met. A runner sees only the fast level, unless its command line
+/// names a level: <c>--filter-trait Level=Smoke</c>, or <c>'Level=*'</c> for all. So <c>dotnet test</c> and each IDE run the same tests.
+/// </summary>
+public sealed class LevelFramework : XunitTestFramework
+{
+    private const string Trait = "Level";
+
+    private static readonly bool IsLevelNamed = Array.Exists(Environment.GetCommandLineArgs(), static argument =>
+        argument.Contains($"{Trait}=", StringComparison.OrdinalIgnoreCase)
+    );
+
+    protected override ITestFrameworkDiscoverer CreateDiscoverer(Assembly assembly) =>
+        new Discoverer(((XunitTestFrameworkDiscoverer)base.CreateDiscoverer(assembly)).TestAssembly);
+
+    private sealed class Discoverer(IXunitTestAssembly assembly) : XunitTestFrameworkDiscoverer(assembly)
+    {
+        protected override ValueTask<bool> FindTestsForMethod(
+            IXunitTestMethod testMethod,
+            ITestFrameworkDiscoveryOptions discoveryOptions,
+            Func<ITestCase, ValueTask<bool>> discoveryCallback
+        )
+        {
+            LevelAttribute? named = AttributesOf<LevelAttribute>(testMethod).FirstOrDefault();
+            string[] needs = [.. AttributesOf<NeedsAttribute>(testMethod).Reverse().SelectMany(static attribute => attribute.Needs)];
+            if (named is null && needs.Any(static need => need != TestMachine.Linux))
+            {
+                throw new InvalidOperationException(
+                    "A test of the fast level can only need Linux. Add [Level(TestLevel.Long)], or remove [Needs]."
+                );
+            }
+
+            TestLevel level = named?.Level ?? TestLevel.Fast;
+            if (level != TestLevel.Fast && !IsLevelNamed)
+            {
+                return ValueTask.FromResult(true);
+            }
+
+            if (level == TestLevel.Fast)
+            {
+                // The other needs are those of its project.
+                needs = [.. needs.Where(static need => need == TestMachine.Linux)];
+            }
+            else if (named is { IsPortable: false })
+            {
+                needs = [TestMachine.Linux, .. needs];
+            }
+
+            string? lack = TestMachine.FindLack(needs);
+            lack ??= LeftOutTests.FindReason(testMethod.TestClass.Class, testMethod.MethodName);
+            return base.FindTestsForMethod(testMethod, discoveryOptions, found =>
+            {
+                var test = (XunitTestCase)found;
+                test.Traits[Trait] = [level.ToString()];
+                if (lack is not null)
+                {
+                    Set(test, nameof(test.SkipReason), lack);
+                }
+
+                // A hanging test must fail with its name. The other levels, and many chosen seeds, need as long as they need.
+                if (!IsLevelNamed && !TestSeeds.AreChosen)
+                {
+                    // With random seeds, a simulation often does 20 times as much work.
+                    TimeSpan limit = 2 * (TestSeeds.AreRandom ? TestLimits.LongRun : TestLimits.Hang);
+                    Set(test, nameof(test.Timeout), (int)limit.TotalMilliseconds);
+                }
+
+                return discoveryCallback(test);
+            });
+        }
+
+        // xunit lets only its own kinds of test cases set these properties.
+        private static void Set(XunitTestCase test, string property, object value) =>
+            typeof(XunitTestCase).GetProperty(property)!.SetValue(test, value);
+
+        private static IEnumerable<T> AttributesOf<T>(IXunitTestMethod test)
+            where T : Attribute =>
+            test
+                .Method.GetCustomAttributes<T>()
+                .Concat(test.TestClass.Class.GetCustomAttributes<T>())
+                .Concat(test.TestClass.Class.Assembly.GetCustomAttributes<T>());
+    }
+}
