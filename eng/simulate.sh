@@ -78,7 +78,7 @@ simulate_peers() {
 simulate_raft() {
   seeds "${1:-1}" "${2:-1}"
   [ "${3:-}" != trace ] || export SWARM_RAFT_SIM_TRACE=1
-  build_and_test tests/Swarm.Testing.Tests --filter-method "*RaftSimulationTests.Seeds_${SWARM_RAFT_SIM_ONLY:-}*"
+  build_and_test tests/Swarm.Raft.Tests --filter-method "*RaftSimulationTests.Seeds_${SWARM_RAFT_SIM_ONLY:-}*"
 }
 
 simulate_rollouts() {

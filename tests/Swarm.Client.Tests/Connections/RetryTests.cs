@@ -4,7 +4,6 @@ using Grpc.Core.Interceptors;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
-using Swarm.Rpc.Internal;
 
 namespace Swarm.Client.Tests.Connections;
 
@@ -74,29 +73,5 @@ public sealed class RetryTests
         }
 
         Assert.Equal(Receipts.MaxReceipts, manager.Writer.Committed.ResourcesByKind(Receipts.Kind).Count());
-    }
-
-    // The first attempt of each write runs the function, which can send the call. Then the connection breaks.
-    internal sealed class FirstAttempt(Func<Func<Task>, Task> run) : Interceptor
-    {
-        private readonly HashSet<string> _keys = [];
-
-        public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-            TRequest request,
-            ClientInterceptorContext<TRequest, TResponse> context,
-            AsyncUnaryCallContinuation<TRequest, TResponse> continuation
-        )
-        {
-            var broken = new Status(StatusCode.Unavailable, "the connection broke");
-            return context.Options.Headers?.GetValue(RetryProtocol.KeyHeader) is { } key && _keys.Add(key)
-                ? new(FailAsync(), Task.FromResult(Metadata.Empty), () => broken, static () => [], static () => { })
-                : continuation(request, context);
-
-            async Task<TResponse> FailAsync()
-            {
-                await run(() => continuation(request, context).ResponseAsync);
-                throw new RpcException(broken);
-            }
-        }
     }
 }

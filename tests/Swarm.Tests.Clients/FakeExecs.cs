@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Core;
+
+namespace Swarm.Tests.Clients;
+
+/// <summary>
+/// Runs a fake program in any task. The program writes its input in upper case, and its arguments as error output. Then it ends with exit
+/// code 3.
+/// </summary>
+internal sealed class FakeExecs : Exec.ExecBase
+{
+    /// <summary>The last program.</summary>
+    public ExecStart? Program { get; private set; }
+
+    public List<TerminalSize> Sizes { get; } = [];
+
+    /// <summary>Completes when the client has disconnected before the program has ended.</summary>
+    public TaskCompletionSource Disconnected { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public override async Task Start(
+        IAsyncStreamReader<ExecRequest> requestStream,
+        IServerStreamWriter<ExecResponse> responseStream,
+        ServerCallContext context
+    )
+    {
+        using CancellationTokenRegistration registration = context.CancellationToken.Register(() => Disconnected.TrySetResult());
+        Assert.True(await requestStream.MoveNext(context.CancellationToken));
+        Program = requestStream.Current.Start;
+        if (Program.Command[0] == "missing")
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "command not found: missing");
+        }
+
+        await responseStream.WriteAsync(new ExecResponse { Started = new ExecStarted() });
+        string input = "";
+        while (await requestStream.MoveNext(context.CancellationToken) && !requestStream.Current.InputEnded)
+        {
+            input += requestStream.Current.Input.ToStringUtf8();
+            if (requestStream.Current.TerminalSize is { } size)
+            {
+                Sizes.Add(size);
+            }
+        }
+
+        if (Program.Command[0] != "lost")
+        {
+            await responseStream.WriteAsync(new ExecResponse { Output = ByteString.CopyFromUtf8(input.ToUpperInvariant()) });
+            await responseStream.WriteAsync(
+                new ExecResponse { ErrorOutput = ByteString.CopyFromUtf8(string.Join(' ', Program.Command.Skip(1))) }
+            );
+            await responseStream.WriteAsync(new ExecResponse { ExitCode = 3 });
+        }
+    }
+}

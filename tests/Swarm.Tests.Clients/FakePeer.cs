@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api.Ext;
+
+namespace Swarm.Tests.Clients;
+
+/// <summary>A service that reports the id of the manager's node.</summary>
+internal sealed class FakePeer(string nodeId) : Api.Ext.Peer.PeerBase
+{
+    public override Task<CapabilitiesResponse> Capabilities(CapabilitiesRequest request, ServerCallContext context) =>
+        Task.FromResult(new CapabilitiesResponse { NodeId = nodeId });
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api.Ext;
+
+namespace Swarm.Tests.Clients;
+
+/// <summary>A service that returns a fixed report about the use of tasks, and then waits.</summary>
+internal sealed class FakeUsage(UsageReport report) : Usage.UsageBase
+{
+    public ReadUsageRequest? Asked { get; private set; }
+
+    public override async Task Read(ReadUsageRequest request, IServerStreamWriter<UsageReport> responseStream, ServerCallContext context)
+    {
+        Asked = request;
+        await responseStream.WriteAsync(report);
+        await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, context.CancellationToken);
+    }
+}

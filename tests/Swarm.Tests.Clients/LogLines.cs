@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api;
+
+namespace Swarm.Tests.Clients;
+
+/// <summary>A log service that returns fixed lines and stores the requests.</summary>
+internal sealed class LogLines(params LogMessage[] lines) : Logs.LogsBase
+{
+    public SubscribeLogsRequest? Asked { get; private set; }
+
+    /// <summary>Gets or sets an action that runs after a client has subscribed and before the lines are sent.</summary>
+    public Func<System.Threading.Tasks.Task>? Meanwhile { get; set; }
+
+    public override async Task SubscribeLogs(
+        SubscribeLogsRequest request,
+        IServerStreamWriter<SubscribeLogsMessage> responseStream,
+        ServerCallContext context
+    )
+    {
+        Asked = request;
+        if (Meanwhile is { } meanwhile)
+        {
+            await meanwhile();
+        }
+
+        await responseStream.WriteAsync(new SubscribeLogsMessage { Messages = { lines } });
+    }
+}
