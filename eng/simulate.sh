@@ -27,7 +27,7 @@ cd "$(dirname "$0")/.."
 # These simulations allocate much memory, and almost all of it is soon unused. A larger first generation saves most garbage collections.
 large_generation=(DOTNET_GCgen0size=0x4000000 DOTNET_TieredPGO=1)
 
-# seeds FIRST_SEED SEEDS: selects the seeds of a test. See tests/Shared/TestSeeds.cs.
+# seeds FIRST_SEED SEEDS: selects the seeds of a test. See tests/Swarm.Tests.Support/TestSeeds.cs.
 seeds() {
   [[ $1 =~ ^[0-9]+$ && $2 =~ ^[1-9][0-9]*$ ]] || { echo "Error: the first seed and the number of seeds must be numbers; see --help." >&2; exit 2; }
   export SWARM_SEEDS=$1-$((10#$1 + $2 - 1))
@@ -78,7 +78,7 @@ simulate_peers() {
 simulate_raft() {
   seeds "${1:-1}" "${2:-1}"
   [ "${3:-}" != trace ] || export SWARM_RAFT_SIM_TRACE=1
-  build_and_test tests/Swarm.Testing.Tests --filter-method "*RaftSimulationTests.Seeds_${SWARM_RAFT_SIM_ONLY:-}*"
+  build_and_test tests/Swarm.Raft.Tests --filter-method "*RaftSimulationTests.Seeds_${SWARM_RAFT_SIM_ONLY:-}*"
 }
 
 simulate_rollouts() {
