@@ -169,7 +169,7 @@ public sealed class HttpsTests
                 "AddSwarmGateway()",
                 (
                     "AddSwarmNode()",
-                    $"AddSwarmNode(n => (n.StateDirectory, n.Listen) = (\"{home}\", \"127.0.0.1:{ProcessCluster.FreePort()}\"))"
+                    $"AddSwarmNode(n => (n.StateDirectory, n.Addresses.Listen) = (\"{home}\", \"127.0.0.1:{ProcessCluster.FreePort()}\"))"
                 ),
                 ("AddSwarmGateway()", $"AddSwarmGateway(g => (g.Http, g.Https) = (\"127.0.0.1:{_http}\", \"127.0.0.1:{_https}\"))"),
                 (

@@ -96,7 +96,7 @@ public sealed class NodeExampleTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/join-with-a-token.md",
             "Cluster.IsOptional",
-            ("options.IsClusterOptional = true)", $"{{ options.IsClusterOptional = true; options.StateDirectory = \"{_home}/node\"; }})"),
+            ("options.Cluster.IsOptional = true)", $"{{ options.Cluster.IsOptional = true; options.StateDirectory = \"{_home}/node\"; }})"),
             ("10.0.0.1:4242", address),
             ("SWMTKN-1-…", token),
             ("await host.WaitForShutdownAsync();", "Console.WriteLine(node.Status.State.ToString()); await host.StopAsync();")

@@ -16,7 +16,7 @@ public sealed class ObservabilityDocumentTests : IDisposable
             "AddPrometheusExporter",
             (
                 "node => node.StateDirectory = \"/var/lib/app/node\"",
-                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Listen = \"127.0.0.1:{ProcessCluster.FreePort()}\"; }}"
+                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Addresses.Listen = \"127.0.0.1:{ProcessCluster.FreePort()}\"; }}"
             ),
             (
                 "await app.RunAsync(\"http://127.0.0.1:9323\");",

@@ -109,7 +109,7 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
             ("SWMTKN-1-...", shop.Cluster.WorkerToken),
             (ClientFileName().Match(example).Value, $"\"{shop.ClientFile}\""),
             (".Image(\"nginx\")", ".Process(\"/bin/sleep\", \"100000\")"),
-            ("node.IsClusterOptional = true", $"(node.IsClusterOptional, node.StateDirectory) = (true, \"{_home}/node\")"),
+            ("node.Cluster.IsOptional = true", $"(node.Cluster.IsOptional, node.StateDirectory) = (true, \"{_home}/node\")"),
             // This cluster runs no containers.
             ("await deployment.WaitAsync();", ""),
             ("Console.ReadLine();", WaitFor("I am ")),

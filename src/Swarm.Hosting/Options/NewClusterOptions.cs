@@ -15,8 +15,7 @@ public sealed class NewClusterOptions
 
     /// <summary>
     /// Gets or sets the external authorities that sign the certificates of nodes, if this node creates a cluster. They must have the root
-    /// certificate and the key of the new cluster, or name their own root certificate. <c>Swarm.Specs.ExternalCaText</c> parses
-    /// the format of Docker.
+    /// certificate and the key of the new cluster, or name their own root certificate.
     /// </summary>
     /// <value>Default: none. The managers sign the certificates.</value>
     public IReadOnlyList<ExternalCA> ExternalAuthorities { get; set; } = [];

@@ -8,14 +8,10 @@ namespace Swarm.Raft;
 /// Encodes and decodes messages between members, with all their fields. Use it if you write your own <see cref="IRaftTransport"/>.
 /// Thread-safe.
 /// </summary>
-/// <remarks>
-/// The format is binary and little-endian. The first byte is <see cref="Version"/>. The size of an encoded message is its content plus 67
-/// bytes, 21 bytes for each entry, and 32 bytes with 8 bytes for each member of a snapshot.
-/// </remarks>
+/// <remarks>The format is binary, and contains its own version. A transport passes the bytes on, and does not read them.</remarks>
 public static class RaftMessageCodec
 {
-    /// <summary>The first byte of each encoded message.</summary>
-    public const byte Version = 1;
+    internal const byte Version = 1;
 
     // Version, type and flags; seven numbers; the length of the context; the number of entries.
     private const int FixedBytes = 3 + (7 * 8) + 4 + 4;

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+
 namespace Swarm.Scheduler;
 
 /// <summary>The kinds of node changes that affect placement. A pending task is tried again only after a change that can help it.</summary>
 [Flags]
+[SuppressMessage("Usage", "CA2217", Justification = "A plugin compiles the value of All into its code, so it must include later kinds.")]
 public enum NodeChangeKinds
 {
     /// <summary>No change that affects placement.</summary>
@@ -27,11 +30,11 @@ public enum NodeChangeKinds
     ServiceTasks = 32,
 
     /// <summary>
-    /// All values that change when tasks start and end. A node that was rejected by one of these filters can later be rejected by another
+    /// The three kinds that change when tasks start and end. A node that was rejected by one of these filters can later be rejected by another
     /// of them. So a change of one kind counts as a change of all three.
     /// </summary>
     Load = Capacity | HostPorts | ServiceTasks,
 
-    /// <summary>All kinds: the node is new.</summary>
-    All = Readiness | Plugins | Attributes | Load,
+    /// <summary>All kinds, also those of later versions: the node is new.</summary>
+    All = int.MaxValue,
 }
