@@ -29,7 +29,7 @@ public class WorkOperations
 
     /// <summary>Lists all work, with the numbers of its claims and hosts.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The work, in the order of its ids.</returns>
+    /// <returns>The queues, and then the other work, each in the order of the ids.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public virtual async Task<IReadOnlyList<WorkSummary>> ListAsync(CancellationToken cancellationToken = default)
     {
@@ -38,7 +38,11 @@ public class WorkOperations
             Unimplemented
         );
         var all = new List<WorkSummary>();
-        foreach (WorkStatus status in response.Work.OrderBy(static w => w.Work, StringComparer.Ordinal))
+        foreach (
+            WorkStatus status in response
+                .Work.OrderBy(static w => ClaimIds.GetKind(w.Work) != WorkKind.Queue)
+                .ThenBy(static w => w.Work, StringComparer.Ordinal)
+        )
         {
             // A later version can have more kinds.
             if (ClaimIds.GetKind(status.Work) is not { } kind)

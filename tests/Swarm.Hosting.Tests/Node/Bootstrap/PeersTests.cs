@@ -161,6 +161,10 @@ public sealed class PeersTests : IAsyncDisposable
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => _kit.AdvanceUntilAsync(ReadAsync()));
         Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
+        e = await Assert.ThrowsAsync<SwarmException>(() =>
+            _kit.AdvanceUntilAsync(worker.Client.Configs.ShareAsync("changed", "{}", cancellationToken: cancel))
+        );
+        Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
 
         Task ReadAsync() => worker.Client.Nodes.ListAsync(cancellationToken: cancel);
     }
