@@ -52,7 +52,8 @@ internal static class WorkCommands
         var flags = new ListFlags();
         return cli.CreateCommand("ls", "List all work", flags.Symbols, async run =>
         {
-            WorkSummary[] all = Names.Sort(await run.Client.Work.ListAsync(run.Cancellation), static w => w.Id);
+            WorkSummary[] byId = Names.Sort(await run.Client.Work.ListAsync(run.Cancellation), static w => w.Id);
+            WorkSummary[] all = [.. byId.OrderBy(static w => w.Kind != WorkKind.Queue)];
             Struct[] messages = [.. all.Select(ToMessage)];
             run.PrintList(flags, messages, static m => ForeignText.Clean(m.Fields["id"].StringValue), () => WorkTable(all));
         });

@@ -36,14 +36,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     /// <exception cref="BrokenRuleException">A rule does not hold.</exception>
     public void Observe()
     {
-        // A paused manager can still believe that it is the leader.
-        if (hosts.Leader is { } leader && leader.Node.Manager!.Writer.LeadingTerm >= _term)
-        {
-            _term = leader.Node.Manager.Writer.LeadingTerm;
-            _voters = leader.Node.Life.Consensus!.Node.Members.Voters;
-            hosts.Shop.NoteHolders(leader.Node.Manager.Writer.Committed);
-        }
-
+        ObserveManagers();
         string? problem = FindFailedStart()
             ?? FindFalseHealth()
             ?? FindRepeatedToken()
@@ -112,9 +105,17 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             ? $"two copies of leader-only work had the same fencing token: {string.Join(", ", hosts.Application.Terms)}"
             : null;
 
-    /// <summary>Notes which managers work. A process can start and end between two checks.</summary>
+    /// <summary>Notes which managers vote, and which work. Between two checks, a process can start, replace a voter, and end.</summary>
     public void ObserveManagers()
     {
+        // A paused manager can still believe that it is the leader.
+        if (hosts.Leader is { } leader && leader.Node.Manager!.Writer.LeadingTerm >= _term)
+        {
+            _term = leader.Node.Manager.Writer.LeadingTerm;
+            _voters = leader.Node.Life.Consensus!.Node.Members.Voters;
+            hosts.Shop.NoteHolders(leader.Node.Manager.Writer.Committed);
+        }
+
         foreach (SimulatedMachine machine in hosts.Machines)
         {
             if (machine.Responds && !machine.IsIsolated && machine.Node.Life.Consensus is { } member)
@@ -126,7 +127,6 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
 
     private string? FindFalseHealth()
     {
-        ObserveManagers();
         int working = _voters.Count(id => Now - _lastWorked.GetValueOrDefault(id, Now) <= DetectionTime);
         _fewVotersSince = _voters.Count < 3 ? _fewVotersSince ?? Now : null;
         bool lacksSpare = _voters.Count < 3 ? Now - _fewVotersSince > DetectionTime : working - 1 <= _voters.Count / 2;
