@@ -133,6 +133,9 @@ public class SwarmNode : IAsyncDisposable
             _isStarted = true;
             _life.Load.Start();
             using Activity? activity = NodeTelemetry.Activities.StartActivity("swarm.node.start");
+
+            // The loops that begin here outlive the start. Each of their calls would add spans to its trace, for ever.
+            Activity.Current = null;
             try
             {
                 await _life.EnterAsync(_life.ConfiguredEntry, cancellationToken);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Net;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api;
@@ -20,6 +21,7 @@ public sealed class PeersTests : IAsyncDisposable
     private readonly NodeKit _kit = new();
     private readonly List<(SwarmNode Node, Task Start)> _started = [];
     private readonly ConcurrentQueue<(int From, string To)> _calls = new();
+    private readonly ConcurrentQueue<string?> _activitiesOfCalls = new();
     private volatile IPAddress[] _dns = [];
     private volatile bool _isDivided;
 
@@ -31,6 +33,23 @@ public sealed class PeersTests : IAsyncDisposable
         }
 
         _kit.Dispose();
+    }
+
+    [Fact]
+    public async Task Loops_ThatBeginInTheStart_AddNoSpansToItsTrace()
+    {
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = static source => source.Name == "Swarm.Hosting",
+            Sample = static (ref options) =>
+                options.Name == "swarm.node.start" ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
+        };
+        ActivitySource.AddActivityListener(listener);
+
+        await OneClusterAsync(Start(1, Peers(2)), Start(2, Peers(2)));
+
+        Assert.NotEmpty(_activitiesOfCalls);
+        Assert.DoesNotContain("swarm.node.start", _activitiesOfCalls);
     }
 
     [Fact]
@@ -270,6 +289,7 @@ public sealed class PeersTests : IAsyncDisposable
             transport: inner => new DividedTransport(inner, address =>
             {
                 _calls.Enqueue((number, address));
+                _activitiesOfCalls.Enqueue(Activity.Current?.OperationName);
                 return _isDivided && IsLow(address) != IsLow(options.Addresses.Listen);
             }),
             resolve: (_, _) => Task.FromResult(_dns)
