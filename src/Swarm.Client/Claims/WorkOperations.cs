@@ -38,11 +38,8 @@ public class WorkOperations
             Unimplemented
         );
         var all = new List<WorkSummary>();
-        foreach (
-            WorkStatus status in response
-                .Work.OrderBy(static w => ClaimIds.GetKind(w.Work) != WorkKind.Queue)
-                .ThenBy(static w => w.Work, StringComparer.Ordinal)
-        )
+        WorkStatus[] byId = [.. response.Work.OrderBy(static w => w.Work, StringComparer.Ordinal)];
+        foreach (WorkStatus status in byId.OrderBy(static w => ClaimIds.GetKind(w.Work) != WorkKind.Queue))
         {
             // A later version can have more kinds.
             if (ClaimIds.GetKind(status.Work) is not { } kind)
