@@ -250,7 +250,7 @@ public sealed class AddSwarmNodeTests : IDisposable
     [Fact]
     public async Task BackgroundPart_Throws_NodeStopsItsPartsAndIsUnhealthy_ApplicationContinues()
     {
-        using var log = new NodeKit();
+        using var log = new LogRecorder();
         using IHost host = Build(
             o => o.Addresses.Listen = FreeAddress(),
             "one",

@@ -16,7 +16,7 @@ namespace Swarm.Hosting.Tests;
 public sealed class PlatformTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
-    private readonly NodeKit _log = new();
+    private readonly LogRecorder _log = new();
     private readonly Running _running = new();
 
     // On macOS, 127.0.0.1 is the only loopback address.

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Grpc.Core;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
@@ -34,7 +33,6 @@ internal sealed partial class ClaimRunner
     private readonly ClaimRunsMachine _runs;
     private readonly MailboxTimer _timer;
     private readonly ClaimOutbox _calls;
-    private readonly ClaimWatchers _watchers = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Phase _phase;
     private bool _isStepPosted;
@@ -120,20 +118,11 @@ internal sealed partial class ClaimRunner
     /// <summary>Gets a token that is cancelled when the application has started. Until then, the host gets only locks.</summary>
     public CancellationToken HostStarted { get; init; } = new(canceled: true);
 
-    /// <summary>Gets the function that starts the node and this runner, if a call comes first. Its task completes after the start.</summary>
-    public Func<Task> StartNode { get; init; } = static () => Task.CompletedTask;
-
-    /// <summary>Gets how long a call waits for the first lease, while the application starts.</summary>
-    public TimeSpan StartTimeout { get; init; }
-
     /// <summary>Gets the function that checks whether a lease belongs to a host that is the whole cluster.</summary>
     public Func<string, bool> IsAlone { get; init; } = static _ => false;
 
     /// <summary>Gets the function that checks whether the cluster lacks managers, so that the end of one process would lose its state.</summary>
     public Func<bool> IsClusterFragile { get; init; } = static () => false;
-
-    /// <summary>Gets the calls of the application that have waited for a long time. Thread-safe.</summary>
-    public LongWaits Waits { get; } = new();
 
     /// <summary>Gets whether this host runs jobs. Thread-safe.</summary>
     public bool HasJobs => _work.Any(static work => work.Rules.IsJob);
@@ -199,109 +188,9 @@ internal sealed partial class ClaimRunner
             }
         });
 
-    /// <summary>Before the application has started, starts the node and waits for the cluster. Call it before each call. Thread-safe.</summary>
-    /// <exception cref="SwarmException">The node cannot start.</exception>
-    public Task WaitForStartAsync(CancellationToken cancellationToken)
-    {
-        if (_hasHadLease)
-        {
-            return Task.CompletedTask;
-        }
-
-        Task start = StartNode();
-        return Mailbox.RunAsync(async () =>
-        {
-            // After a power failure, the other hosts can start much later. An error would end this application before they are there.
-            while (!_hasHadLease && !HostStarted.IsCancellationRequested && !IsStopping && !start.IsFaulted)
-            {
-                if (_phase == Phase.Running && _clock.Now - _startedAt >= StartTimeout)
-                {
-                    return;
-                }
-
-                await Task.Delay(CheckInterval, Mailbox.Time, cancellationToken);
-            }
-
-            await (start.IsFaulted ? start : Task.CompletedTask);
-            if (!_hasHadLease && IsStopping && !HostStarted.IsCancellationRequested)
-            {
-                throw new OperationCanceledException("The application was stopped while it waited for its cluster.");
-            }
-        });
-    }
-
     /// <summary>Stops all work, then releases the lease. Thread-safe.</summary>
     /// <param name="cancellationToken">Ends all grace periods, and a moment later the wait.</param>
     public Task StopAsync(CancellationToken cancellationToken) => Mailbox.RunAsync(() => StopInMailboxAsync(cancellationToken));
-
-    /// <summary>Sends a command of the application. Thread-safe.</summary>
-    /// <returns>The claim, for the action GET.</returns>
-    /// <exception cref="SwarmException">The leader has rejected the command, or did not respond.</exception>
-    public async Task<Claim?> CallAsync(ClaimCommand command, CancellationToken cancellationToken)
-    {
-        await WaitForStartAsync(cancellationToken);
-        var response = new TaskCompletionSource<Claim?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using CancellationTokenRegistration cancellation = cancellationToken.Register(() => response.TrySetCanceled(cancellationToken));
-        Mailbox.Post(() => _calls.Add(command, response));
-        return await response.Task;
-    }
-
-    /// <summary>Sends a command that needs only a key. Thread-safe.</summary>
-    public Task<Claim?> CallAsync(ClaimAction action, string work, string key, CancellationToken cancellationToken) =>
-        CallAsync(
-            new ClaimCommand
-            {
-                Action = action,
-                Claim = new Claim { Work = work, Key = key },
-            },
-            cancellationToken
-        );
-
-    /// <summary>Waits until a claim neither waits nor runs. The leader tells this host when to read it again. Thread-safe.</summary>
-    /// <returns>The claim. Null if it does not exist.</returns>
-    /// <exception cref="SwarmException">No leader has responded.</exception>
-    public async Task<Claim?> WaitForEndAsync(string work, string key, CancellationToken cancellationToken)
-    {
-        ClaimRun? caller = ClaimRun.Current;
-        long started = ApplicationTime.GetTimestamp();
-        object call = new();
-        try
-        {
-            while (true)
-            {
-                using ClaimWatchers.Watcher watcher = _watchers.Add(ClaimIds.Of(work, key));
-                Claim? claim = await CallAsync(ClaimAction.Watch, work, key, cancellationToken);
-                if (claim is not { State: Claim.Types.State.Waiting or Claim.Types.State.Running })
-                {
-                    return claim;
-                }
-
-                if (ApplicationTime.GetElapsedTime(started) >= LongWaits.MinTime)
-                {
-                    Waits.Set(call, caller, claim);
-                }
-
-                // Only these callers can wait for themselves. To find that, the health check needs the present reason of the wait.
-                bool canBlockItself = caller is not null || !HostStarted.IsCancellationRequested;
-                using ITimer? recheck = canBlockItself
-                    ? ApplicationTime.CreateTimer(_ => watcher.Wake(), null, LongWaits.MinTime, Timeout.InfiniteTimeSpan)
-                    : null;
-                await watcher.WaitAsync(cancellationToken);
-            }
-        }
-        finally
-        {
-            Waits.Remove(call);
-        }
-    }
-
-    /// <summary>Lists claims. Thread-safe.</summary>
-    /// <exception cref="SwarmException">No leader has responded.</exception>
-    public async Task<List<Claim>> ListAsync(ListClaimsRequest request, CancellationToken cancellationToken)
-    {
-        await WaitForStartAsync(cancellationToken);
-        return await Mailbox.RunAsync(() => RetryAsync(route => ReadListAsync(route, request, cancellationToken), cancellationToken));
-    }
 
     /// <summary>Runs code of the application outside of this mailbox, because it can block.</summary>
     /// <exception cref="ClaimLostException">The claim was lost while the code waited for a thread. It has not run.</exception>
@@ -338,19 +227,6 @@ internal sealed partial class ClaimRunner
             _runs.Stop(run, StopReason.TimedOut, _clock.Now);
             PostStep();
         });
-
-    private static async Task<List<Claim>> ReadListAsync(ClaimRoute route, ListClaimsRequest request, CancellationToken cancellationToken)
-    {
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(route.Closing, cancellationToken);
-        using AsyncServerStreamingCall<ListClaimsResponse> call = route.Client.List(request, cancellationToken: end.Token);
-        var claims = new List<Claim>();
-        while (await call.ResponseStream.MoveNext(end.Token))
-        {
-            claims.AddRange(call.ResponseStream.Current.Claims);
-        }
-
-        return claims;
-    }
 
     private void CancelToken(ClaimRun run)
     {

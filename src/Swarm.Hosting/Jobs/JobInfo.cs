@@ -28,9 +28,9 @@ public sealed class JobInfo
             State = (JobState)claim.State,
             WaitReason = (JobWaitReason)claim.WaitReason,
             Failures = (int)claim.Failures,
-            Error =
-                claim.Error.Length == 0
-                    ? null
-                    : new JobError { Message = claim.Error, ExceptionType = claim.ErrorType.Length == 0 ? null : claim.ErrorType },
+            Error = claim.Error.Length == 0 ? null : ReadError(claim),
         };
+
+    private static JobError ReadError(Claim claim) =>
+        new() { Message = claim.Error, ExceptionType = claim.ErrorType.Length == 0 ? null : claim.ErrorType };
 }

@@ -80,6 +80,8 @@ public sealed class SimulatedNetwork : ILinkPolicy
 
     LinkDecision ILinkPolicy.Decide(string from, string to, int size) => Decide(from, to, size);
 
+    internal void Reconnect(string host) => _isolated.Remove(host);
+
     internal LinkDecision Decide(string from, string to, int size)
     {
         if (from == to)

@@ -211,36 +211,37 @@ public sealed class HostFeaturesTests : IDisposable
     }
 
     [Fact]
-    public async Task Client_OnAWorker_WorksIfTheClusterAllowsIt()
+    public void Client_OnAWorker_WorksIfTheClusterAllowsIt()
     {
-        using var kit = new NodeKit();
-        await using SwarmNode manager = kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
-        await manager.StartAsync(TestContext.Current.CancellationToken);
-        await using SwarmNode worker = kit.Node("b", new InMemoryNodeIdentityStore(), NodeKit.Worker(NodeKit.WorkerToken(manager)));
-        await worker.StartAsync(TestContext.Current.CancellationToken);
+        using var world = new NodeWorld();
+        world.Run(async () =>
+        {
+            SwarmNode manager = await world.StartAsync(world.AddMachine("a"));
+            SwarmNode worker = await world.StartAsync(world.AddMachine("b"), NodeWorld.WorkerOf(manager));
 
-        Task ReadAsync() => worker.Client.Nodes.ListAsync(cancellationToken: TestContext.Current.CancellationToken);
-        Task WriteAsync() => worker.Client.Nodes.RemoveAsync("nothing", cancellationToken: TestContext.Current.CancellationToken);
+            Task ReadAsync() => worker.Client.Nodes.ListAsync(cancellationToken: TestContext.Current.CancellationToken);
+            Task WriteAsync() => worker.Client.Nodes.RemoveAsync("nothing", cancellationToken: TestContext.Current.CancellationToken);
 
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(ReadAsync);
-        Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
-        Assert.EndsWith("swarmctl cluster update default --worker-clients read-only", e.Message, StringComparison.Ordinal);
+            SwarmException e = await Assert.ThrowsAsync<SwarmException>(ReadAsync);
+            Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
+            Assert.EndsWith("swarmctl cluster update default --worker-clients read-only", e.Message, StringComparison.Ordinal);
 
-        await AllowAsync(WorkerClients.ReadOnly);
-        await ReadAsync();
-        e = await Assert.ThrowsAsync<SwarmException>(WriteAsync);
-        Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
-        Assert.EndsWith("swarmctl cluster update default --worker-clients full", e.Message, StringComparison.Ordinal);
+            await AllowAsync(WorkerClients.ReadOnly);
+            await ReadAsync();
+            e = await Assert.ThrowsAsync<SwarmException>(WriteAsync);
+            Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
+            Assert.EndsWith("swarmctl cluster update default --worker-clients full", e.Message, StringComparison.Ordinal);
 
-        await AllowAsync(WorkerClients.Full);
-        Assert.Equal(SwarmErrorCode.NotFound, (await Assert.ThrowsAsync<SwarmException>(WriteAsync)).Code);
+            await AllowAsync(WorkerClients.Full);
+            Assert.Equal(SwarmErrorCode.NotFound, (await Assert.ThrowsAsync<SwarmException>(WriteAsync)).Code);
 
-        Task AllowAsync(string value) =>
-            manager.Client.Clusters.UpdateAsync(
-                manager.ClusterId,
-                spec => spec.Annotations.Labels[WorkerClients.Label] = value,
-                cancellationToken: TestContext.Current.CancellationToken
-            );
+            Task AllowAsync(string value) =>
+                manager.Client.Clusters.UpdateAsync(
+                    manager.ClusterId,
+                    spec => spec.Annotations.Labels[WorkerClients.Label] = value,
+                    cancellationToken: TestContext.Current.CancellationToken
+                );
+        });
     }
 
     private static ServiceSpec Service(string name, InProcessSpec? spec = null) =>

@@ -136,7 +136,7 @@ public sealed class HostLifeTests : IDisposable
         using IHost impatient = Build(static s =>
             s.Configure<SwarmNodeOptions>(static node => node.Storage.LockTimeout = TimeSpan.FromSeconds(0.2))
         );
-        var log = new NodeKit();
+        var log = new LogRecorder();
         using IHost patient = Build(services => services.AddSingleton<Microsoft.Extensions.Logging.ILoggerProvider>(log));
 
         await Assert.ThrowsAsync<SwarmException>(() => impatient.StartAsync());
@@ -153,7 +153,7 @@ public sealed class HostLifeTests : IDisposable
     {
         string directory = Directory.CreateDirectory(_temporary.At("node")).FullName;
         using var other = new FileStream(Path.Combine(directory, "lock"), FileMode.Create, FileAccess.ReadWrite, FileShare.None);
-        var log = new NodeKit();
+        var log = new LogRecorder();
         using IHost host = Build(services => services.AddSingleton<Microsoft.Extensions.Logging.ILoggerProvider>(log));
         IHostApplicationLifetime lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
         Task start = Task.Run(() => host.StartAsync());
@@ -183,7 +183,7 @@ public sealed class HostLifeTests : IDisposable
     [Fact]
     public async Task StopCannotBeNotedInTheDirectory_TheLogSaysSo_AndTheHostStops()
     {
-        var log = new NodeKit();
+        var log = new LogRecorder();
         using IHost host = Build(services => services.AddSingleton<Microsoft.Extensions.Logging.ILoggerProvider>(log));
         await StartRequestAsync(host);
         Directory.CreateDirectory(Path.Combine(_temporary.At("node"), "stopped"));

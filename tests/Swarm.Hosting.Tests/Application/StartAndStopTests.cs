@@ -49,16 +49,16 @@ public sealed class StartAndStopTests : IDisposable
     [Fact]
     public void AfterAPowerFailure_ALockAtTheStartWaitsForTheOtherHosts()
     {
-        _world.Start().Hosts.ForEach(host => _world.Kill(host));
+        _world.Start().Machines.ForEach(host => _world.Kill(host));
         Use(isFirst: true, start: static async (caller, _, stop) =>
             await (await caller.Locks.AcquireAsync("migration", stop)).DisposeAsync()
         );
 
-        _world.Start(_world.Hosts[0]);
+        _world.Start(_world.Machines[0]);
         _world.RunFor(50);
-        _world.Start(_world.Hosts[1]);
+        _world.Start(_world.Machines[1]);
 
-        _world.Await(_world.Hosts[0].Started);
+        _world.Await(_world.Machines[0].Started);
     }
 
     // Hangfire#2497: no job ran, because another service never left StartAsync.
@@ -103,7 +103,7 @@ public sealed class StartAndStopTests : IDisposable
         _world.Start(hosts: 4).Enqueue("a");
         _world.RunFor(1);
 
-        _world.Stop(_world.Hosts[3]);
+        _world.Stop(_world.Machines[3]);
 
         // Hangfire#2070: a worker took new jobs after SIGTERM.
         Assert.Equal(["job ended", "service stopped"], _events);
@@ -134,7 +134,7 @@ public sealed class StartAndStopTests : IDisposable
         IClusterLock held = _world.Call(3, static c => c.Locks.AcquireAsync("web job"));
         held.Lost.Register(() => _ = held.DisposeAsync().AsTask());
         _world.RunFor(12);
-        SimulatedMachine host = _world.Hosts[3];
+        SimulatedMachine host = _world.Machines[3];
         DateTimeOffset start = _world.Loop.Now;
 
         Task stopped = host.Host.Create("stop").RunAsync(host.Program.StopAsync);
@@ -154,7 +154,7 @@ public sealed class StartAndStopTests : IDisposable
         _world.OnMail = static run => run.HangAsync(3_600);
         Use(isFirst: true, grace: 60);
         _world.Start(hosts: 1).Enqueue("a");
-        SimulatedMachine host = _world.Hosts[0];
+        SimulatedMachine host = _world.Machines[0];
 
         Task stopped = host.Host.Create("stop").RunAsync(host.Program.StopAsync);
 
@@ -165,9 +165,9 @@ public sealed class StartAndStopTests : IDisposable
     [Fact]
     public void StopWhileTheStartWaitsForTheCluster_TheCallIsCancelled()
     {
-        _world.Start().Hosts.ForEach(host => _world.Kill(host));
+        _world.Start().Machines.ForEach(host => _world.Kill(host));
         Use(isFirst: true, start: static (caller, _, _) => caller.Jobs.EnqueueAsync(new Mail("seed"), null, CancellationToken.None));
-        SimulatedMachine host = _world.Hosts[0];
+        SimulatedMachine host = _world.Machines[0];
         _world.Start(host);
         _world.RunFor(20);
 

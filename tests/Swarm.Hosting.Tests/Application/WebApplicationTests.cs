@@ -2,8 +2,11 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Diagnostics.HealthChecks;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -90,6 +93,47 @@ public sealed class WebApplicationTests : IDisposable
         await app.RunAsync().WaitAsync(TestLimits.Hang);
     }
 
+    [Fact]
+    public async Task Stop_WhileARequestIsInFlight_TheRequestCanEnqueueAndTakeALock()
+    {
+        var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        (WebApplication app, string url) = Build("alone", add: static node =>
+            node.AddJobQueue<Late, LateHandler>()
+                .AddLocks()
+                .Services.Configure<HostOptions>(static host => host.ShutdownTimeout = TestLimits.Hang)
+        );
+        await using (app)
+        {
+            app.MapGet("/late", async (HttpContext http, IJobClient jobs, JobQueues queues, IClusterLocks locks) =>
+            {
+                // Kestrel cancels this token when its own stop begins. Then it waits for the request.
+                CancellationToken closing = http
+                    .Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>()
+                    .ConnectionClosedRequested;
+                entered.SetResult();
+                await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, closing)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                try
+                {
+                    EnqueueResult job = await jobs.EnqueueAsync(new Late());
+                    await using IClusterLock held = await locks.AcquireAsync("late");
+                    return $"job: {(await queues.GetQueue<Late>().FindAsync(job.Id))?.State}, lock: {held.IsHeld}";
+                }
+                catch (SwarmException e)
+                {
+                    return e.Message;
+                }
+            });
+            await app.StartAsync();
+            Task<string> response = GetAsync($"{url}/late");
+            await entered.Task.WaitAsync(TestLimits.Hang);
+
+            await app.StopAsync();
+
+            Assert.Equal("job: Waiting, lock: True", await response);
+        }
+    }
+
     // Only a call in the process can end the lease of a process that was killed.
     [Fact]
     public async Task Restart_NodeIsAlone_GetsItsLeaseWithoutACallOverTls()
@@ -164,6 +208,13 @@ public sealed class WebApplicationTests : IDisposable
             // The web server does not listen yet.
             return e.Message;
         }
+    }
+
+    private sealed record Late;
+
+    private sealed class LateHandler : IJobHandler<Late>
+    {
+        public Task HandleAsync(Late job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     /// <summary>Stops the host when the node logs its first line. The start of the node is then in progress.</summary>

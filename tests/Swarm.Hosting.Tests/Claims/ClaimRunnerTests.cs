@@ -14,7 +14,7 @@ public sealed class ClaimRunnerTests
     [Fact]
     public void ManagerWithoutLeases_IsReportedOnce()
     {
-        using NodeKit log = Run();
+        using LogRecorder log = Run();
 
         Assert.Single(log.Lines, static l => l.Contains("does not support leases", StringComparison.Ordinal));
     }
@@ -22,15 +22,15 @@ public sealed class ClaimRunnerTests
     [Fact]
     public void RejectedLease_IsReportedOnce()
     {
-        using NodeKit log = Run(Api.Ext.Claims.BindService(new FullCluster()));
+        using LogRecorder log = Run(Api.Ext.Claims.BindService(new FullCluster()));
 
         Assert.Single(log.Lines, static l => l.Contains("this cluster is full", StringComparison.Ordinal));
     }
 
     // Requests a lease for one minute, from a manager that never gives it.
-    private static NodeKit Run(params ServerServiceDefinition[] services)
+    private static LogRecorder Run(params ServerServiceDefinition[] services)
     {
-        var log = new NodeKit();
+        var log = new LogRecorder();
         var loop = new SimulationLoop(1);
         var issuer = new SimulatedCertificateIssuer(loop.ForkRandom());
         ClusterCa ca = ClusterCa.Create(issuer, loop.Now);

@@ -37,25 +37,24 @@ public sealed class ClaimSimulationTests
         public override SimulatedResult Run(bool keepsLogs = false)
         {
             using var world = new ClaimWorld(Seed);
-            var effects = new Dictionary<string, int>();
             string? error;
             try
             {
-                error = Run(world, effects);
+                error = Run(world);
             }
             catch (Exception e)
             {
                 error = e.ToString();
             }
 
-            return new SimulatedResult(error, string.Join('\n', world.Log), effects);
+            return new SimulatedResult(error, world.History, world.Effects);
         }
 
         private static void Cause(ClaimWorld world, Fault fault, SeededRandom random)
         {
-            SimulatedMachine host = world.Hosts[random.Next(world.Hosts.Count)];
+            SimulatedMachine host = world.Machines[random.Next(world.Machines.Count)];
             double seconds = 12 * random.NextDouble();
-            world.Log.Add($"{world.Loop.Now:HH:mm:ss.fff} - {fault} {host.Name} {seconds:0.0} s");
+            world.Note($"- {fault} {host.Name} {seconds:0.0} s");
             switch (fault)
             {
                 case Fault.Kill:
@@ -87,14 +86,7 @@ public sealed class ClaimSimulationTests
             world.RunFor(seconds);
         }
 
-        private static void Heal(ClaimWorld world)
-        {
-            world.Network.StopFaults();
-            world.Network.Heal();
-            world.Hosts.FindAll(static host => host.IsOff).ForEach(host => world.Start(host));
-        }
-
-        private string? Run(ClaimWorld world, Dictionary<string, int> effects)
+        private string? Run(ClaimWorld world)
         {
             var shop = new SimulatedShop(world.Loop) { NodesStay = true };
             world.Application = shop.AddTo;
@@ -108,11 +100,12 @@ public sealed class ClaimSimulationTests
                 for (int left = 1 + random.Next(2); left > 0; left--)
                 {
                     var fault = (Fault)random.Next(Enum.GetValues<Fault>().Length);
-                    effects[$"{fault}"] = effects.GetValueOrDefault($"{fault}") + 1;
+                    world.CountEffect(fault);
                     Cause(world, fault, random);
                 }
 
-                Heal(world);
+                world.Network.StopFaults();
+                world.TurnOn();
                 world.RunFor(8 * random.NextDouble());
             }
 

@@ -21,7 +21,7 @@ public sealed class PausedHostTests : IDisposable
         .. RepositoryFile.Read("docs/guides/leader-only.md").Split("```sql").Skip(1).Select(static part => part.Split("```")[0]),
     ];
 
-    private readonly NodeKit _log = new();
+    private readonly LogRecorder _log = new();
     private readonly ConcurrentQueue<string> _printed = new();
 
     public void Dispose() => _log.Dispose();
@@ -44,7 +44,7 @@ public sealed class PausedHostTests : IDisposable
         SwarmNode first = manager.Services.GetRequiredService<SwarmNode>();
         await File.WriteAllLinesAsync(
             Path.Combine(home, "join"),
-            [first.Manager!.ManagerStatuses.Members[0].Addr, NodeKit.WorkerToken(first)]
+            [first.Manager!.ManagerStatuses.Members[0].Addr, NodeWorld.TokensOf(first).Worker]
         );
         JobQueue queue = manager.Services.GetRequiredService<JobQueues>().GetQueue(Job);
 

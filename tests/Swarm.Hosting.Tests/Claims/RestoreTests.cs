@@ -99,12 +99,12 @@ public sealed class RestoreTests : IDisposable
         Start(_new, waits: true).Enqueue("early");
         _new.RunFor(120);
         Assert.Equal(0, _new.Tenants.Count + _new.Mails.Count + _new.State.Count<ClusterTask>());
-        Assert.Contains("until a backup is restored", _new.Hosts[0].Health.Description, StringComparison.Ordinal);
+        Assert.Contains("until a backup is restored", _new.Machines[0].Health.Description, StringComparison.Ordinal);
 
         _new.Restore(_old.SaveBackup());
         _new.Until(() => _new.Tenants.Count == Shards && _new.Mails.Count == 1 && _new.State.Count<ClusterTask>() == 1);
-        _new.Stop(_new.Hosts[0]);
-        _new.Start(_new.Hosts[0]);
+        _new.Stop(_new.Machines[0]);
+        _new.Start(_new.Machines[0]);
 
         _new.Until(() => _new.Tenants.Count == 2 * Shards);
         Assert.All(_new.Tenants.Where(static run => run.Context.Key == "0"), static run => Assert.Equal("old", run.Context.Checkpoint));

@@ -22,12 +22,12 @@ public sealed class WrongClockTests : IDisposable
         _world.RunFor(2);
         _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail("later"), new() { Delay = TimeSpan.FromMinutes(10) }));
         DateTimeOffset due = _world.Loop.Now.AddMinutes(10);
-        SimulatedMachine wrong = _world.Hosts[1];
-        wrong.Host.ClockOffset = wrong.ClockOffset = TimeSpan.FromHours(hours);
+        SimulatedMachine wrong = _world.Machines[1];
+        wrong.ClockOffset = TimeSpan.FromHours(hours);
 
         while (_world.Leader != wrong)
         {
-            SimulatedMachine[] restarted = startsWithIt ? [.. _world.Hosts] : [_world.Leader];
+            SimulatedMachine[] restarted = startsWithIt ? [.. _world.Machines] : [_world.Leader];
             Array.ForEach(restarted, host => _world.Kill(host));
             _world.RunFor(startsWithIt ? 0 : 5);
             Array.ForEach(restarted, host => _world.Start(host));
@@ -45,6 +45,6 @@ public sealed class WrongClockTests : IDisposable
             wrong.Health.Description,
             StringComparison.Ordinal
         );
-        Assert.Equal(HealthStatus.Healthy, _world.Hosts[0].Health.Status);
+        Assert.Equal(HealthStatus.Healthy, _world.Machines[0].Health.Status);
     }
 }

@@ -123,42 +123,44 @@ public sealed class HealthTests : IDisposable
     }
 
     [Fact]
-    public async Task Executor_ThatDoesNotAnswer_DegradesTheNodeWithItsWords_UntilItDoes()
+    public void Executor_ThatDoesNotAnswer_DegradesTheNodeWithItsWords_UntilItDoes()
     {
-        using var kit = new NodeKit();
-        var sick = new SickExecutor(new InProcessExecutor(new ThreadPoolMailboxFactory(kit.Time)))
+        using var world = new NodeWorld();
+        world.Run(async () =>
         {
-            Problem = "the engine does not answer",
-        };
-        await using SwarmNode node = kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager(), executors: [sick]);
-        await node.StartAsync(TestContext.Current.CancellationToken);
-        await Eventually.TrueAsync(() => node.Status.IsReady);
+            SickExecutor sick = null!;
+            world.Executors = host => [sick = new SickExecutor(new InProcessExecutor(host)) { Problem = "the engine does not answer" }];
+            SwarmNode node = await world.StartAsync(world.AddMachine("a"));
+            await world.WaitUntilAsync(() => node.Status.IsReady);
 
-        HealthCheckResult ill = await Check(node);
-        Assert.Equal((HealthStatus.Degraded, "executor inproc: the engine does not answer"), (ill.Status, ill.Description));
+            HealthCheckResult ill = await Check(node);
+            Assert.Equal((HealthStatus.Degraded, "executor inproc: the engine does not answer"), (ill.Status, ill.Description));
 
-        sick.Problem = "";
-        await kit.AdvanceUntilAsync(Eventually.TrueAsync(() => node.Status.Executors["inproc"].Length == 0));
-        await Eventually.TrueAsync(() => node.Status.IsReady);
-        Assert.Equal(HealthStatus.Healthy, (await Check(node)).Status);
+            sick.Problem = "";
+            await world.WaitUntilAsync(() => node.Status.Executors["inproc"].Length == 0);
+            await world.WaitUntilAsync(() => node.Status.IsReady);
+            Assert.Equal(HealthStatus.Healthy, (await Check(node)).Status);
+        });
     }
 
     [Fact]
-    public async Task Status_SaysHowLongTheCertificateLives()
+    public void Status_SaysHowLongTheCertificateLives()
     {
-        using var kit = new NodeKit();
-        await using SwarmNode node = kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
-        await node.StartAsync(TestContext.Current.CancellationToken);
-        await Eventually.TrueAsync(() => node.Status.IsReady);
-        SwarmNodeStatus status = node.Status;
+        using var world = new NodeWorld();
+        world.Run(async () =>
+        {
+            SwarmNode node = await world.StartAsync(world.AddMachine("a"));
+            await world.WaitUntilAsync(() => node.Status.IsReady);
+            SwarmNodeStatus status = node.Status;
 
-        Assert.Equal(SwarmDefaults.NodeCertificateExpiry.TotalDays, status.CertificateRemaining!.Value.TotalDays, 0.1);
-        Assert.InRange(
-            status.CertificateLifetime,
-            status.CertificateRemaining.Value,
-            status.CertificateRemaining.Value + TimeSpan.FromDays(1)
-        );
-        Assert.Equal("", status.CertificateProblem);
+            Assert.Equal(SwarmDefaults.NodeCertificateExpiry.TotalDays, status.CertificateRemaining!.Value.TotalDays, 0.1);
+            Assert.InRange(
+                status.CertificateLifetime,
+                status.CertificateRemaining.Value,
+                status.CertificateRemaining.Value + TimeSpan.FromDays(1)
+            );
+            Assert.Equal("", status.CertificateProblem);
+        });
     }
 
     [Fact]

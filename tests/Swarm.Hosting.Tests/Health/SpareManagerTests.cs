@@ -5,30 +5,30 @@ using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests;
 
-public sealed class SpareManagerTests : IAsyncDisposable
+public sealed class SpareManagerTests : IDisposable
 {
-    private readonly ManagerKit _kit = new();
+    private readonly NodeWorld _world = new();
 
-    public ValueTask DisposeAsync() => _kit.DisposeAsync();
+    public void Dispose() => _world.Dispose();
 
     [Fact]
-    public Task Check_OneOfThreeManagersIsOff_NoNodeIsHealthy() =>
-        _kit.RunAsync(async () =>
+    public void Check_OneOfThreeManagersIsOff_NoNodeIsHealthy() =>
+        _world.Run(async () =>
         {
-            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
-            SwarmNode[] managers = await _kit.StartAsync(places);
-            SwarmNode worker = await _kit.JoinAsync(_kit.Place("d"), managers[0], places[0], NodeRole.Worker);
+            SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c")];
+            SwarmNode[] managers = await _world.StartAsync(machines);
+            SwarmNode worker = await _world.JoinAsync(_world.AddMachine("d"), managers[0], machines[0], NodeRole.Worker);
             SwarmNode[] staying = [managers[0], managers[1], worker];
-            await _kit.WaitUntilAsync("all are healthy", () => staying.All(static n => Check(n).Status == HealthStatus.Healthy));
+            await _world.WaitUntilAsync("all are healthy", () => staying.All(static n => Check(n).Status == HealthStatus.Healthy));
 
             await managers[2].StopAsync();
-            string warning = $"only 2 of 3 managers are reachable (missing: {places[2].Address})";
-            await _kit.WaitUntilAsync("all warn", () =>
+            string warning = $"only 2 of 3 managers are reachable (missing: {machines[2].Endpoint})";
+            await _world.WaitUntilAsync("all warn", () =>
                 staying.All(n => Check(n).Description!.StartsWith(warning, StringComparison.Ordinal))
             );
 
-            await _kit.StartAsync(places[2]);
-            await _kit.WaitUntilAsync("all are healthy again", () => staying.All(static n => Check(n).Status == HealthStatus.Healthy));
+            await _world.StartAsync(machines[2]);
+            await _world.WaitUntilAsync("all are healthy again", () => staying.All(static n => Check(n).Status == HealthStatus.Healthy));
         });
 
     private static HealthCheckResult Check(SwarmNode node) => SwarmNodeHealthCheck.Check(node.Status, HealthStatus.Unhealthy);

@@ -10,31 +10,33 @@ namespace Swarm.Hosting.Tests;
 public sealed class IdentityStoreErrorTests
 {
     [Fact]
-    public async Task Renewal_CertificateCannotBeSaved_IsTriedAgain()
+    public void Renewal_CertificateCannotBeSaved_IsTriedAgain()
     {
-        using var kit = new NodeKit();
-        await using SwarmNode manager = kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
-        await manager.StartAsync(TestContext.Current.CancellationToken);
-        var vault = new UnreliableVault();
-        await using SwarmNode worker = kit.Node("b", vault, NodeKit.Worker(NodeKit.WorkerToken(manager)));
-        await worker.StartAsync(TestContext.Current.CancellationToken);
-        NodeCredentials before = worker.Credentials.Current!;
-        string id = worker.NodeId;
-        vault.Failures = 1;
+        using var world = new NodeWorld();
+        world.Run(async () =>
+        {
+            SwarmNode manager = await world.StartAsync(world.AddMachine("a"));
+            var vault = new UnreliableVault();
+            SwarmNode worker = world.Node(world.AddMachine("b"), NodeWorld.WorkerOf(manager), identity: vault);
+            await worker.StartAsync(TestContext.Current.CancellationToken);
+            NodeCredentials before = worker.Credentials.Current!;
+            string id = worker.NodeId;
+            vault.Failures = 1;
 
-        await manager.Manager!.Writer.SubmitAsync(
-            "request a new certificate",
-            tx =>
-            {
-                Node node = tx.Get<Node>(id)!;
-                var rotate = new IssuanceStatus { State = IssuanceStatus.Types.State.Rotate };
-                tx.Update(node.WithCertificate(node.Certificate.WithStatus(rotate)));
-            },
-            TestContext.Current.CancellationToken
-        );
-        await kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Credentials.Current != before));
+            await manager.Manager!.Writer.SubmitAsync(
+                "request a new certificate",
+                tx =>
+                {
+                    Node node = tx.Get<Node>(id)!;
+                    var rotate = new IssuanceStatus { State = IssuanceStatus.Types.State.Rotate };
+                    tx.Update(node.WithCertificate(node.Certificate.WithStatus(rotate)));
+                },
+                TestContext.Current.CancellationToken
+            );
+            await world.WaitUntilAsync(() => worker.Credentials.Current != before);
 
-        Assert.Contains(kit.Lines, static l => l.Contains("the vault is closed", StringComparison.Ordinal));
+            Assert.Contains(world.Log, static l => l.Contains("the vault is closed", StringComparison.Ordinal));
+        });
     }
 
     private sealed class UnreliableVault : INodeIdentityStore

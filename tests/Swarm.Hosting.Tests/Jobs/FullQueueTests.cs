@@ -30,13 +30,13 @@ public sealed class FullQueueTests : IDisposable
         Start(static _ => { }, hosts: 2);
         _world.MemoryLimit = Memory;
         _world.Start().Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
-        while (_world.Hosts[1].Health.Status == HealthStatus.Healthy)
+        while (_world.Machines[1].Health.Status == HealthStatus.Healthy)
         {
             Assert.Null(TryEnqueue(count: 1, bytes: 20_000));
             _world.RunFor(2);
         }
 
-        Assert.Contains("the queue 'mail' is almost full", _world.Hosts[1].Health.Description, StringComparison.Ordinal);
+        Assert.Contains("the queue 'mail' is almost full", _world.Machines[1].Health.Description, StringComparison.Ordinal);
         Assert.Contains(
             ClusterProblems.Find(_world.State, _world.Leader.Node.Manager!.ManagerStatuses.Members, _world.Loop.Now),
             static problem => problem.Key == new ClusterProblem("queue-full", "", "mail")
@@ -106,10 +106,10 @@ public sealed class FullQueueTests : IDisposable
             _world.Find(_world.Claims("queue/mail").MaxBy(static c => c.Position)!.Key).Error?.Message,
             StringComparison.Ordinal
         );
-        Assert.Contains("swarmctl work delete queue/mail --failed", _world.Hosts[0].Health.Description, StringComparison.Ordinal);
+        Assert.Contains("swarmctl work delete queue/mail --failed", _world.Machines[0].Health.Description, StringComparison.Ordinal);
         RequireOtherWork();
         Assert.Equal(stored, _world.Call(0, static c => c.Queues.GetQueue<Mail>().DeleteFailedAsync()));
-        _world.Until(() => _world.Hosts[0].Health.Status == HealthStatus.Healthy);
+        _world.Until(() => _world.Machines[0].Health.Status == HealthStatus.Healthy);
         Assert.Empty(_world.Claims("queue/mail"));
     }
 
@@ -187,6 +187,27 @@ public sealed class FullQueueTests : IDisposable
     }
 
     [Fact]
+    public void BackupOfAQueueThatIsFullOfResults_FitsIntoAClusterWithTheSameMemory()
+    {
+        // All results together would be larger than the largest backup.
+        const int Count = 500;
+        string result = new('x', 4_000);
+        _world.OnMail = run => run.ReturnAsync(result);
+        Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
+        Assert.Null(TryEnqueue(Count, bytes: 1));
+        _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
+        _world.RunFor(30);
+        using ClaimWorld other = new ClaimWorld(seed: 2) { MemoryLimit = Memory }.Start(hosts: 1);
+
+        other.Restore(_world.SaveBackup());
+
+        Assert.Equal(JobWaitReason.NoSpace, _world.Find($"{Count}").WaitReason);
+        Assert.Equal(Count, other.Claims("queue/mail").Length);
+        Assert.Equal(_world.Mails.Count, other.Claims("queue/mail").Count(claim => claim.Data.ToStringUtf8() == result));
+        RequireOtherWork();
+    }
+
+    [Fact]
     public void NewManagerWithTooLittleMemory_SaysSo_AndDoesNotVote()
     {
         _world.MemoryLimit = 80L * 1024 * 1024;
@@ -198,7 +219,7 @@ public sealed class FullQueueTests : IDisposable
 
         SwarmException error = Assert.Throws<SwarmException>(() => _world.Await(small.Started));
         Assert.Contains("this host has too little memory to become a manager", error.Message, StringComparison.Ordinal);
-        Assert.Single(_world.Hosts[0].Node.Life.Consensus!.Members.All);
+        Assert.Single(_world.Machines[0].Node.Life.Consensus!.Members.All);
     }
 
     [Fact]
@@ -211,7 +232,7 @@ public sealed class FullQueueTests : IDisposable
         SimulatedMachine small = _world.AddHost();
         _world.RunFor(2);
 
-        _world.Call(0, c => ManagerKit.SetRoleAsync(c.Node, small.Node, Api.NodeRole.Manager));
+        _world.Call(0, c => NodeWorld.SetRoleAsync(c.Node, small.Node, Api.NodeRole.Manager));
         _world.RunFor(20);
 
         Assert.Contains("too little memory to become a manager", small.Health.Description, StringComparison.Ordinal);

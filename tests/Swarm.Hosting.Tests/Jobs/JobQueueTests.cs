@@ -257,7 +257,7 @@ public sealed class JobQueueTests : IDisposable
     public void Worker_CannotEndOrRevokeTheClaimOfAnotherHost()
     {
         MailRun run = StartOnWorker(static run => run.WorkAsync(60));
-        int other = run.Host == _world.Hosts[3] ? 4 : 3;
+        int other = run.Host == _world.Machines[3] ? 4 : 3;
         Claim claim = _world.Claims(Job)[0];
 
         _world.Send(other, ClaimAction.Succeeded, claim);
@@ -279,8 +279,8 @@ public sealed class JobQueueTests : IDisposable
         Enqueue("never");
         _world.Call(0, static c => c.Queues.GetQueue<Mail>().CancelAsync("never"));
 
-        _world.Hosts.ForEach(host => _world.Kill(host));
-        _world.Hosts.ForEach(host => _world.Start(host));
+        _world.Machines.ForEach(host => _world.Kill(host));
+        _world.Machines.ForEach(host => _world.Start(host));
         _world.RunFor(30);
         Assert.Empty(_world.Mails);
         _world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
@@ -293,13 +293,13 @@ public sealed class JobQueueTests : IDisposable
     public void NoQuorum_TheCallerGetsAnErrorInSeconds_AndCanRepeat()
     {
         _world.Start();
-        _world.Kill(_world.Hosts[1]);
-        _world.Kill(_world.Hosts[2]);
+        _world.Kill(_world.Machines[1]);
+        _world.Kill(_world.Machines[2]);
         DateTimeOffset start = _world.Loop.Now;
 
         Assert.Equal(SwarmErrorCode.Unavailable, Assert.Throws<SwarmException>(() => Enqueue("a")).Code);
         Assert.InRange((_world.Loop.Now - start).TotalSeconds, 10, 11);
-        _world.Start(_world.Hosts[1]);
+        _world.Start(_world.Machines[1]);
         Enqueue("a");
         Wait("a");
         Assert.Single(_world.Mails);

@@ -48,12 +48,12 @@ public sealed class LostHostTests : IDisposable
     public void OnlyHost_AdmitsASecondNode_TheUsualRulesApplyAgain()
     {
         _world.Start(hosts: 1).Call(0, static c => c.Keys.AddAsync("key"));
-        _world.Hosts[0].Host.Pause(TimeSpan.FromMinutes(1));
+        _world.Machines[0].Host.Pause(TimeSpan.FromMinutes(1));
         _world.RunFor(60);
         _world.Start(hosts: 3);
         Assert.Single(_world.Tenants);
 
-        _world.Hosts[0].Host.Pause(TimeSpan.FromMinutes(1));
+        _world.Machines[0].Host.Pause(TimeSpan.FromMinutes(1));
 
         _world.Until(() => _world.Tenants.Count == 2);
         Assert.False(_world.Tenants[0].Context.IsHeld);
@@ -91,7 +91,7 @@ public sealed class LostHostTests : IDisposable
             _world.Network.Heal();
             _world.Until(() =>
                 _world.Mails.Count > round
-                && _world.Hosts.TrueForAll(static h => h.Program.Services.GetRequiredService<ClaimRunner>().HasLease)
+                && _world.Machines.TrueForAll(static h => h.Program.Services.GetRequiredService<ClaimRunner>().HasLease)
             );
         }
 
@@ -168,6 +168,37 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
+    public void JobThatEndsTheOnlyHost_FailsAlone_AndAJobOfAnotherQueueSucceeds()
+    {
+        _world.Application = static node => node.AddJobQueue<Mail, MailHandler>().AddJobQueue<Parcel, ParcelHandler>();
+        _world.OnMail = static run => run.WorkAsync(run.To == "neighbour" ? 15 : 4);
+        _world.Start(hosts: 1);
+        _world.Enqueue("innocent-1");
+        _world.Enqueue("innocent-2");
+        _world.Call(0, static c => c.Jobs.EnqueueAsync(new Parcel("neighbour"), new() { Id = "neighbour" }));
+        _world.Enqueue("poison");
+
+        for (int crashes = 1; crashes <= 3; crashes++)
+        {
+            _world.Until(() => _world.Starts("poison") == crashes);
+            _world.RunFor(1);
+            _world.Kill(_world.Machines[0]);
+            _world.Start(_world.Machines[0]);
+        }
+
+        _world.RunFor(120);
+        Assert.Equal(
+            ["innocent-1 Succeeded", "innocent-2 Succeeded", "neighbour Succeeded", "poison Failed"],
+            _world
+                .Claims("queue/mail")
+                .Concat(_world.Claims("queue/parcel"))
+                .Select(static c => $"{c.Key} {c.State}")
+                .Order(StringComparer.Ordinal)
+        );
+        Assert.Equal(3, _world.Starts("poison"));
+    }
+
+    [Fact]
     public void AfterOneKill_AllJobsRunInParallel_AndAfterTheSecondEachSaysWhyItWaits()
     {
         _world.Start(hosts: 1);
@@ -182,8 +213,8 @@ public sealed class LostHostTests : IDisposable
 
         void Restart()
         {
-            _world.Kill(_world.Hosts[0]);
-            _world.Start(_world.Hosts[0]);
+            _world.Kill(_world.Machines[0]);
+            _world.Start(_world.Machines[0]);
             _world.RunFor(5);
         }
     }
@@ -197,8 +228,8 @@ public sealed class LostHostTests : IDisposable
         for (int crashes = 0; crashes < 3; crashes++)
         {
             _world.RunFor(5);
-            _world.Kill(_world.Hosts[0]);
-            _world.Start(_world.Hosts[0]);
+            _world.Kill(_world.Machines[0]);
+            _world.Start(_world.Machines[0]);
         }
 
         _world.RunFor(5);
@@ -216,8 +247,8 @@ public sealed class LostHostTests : IDisposable
         for (_world.RunFor(5); _world.Claims("queue/mail").Any(static claim => claim.State != Claim.Types.State.Failed); _world.RunFor(5))
         {
             Assert.InRange(++deaths, 1, 14);
-            _world.Kill(_world.Hosts[0]);
-            _world.Start(_world.Hosts[0]);
+            _world.Kill(_world.Machines[0]);
+            _world.Start(_world.Machines[0]);
         }
     }
 
@@ -252,11 +283,11 @@ public sealed class LostHostTests : IDisposable
 
         for (int round = 0; round < 3; round++)
         {
-            List<SimulatedMachine> killed = kind == "managers die" ? _world.Hosts[..3] : [];
+            List<SimulatedMachine> killed = kind == "managers die" ? _world.Machines[..3] : [];
             killed.ForEach(host => _world.Kill(host));
             if (kind == "outage")
             {
-                _world.Hosts.ForEach(host => _world.Network.Isolate(host.Name));
+                _world.Machines.ForEach(host => _world.Network.Isolate(host.Name));
             }
             else if (kind == "pause")
             {
@@ -299,7 +330,7 @@ public sealed class LostHostTests : IDisposable
     {
         _world.Start().Enqueue("long");
         _world.RunFor(12);
-        _world.Hosts.ForEach(host => _world.Network.Isolate(host.Name));
+        _world.Machines.ForEach(host => _world.Network.Isolate(host.Name));
         _world.RunFor(35);
 
         _world.Network.Heal();
@@ -322,7 +353,7 @@ public sealed class LostHostTests : IDisposable
         _world.With(static queue => queue.Retry.MaxRetries = 0).Start().Enqueue("long");
         _world.RunFor(12);
 
-        _world.Hosts.ForEach(host => _world.Network.Isolate(host.Name));
+        _world.Machines.ForEach(host => _world.Network.Isolate(host.Name));
         _world.RunFor(20);
         _world.Network.Heal();
 

@@ -172,9 +172,9 @@ public sealed class ScheduledJobTests : IDisposable
 
     private void Restart(double offSeconds = 0)
     {
-        _world.Stop(_world.Hosts[0]);
+        _world.Stop(_world.Machines[0]);
         _world.RunFor(offSeconds);
-        _world.Start(_world.Hosts[0]);
+        _world.Start(_world.Machines[0]);
         _world.RunFor(10);
     }
 

@@ -70,7 +70,7 @@ public sealed class WaitingJobTests : IDisposable
                 _world.Kill(_world.Leader, silently: true);
                 break;
             case "caller is cut off":
-                _world.Network.Isolate(_world.Hosts[Worker].Name);
+                _world.Network.Isolate(_world.Machines[Worker].Name);
                 _world.RunFor(5);
                 _world.Network.Heal();
                 break;
@@ -78,8 +78,8 @@ public sealed class WaitingJobTests : IDisposable
                 _world.Call(0, static c => c.Queues.GetQueue<Mail>().DeleteAsync("a"));
                 break;
             default:
-                _world.Kill(_world.Hosts[0]);
-                _world.Kill(_world.Hosts[1]);
+                _world.Kill(_world.Machines[0]);
+                _world.Kill(_world.Machines[1]);
                 break;
         }
 
@@ -132,18 +132,18 @@ public sealed class WaitingJobTests : IDisposable
         _world.With(static _ => { }).Stop(_world.AddHost());
         _world.Enqueue("a");
         _world.RunFor(240);
-        Assert.Equal((JobWaitReason.NoHost, HealthStatus.Healthy), (_world.Find("a").WaitReason, _world.Hosts[1].Health.Status));
+        Assert.Equal((JobWaitReason.NoHost, HealthStatus.Healthy), (_world.Find("a").WaitReason, _world.Machines[1].Health.Status));
 
         _world.RunFor(1_200);
         Assert.Contains(
             "cannot continue: a job has waited for minutes for a host",
-            _world.Hosts[1].Health.Description,
+            _world.Machines[1].Health.Description,
             StringComparison.Ordinal
         );
         Assert.Equal(3, _world.Logged("cannot continue"));
 
-        _world.Start(_world.Hosts[3]);
-        _world.Until(() => _world.Hosts[1].Health.Status == HealthStatus.Healthy);
+        _world.Start(_world.Machines[3]);
+        _world.Until(() => _world.Machines[1].Health.Status == HealthStatus.Healthy);
     }
 
     [Theory]
@@ -160,7 +160,7 @@ public sealed class WaitingJobTests : IDisposable
 
         _world.RunFor(15);
 
-        HealthCheckResult health = _world.Hosts[0].Health;
+        HealthCheckResult health = _world.Machines[0].Health;
         Assert.Equal(problem is null ? HealthStatus.Healthy : HealthStatus.Degraded, health.Status);
         Assert.True(
             problem is null || (health.Description!.Contains(problem, StringComparison.Ordinal) && _world.Logged(problem) == 1),
@@ -168,7 +168,7 @@ public sealed class WaitingJobTests : IDisposable
         );
         _world.Call(0, static c => c.Queues.GetQueue<Mail>().CancelAsync("a"));
         _world.Call(0, static c => c.Queues.GetQueue<Mail>().CancelAsync("b"));
-        _world.Until(() => _world.Hosts[0].Health.Status == HealthStatus.Healthy);
+        _world.Until(() => _world.Machines[0].Health.Status == HealthStatus.Healthy);
 
         async Task WaitAsync(MailRun run)
         {

@@ -162,7 +162,7 @@ public sealed class KeyOwnerHttpTests : IDisposable
                 node.StateDirectory = _temporary.At(name);
                 node.Leases.Duration = ClaimLimits.MaxLeaseDuration;
                 node.Cluster.JoinAddress = join?.Manager!.ManagerStatuses.Members[0].Addr ?? "";
-                node.Cluster.JoinToken = join is null ? "" : NodeKit.WorkerToken(join);
+                node.Cluster.JoinToken = join is null ? "" : NodeWorld.TokensOf(join).Worker;
             })
             .AddKeyedWork<Idle>("tenant");
         WebApplication app = builder.Build();

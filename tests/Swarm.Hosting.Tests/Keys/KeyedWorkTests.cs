@@ -31,9 +31,9 @@ public sealed class KeyedWorkTests : IDisposable
         Start(keys: 900);
         Assert.Equal("300 300 300", Loads);
 
-        _world.Kill(_world.Hosts[2]);
+        _world.Kill(_world.Machines[2]);
         Assert.InRange(_world.Until(() => _world.Tenants.Count == 1_200), 5.2, 7);
-        _world.Start(_world.Hosts[2]);
+        _world.Start(_world.Machines[2]);
         _world.RunFor(20);
 
         Assert.Equal(("300 300 300", 1_500), (Loads, _world.Tenants.Count));
@@ -49,7 +49,7 @@ public sealed class KeyedWorkTests : IDisposable
         _world.Application = withTenants;
         Start(keys: 300, hosts: 6);
 
-        foreach (SimulatedMachine old in _world.Hosts[3..])
+        foreach (SimulatedMachine old in _world.Machines[3..])
         {
             _world.AddHost();
             _world.RunFor(3);
@@ -86,7 +86,7 @@ public sealed class KeyedWorkTests : IDisposable
     {
         Start(keys: 3, hosts: 1);
 
-        _world.Hosts[0].Host.Pause(TimeSpan.FromHours(1));
+        _world.Machines[0].Host.Pause(TimeSpan.FromHours(1));
         _world.RunFor(3_610);
 
         Assert.Equal(("3", 3), (Loads, _world.Tenants.Count));
@@ -109,7 +109,7 @@ public sealed class KeyedWorkTests : IDisposable
     {
         Start(keys: 1);
         TenantRun first = _world.Tenants[0];
-        int host = _world.Hosts.IndexOf(first.Host);
+        int host = _world.Machines.IndexOf(first.Host);
         _world.Call(host, _ => first.Context.SaveCheckpointAsync("offset 7"));
 
         first.Host.Host.Pause(TimeSpan.FromSeconds(15));
@@ -125,7 +125,7 @@ public sealed class KeyedWorkTests : IDisposable
         Start(keys: 1, hosts: 1);
         _world.Call(0, _ => _world.Tenants[0].Context.SaveCheckpointAsync("old"));
         _world.Call(0, static c => c.Keys.RemoveAsync("0.example.com"));
-        _world.Hosts[0].Host.ClockOffset = TimeSpan.FromMinutes(-30);
+        _world.Machines[0].Host.ClockOffset = TimeSpan.FromMinutes(-30);
         _world.RunFor(2);
 
         _world.Call(0, static c => c.Keys.AddAsync("0.example.com"));
@@ -145,7 +145,7 @@ public sealed class KeyedWorkTests : IDisposable
 
         Assert.Equal(["1.example.com", "Käse/1", "käse/1"], _world.Call(2, static c => c.Keys.ListAsync()));
         Assert.Equal(4, _world.Tenants.Count);
-        foreach (SimulatedMachine host in _world.Hosts)
+        foreach (SimulatedMachine host in _world.Machines)
         {
             IKeySet<Tenant> keys = new Caller(host.Program.Services).Keys;
             Assert.All(_world.Tenants, run =>
@@ -170,7 +170,7 @@ public sealed class KeyedWorkTests : IDisposable
     public void DrainedNode_GivesAwayItsKeys()
     {
         Start(keys: 30);
-        string id = _world.Hosts[2].Node.NodeId;
+        string id = _world.Machines[2].Node.NodeId;
 
         Write(tx => tx.Update(tx.Get<Node>(id)!.WithSpec(tx.Get<Node>(id)!.Spec.WithAvailability(Api.NodeSpec.Types.Availability.Drain))));
         _world.RunFor(12);
@@ -188,7 +188,7 @@ public sealed class KeyedWorkTests : IDisposable
         _world.Start().RunFor(20);
 
         Assert.Equal("2 2", Loads);
-        Assert.Contains("has 4 shards, but this host has 8", _world.Hosts[2].Health.Description, StringComparison.Ordinal);
+        Assert.Contains("has 4 shards, but this host has 8", _world.Machines[2].Health.Description, StringComparison.Ordinal);
         Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Keys.AddAsync("4")).Code);
     }
 
@@ -245,7 +245,7 @@ public sealed class KeyedWorkTests : IDisposable
         _world.Start(hosts: 1).Call(0, static c => c.Keys.SetAsync(Enumerable.Range(0, 600).Select(static i => $"{i}")));
         _world.RunFor(1);
 
-        _ = _world.Hosts[0].Host.Create("stop").RunAsync(_world.Hosts[0].Program.StopAsync);
+        _ = _world.Machines[0].Host.Create("stop").RunAsync(_world.Machines[0].Program.StopAsync);
 
         _world.RunFor(2);
         Assert.Equal(250, _world.Tenants.Count(static run => run.Stop.IsCancellationRequested));
@@ -303,9 +303,9 @@ public sealed class KeyedWorkTests : IDisposable
         Start(keys: 3, hosts: 1);
         var work = new Claim { Work = "key/tenant" };
         Assert.Throws<SwarmException>(() => _world.Send(0, ClaimAction.RemoveWork, work));
-        _world.Stop(_world.Hosts[0]);
+        _world.Stop(_world.Machines[0]);
         _world.Application = static node => node.AddLocks();
-        _world.Start(_world.Hosts[0]);
+        _world.Start(_world.Machines[0]);
 
         _world.Send(0, ClaimAction.RemoveWork, work);
 

@@ -24,18 +24,71 @@ public sealed class BusyHostTests : IDisposable
         Start(hosts: 5, keys: 50);
         ulong term = _world.Leader.Node.Manager!.Writer.LeadingTerm;
 
-        _world.Hosts.ForEach(static host => host.Host.Load.BlockPool(Minute));
+        _world.Machines.ForEach(static host => host.Host.Load.BlockPool(Minute));
         _world.RunFor(90);
 
         Assert.Equal((term, 50), (_world.Leader.Node.Manager!.Writer.LeadingTerm, _world.Tenants.Count));
         Assert.All(_world.Tenants, static run => Assert.True(run.Context.IsHeld && !run.Stop.IsCancellationRequested));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void PoolsAreBlockedThreeTimes_NoRunningJobIsCancelled(int hosts)
+    {
+        _world.OnMail = static run => run.WorkAsync(3_600);
+        Start(hosts, keys: 0);
+        _world.Enqueue("long");
+        _world.Until(() => _world.Mails.Count == 1);
+
+        // The last time is longer than the lease of a long job.
+        foreach (int seconds in new[] { 10, 30, 90 })
+        {
+            _world.Machines.ForEach(host => host.Host.Load.BlockPool(TimeSpan.FromSeconds(seconds)));
+            _world.RunFor(seconds + 3);
+        }
+
+        Assert.True(Assert.Single(_world.Mails) is { Stop.IsCancellationRequested: false, Attempt.IsHeld: true });
+        Assert.Equal(JobState.Running, _world.Find("long").State);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void HandlersBlockThePool_EachJobStartsOnce_AndAJobOfAnotherQueueContinues(int hosts)
+    {
+        const int Count = 40;
+        _world.Application = static node =>
+            node.AddJobQueue<Mail, MailHandler>(static queue => queue.Concurrency = Count / 2).AddJobQueue<Parcel, ParcelHandler>();
+        _world.OnMail = static run => run.To == "bystander" ? run.WorkAsync(3_600) : BlockAsync(run);
+        _world.Start(hosts).Call(0, static c => c.Jobs.EnqueueAsync(new Parcel("bystander")));
+        _world.Until(() => _world.Mails.Count == 1);
+
+        _world.Call(0, static c =>
+            Task.WhenAll(Enumerable.Range(0, Count).Select(n => c.Jobs.EnqueueAsync(new Mail($"{n}"), new() { Id = $"{n}" })))
+        );
+        _world.Until(() => _world.Mails.DistinctBy(static run => run.To).Count() == Count + 1);
+        _world.RunFor(120);
+
+        Assert.Equal(Count + 1, _world.Mails.Count);
+        Assert.DoesNotContain(_world.Mails, static run => run.Stop.IsCancellationRequested);
+        Assert.Equal(Count, _world.Call(0, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Succeeded })).Count);
+
+        // Two threads need 5 s for each handler that sleeps for 10 s. The pool runs nothing else in this time.
+        static async Task BlockAsync(MailRun run)
+        {
+            await run.WorkAsync(0.05);
+            run.Host.Host.Load.BlockPool(TimeSpan.FromSeconds(5));
+            await run.HangAsync(10);
+            run.Stop.ThrowIfCancellationRequested();
+        }
+    }
+
     [Fact]
     public void HostIsNotWell_TakesNoNewWork_UntilItIsWellAgain()
     {
         Start(hosts: 3, keys: 0);
-        SimulatedMachine busy = _world.Hosts[2];
+        SimulatedMachine busy = _world.Machines[2];
         busy.Host.Load.PoolDelay = TimeSpan.FromSeconds(2);
         _world.RunFor(10);
 
@@ -52,7 +105,7 @@ public sealed class BusyHostTests : IDisposable
     public void NoHostIsWell_AllTakeWork()
     {
         Start(hosts: 3, keys: 0);
-        _world.Hosts.ForEach(static host => host.Host.Load.PoolDelay = TimeSpan.FromSeconds(2));
+        _world.Machines.ForEach(static host => host.Host.Load.PoolDelay = TimeSpan.FromSeconds(2));
         _world.RunFor(10);
 
         SetKeys(30);
@@ -65,7 +118,7 @@ public sealed class BusyHostTests : IDisposable
     {
         _world.OnMail = static run => run.WorkAsync(1_000);
         Start(hosts: 4, keys: 4);
-        SimulatedMachine worker = _world.Hosts[3];
+        SimulatedMachine worker = _world.Machines[3];
         IClusterLock held = _world.Call(3, static c => c.Locks.AcquireAsync("import"));
         _world.Call(0, static c => Task.WhenAll(Enumerable.Range(0, 4).Select(n => c.Jobs.EnqueueAsync(new Mail($"{n}")))));
         _world.Until(() => _world.Mails.Count == 4);
@@ -84,7 +137,7 @@ public sealed class BusyHostTests : IDisposable
     public void HostWithABlockedPoolMustStop_ItsKeysAndLocksMove()
     {
         Start(hosts: 4, keys: 8);
-        SimulatedMachine worker = _world.Hosts[3];
+        SimulatedMachine worker = _world.Machines[3];
         IClusterLock held = _world.Call(3, static c => c.Locks.AcquireAsync("import"));
         worker.Host.Load.BlockPool(2 * Minute);
         _world.RunFor(1);
@@ -153,11 +206,11 @@ public sealed class BusyHostTests : IDisposable
     public void LeaderIsKilledWhileAllDisksAreSlow_TheOthersElectOne_AndJobsRun()
     {
         Start(hosts: 3, keys: 0);
-        _world.Hosts.ForEach(static host => host.Host.Load.DiskDelay = TimeSpan.FromSeconds(3));
+        _world.Machines.ForEach(static host => host.Host.Load.DiskDelay = TimeSpan.FromSeconds(3));
         _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail("a")));
         _world.Until(() => _world.Mails.Count == 1);
 
-        _world.Kill(_world.Hosts[0]);
+        _world.Kill(_world.Machines[0]);
         _world.Until(() => _world.Leader.Node.Manager!.Writer.LeadingTerm > 0);
         _world.Call(1, static c => c.Jobs.EnqueueAsync(new Mail("b")));
 

@@ -18,7 +18,7 @@ public sealed class LockTests : IDisposable
         _world.Start();
         int[] hosts = [1, 2, 1, 1, 2];
         Task<IClusterLock>[] waiters = [.. hosts.Select(host => Acquire(host))];
-        _world.Kill(_world.Hosts[0]);
+        _world.Kill(_world.Machines[0]);
         long last = 0;
 
         for (int i = 0; i < waiters.Length; i++)
@@ -42,7 +42,7 @@ public sealed class LockTests : IDisposable
         IClusterLock first = _world.Await(Acquire(1));
         Task<IClusterLock> second = Acquire(2);
 
-        _world.Network.Isolate(_world.Hosts[1].Name);
+        _world.Network.Isolate(_world.Machines[1].Name);
         _world.Until(() => first.Lost.IsCancellationRequested);
 
         Assert.InRange(_world.Until(() => second.IsCompleted), 1.2, 3);
@@ -58,7 +58,7 @@ public sealed class LockTests : IDisposable
         Task<IClusterLock> paused = Acquire(1);
         Task<IClusterLock> third = Acquire(2);
 
-        _world.Hosts[1].Host.Pause(TimeSpan.FromSeconds(10));
+        _world.Machines[1].Host.Pause(TimeSpan.FromSeconds(10));
         _world.Call(0, _ => first.DisposeAsync().AsTask());
         _world.RunFor(20);
 
@@ -76,7 +76,7 @@ public sealed class LockTests : IDisposable
         _world.Await(Acquire(0));
         Task<IClusterLock> waiter = Acquire(1);
 
-        _world.Network.Isolate(_world.Hosts[1].Name);
+        _world.Network.Isolate(_world.Machines[1].Name);
 
         Assert.Equal(SwarmErrorCode.Unavailable, Assert.Throws<SwarmException>(() => _world.Await(waiter)).Code);
     }
@@ -88,7 +88,7 @@ public sealed class LockTests : IDisposable
 
         for (int milliseconds = 0; milliseconds < 30; milliseconds++)
         {
-            using var cancel = new CancellationTokenSource(TimeSpan.FromMilliseconds(milliseconds), _world.Hosts[1].Host.Time);
+            using var cancel = new CancellationTokenSource(TimeSpan.FromMilliseconds(milliseconds), _world.Machines[1].Host.Time);
             Task<IClusterLock> wait = Acquire(1, cancel.Token);
             if (!wait.IsCanceled)
             {
@@ -120,7 +120,7 @@ public sealed class LockTests : IDisposable
         IClusterLock first = _world.Await(Acquire(1));
         Task<IClusterLock> second = Acquire(2);
 
-        _world.Stop(_world.Hosts[1]);
+        _world.Stop(_world.Machines[1]);
 
         Assert.True(first.Lost.IsCancellationRequested);
         _world.Await(second);

@@ -7,7 +7,7 @@ namespace Swarm.Hosting.Tests;
 public sealed class LimitedLoggerFactoryTests : IDisposable
 {
     private readonly FakeTimeProvider _time = new();
-    private readonly NodeKit _lines = new();
+    private readonly LogRecorder _lines = new();
     private readonly ILoggerFactory _inner;
     private readonly ILogger _logger;
 

@@ -7,21 +7,21 @@ using Swarm.Raft.Storage;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests options that apply to one cluster, and a manager that continues alone.</summary>
-public sealed class ClusterOptionsTests : IAsyncDisposable
+public sealed class ClusterOptionsTests : IDisposable
 {
-    private readonly ManagerKit _kit = new();
+    private readonly NodeWorld _world = new();
 
-    public ValueTask DisposeAsync() => _kit.DisposeAsync();
+    public void Dispose() => _world.Dispose();
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
-    public Task Create_WithAnotherAddress_IsUsedAfterARestart_ButNotInTheNextCluster() =>
-        _kit.RunAsync(async () =>
+    public void Create_WithAnotherAddress_IsUsedAfterARestart_ButNotInTheNextCluster() =>
+        _world.Run(async () =>
         {
             const string Other = "10.0.0.9:5000";
-            ManagerPlace place = _kit.Place("a");
-            SwarmNode node = await _kit.StartAsync(place, static o => o.Cluster.IsOptional = true);
+            SimulatedMachine machine = _world.AddMachine("a");
+            SwarmNode node = await _world.StartAsync(machine, static o => o.Cluster.IsOptional = true);
             await node.CreateClusterAsync(
                 static o =>
                 {
@@ -37,20 +37,20 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
             );
             await node.DisposeAsync();
 
-            node = await _kit.StartAsync(place, static o => o.Cluster.IsOptional = true);
+            node = await _world.StartAsync(machine, static o => o.Cluster.IsOptional = true);
 
             await HasAddressAsync(node, Other);
             await node.LeaveAsync(force: true, Cancellation);
             await node.CreateClusterAsync(Cancellation);
-            await HasAddressAsync(node, place.Address);
-            Assert.Null(place.Identity.LoadAddresses());
+            await HasAddressAsync(node, machine.Endpoint);
+            Assert.Null(machine.Directory.Identity.LoadAddresses());
         });
 
     [Fact]
-    public Task Create_InvalidOption_IsRejected_AndTheNodeCanTryAgain() =>
-        _kit.RunAsync(async () =>
+    public void Create_InvalidOption_IsRejected_AndTheNodeCanTryAgain() =>
+        _world.Run(async () =>
         {
-            SwarmNode node = await _kit.StartAsync(_kit.Place("a"), static o => o.Cluster.IsOptional = true);
+            SwarmNode node = await _world.StartAsync(_world.AddMachine("a"), static o => o.Cluster.IsOptional = true);
 
             SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
                 node.CreateClusterAsync(static o => o.Listen = "nowhere", Cancellation)
@@ -62,17 +62,17 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
 
     /// <summary>All managers can have the same list. A machine that lost its state directory uses it.</summary>
     [Fact]
-    public Task Join_ListWithTheOwnAddressAndAManagerThatIsOff_JoinsTheOther() =>
-        _kit.RunAsync(async () =>
+    public void Join_ListWithTheOwnAddressAndAManagerThatIsOff_JoinsTheOther() =>
+        _world.Run(async () =>
         {
-            ManagerPlace placeA = _kit.Place("a");
-            ManagerPlace placeB = _kit.Place("b");
-            SwarmNode a = await _kit.StartAsync(placeA);
+            SimulatedMachine machineA = _world.AddMachine("a");
+            SimulatedMachine machineB = _world.AddMachine("b");
+            SwarmNode a = await _world.StartAsync(machineA);
             string token = a.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
 
-            SwarmNode b = await _kit.StartAsync(placeB, o =>
+            SwarmNode b = await _world.StartAsync(machineB, o =>
             {
-                o.Cluster.JoinAddress = $"{placeB.Address}, 10.0.0.99:4242, {placeA.Address}";
+                o.Cluster.JoinAddress = $"{machineB.Endpoint}, 10.0.0.99:4242, {machineA.Endpoint}";
                 o.Cluster.JoinToken = token;
             });
 
@@ -80,14 +80,14 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
         });
 
     [Fact]
-    public Task ForceNewCluster_OtherManagersLost_ContinuesWithTheStateAndANewAddress() =>
-        _kit.RunAsync(async () =>
+    public void ForceNewCluster_OtherManagersLost_ContinuesWithTheStateAndANewAddress() =>
+        _world.Run(async () =>
         {
-            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
-            SwarmNode[] nodes = await _kit.StartAsync(places);
+            SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c")];
+            SwarmNode[] nodes = await _world.StartAsync(machines);
             SwarmNode kept = nodes[1];
             await kept.Client.Nodes.UpdateAsync(kept.NodeId, static s => s.Annotations.Labels["kept"] = "yes", Cancellation);
-            await _kit.WaitUntilAsync("b has it", () =>
+            await _world.WaitUntilAsync("b has it", () =>
                 kept.Manager!.Writer.Committed.Get<Node>(kept.NodeId)!.Spec.Annotations.Labels.ContainsKey("kept")
             );
             await nodes[0].DisposeAsync();
@@ -95,9 +95,11 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
 
             await kept.ForceNewClusterAsync(static o => o.Listen = "10.0.0.9:4242", Cancellation);
 
-            await _kit.WaitUntilAsync("it leads alone", () => kept.Manager is { Writer.IsLeading: true, ManagerStatuses.Members.Count: 1 });
+            await _world.WaitUntilAsync("it leads alone", () =>
+                kept.Manager is { Writer.IsLeading: true, ManagerStatuses.Members.Count: 1 }
+            );
             await HasAddressAsync(kept, "10.0.0.9:4242");
-            await _kit.WaitUntilAsync("the lost managers are workers", () =>
+            await _world.WaitUntilAsync("the lost managers are workers", () =>
                 kept.Manager!.Writer.Committed.All<Node>()
                     .All(n => n.Id == kept.NodeId || n is { Role: NodeRole.Worker, Spec.DesiredRole: NodeRole.Worker })
             );
@@ -106,10 +108,10 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
         });
 
     [Fact]
-    public Task ForceNewCluster_NodeWithoutALog_IsRejected() =>
-        _kit.RunAsync(async () =>
+    public void ForceNewCluster_NodeWithoutALog_IsRejected() =>
+        _world.Run(async () =>
         {
-            SwarmNode node = await _kit.StartAsync(_kit.Place("a"), static o => o.Cluster.IsOptional = true);
+            SwarmNode node = await _world.StartAsync(_world.AddMachine("a"), static o => o.Cluster.IsOptional = true);
 
             SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
                 node.ForceNewClusterAsync(cancellationToken: Cancellation)
@@ -119,26 +121,26 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
         });
 
     [Fact]
-    public Task ForceNewCluster_NewAddressIsInUse_IsNotSavedForTheNextStart() =>
-        _kit.RunAsync(async () =>
+    public void ForceNewCluster_NewAddressIsInUse_IsNotSavedForTheNextStart() =>
+        _world.Run(async () =>
         {
-            ManagerPlace place = _kit.Place("a");
-            ManagerPlace other = _kit.Place("b");
-            SwarmNode node = await _kit.StartAsync(place);
-            await _kit.StartAsync(other);
+            SimulatedMachine machine = _world.AddMachine("a");
+            SimulatedMachine other = _world.AddMachine("b");
+            SwarmNode node = await _world.StartAsync(machine);
+            await _world.StartAsync(other);
 
-            await Assert.ThrowsAsync<SwarmException>(() => node.ForceNewClusterAsync(o => o.Listen = other.Address, Cancellation));
+            await Assert.ThrowsAsync<SwarmException>(() => node.ForceNewClusterAsync(o => o.Listen = other.Endpoint, Cancellation));
 
             Assert.Equal(SwarmNodeState.Failed, node.Status.State);
-            Assert.Null(place.Identity.LoadAddresses());
+            Assert.Null(machine.Directory.Identity.LoadAddresses());
         });
 
     [Fact]
-    public Task ForceNewCluster_NodeStopsMeanwhile_KeepsThePreviousAddress() =>
-        _kit.RunAsync(async () =>
+    public void ForceNewCluster_NodeStopsMeanwhile_KeepsThePreviousAddress() =>
+        _world.Run(async () =>
         {
-            ManagerPlace place = _kit.Place("a");
-            SwarmNode node = await _kit.StartAsync(place);
+            SimulatedMachine machine = _world.AddMachine("a");
+            SwarmNode node = await _world.StartAsync(machine);
             Task stopped = Task.CompletedTask;
 
             // The node processes the stop directly after the start of this call.
@@ -153,34 +155,29 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
 
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => forced);
             await stopped;
-            Assert.Null(place.Identity.LoadAddresses());
+            Assert.Null(machine.Directory.Identity.LoadAddresses());
         });
 
     [Fact]
-    public Task ForceNewCluster_NodeStopsDuringTheNewStart_KeepsThePreviousAddress() =>
-        _kit.RunAsync(async () =>
+    public void ForceNewCluster_NodeStopsDuringTheNewStart_KeepsThePreviousAddress() =>
+        _world.Run(async () =>
         {
             Func<Task>? stop = null;
             Task stopped = Task.CompletedTask;
-            var place = new ManagerPlace("a", 1)
-            {
-                // The new start opens the log. The node processes the stop directly after that.
-                LogOptions = directory =>
-                {
-                    stopped = stop?.Invoke() ?? stopped;
-                    return RaftDiskOptions.Embedded(directory);
-                },
-            };
-            SwarmNode node = await _kit.StartAsync(place);
+            SimulatedMachine machine = _world.AddMachine("a");
+
+            // The new start opens the log. The node processes the stop directly after that.
+            machine.Directory = machine.Directory with { OnOpenLog = () => stopped = stop?.Invoke() ?? stopped };
+            SwarmNode node = await _world.StartAsync(machine);
             stop = () => node.StopAsync();
 
             Task forced = node.ForceNewClusterAsync(static o => o.Listen = "10.0.0.9:4242", Cancellation);
 
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => forced);
             await stopped;
-            Assert.Null(place.Identity.LoadAddresses());
+            Assert.Null(machine.Directory.Identity.LoadAddresses());
         });
 
     private Task HasAddressAsync(SwarmNode node, string address) =>
-        _kit.WaitUntilAsync($"the address is {address}", () => ManagerKit.MemberOf(node, node)?.Addr == address, node);
+        _world.WaitUntilAsync($"the address is {address}", () => NodeWorld.MemberOf(node, node)?.Addr == address, node);
 }

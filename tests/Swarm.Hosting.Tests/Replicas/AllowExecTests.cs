@@ -18,7 +18,7 @@ public sealed class AllowExecTests : IDisposable
     public async Task Exec_InWorkOfTheHost_IsRejectedWithTheReason(bool isAllowed, string reason)
     {
         CancellationToken cancellationToken = TestContext.Current.CancellationToken;
-        using var host = new WorkHost(_temporary.At("state"));
+        var host = new WorkHost(_temporary.At("state"));
         await host.RunAsync(
             node =>
             {

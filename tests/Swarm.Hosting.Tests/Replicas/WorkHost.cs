@@ -8,10 +8,11 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Work;
 
-/// <summary>An application with one node. It keeps its state directory between two starts.</summary>
-internal sealed class WorkHost : ILoggerProvider, ILogger
+/// <summary>A real application with one node, in real time and with a socket. It keeps its state directory between two starts.</summary>
+internal sealed class WorkHost
 {
     private readonly string _directory;
+    private readonly LogRecorder _log = new();
 
     public WorkHost(string directory) => _directory = directory;
 
@@ -25,7 +26,7 @@ internal sealed class WorkHost : ILoggerProvider, ILogger
     public SwarmNode Node { get; private set; } = null!;
 
     /// <summary>Gets the log lines of the level Information and above.</summary>
-    public ConcurrentQueue<string> Lines { get; } = new();
+    public ConcurrentQueue<string> Lines => _log.Lines;
 
     /// <summary>Gets the texts that the work reported.</summary>
     public BlockingCollection<string> Reports { get; } = [];
@@ -36,7 +37,7 @@ internal sealed class WorkHost : ILoggerProvider, ILogger
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(
             new HostApplicationBuilderSettings { EnvironmentName = Environment }
         );
-        builder.Logging.ClearProviders().AddProvider(this);
+        builder.Logging.ClearProviders().AddProvider(_log);
         builder.Services.AddSingleton(Reports);
         add(
             builder
@@ -62,24 +63,4 @@ internal sealed class WorkHost : ILoggerProvider, ILogger
         Task.Run(() =>
             Reports.TryTake(out string? report, TestLimits.Hang) ? report : throw new TimeoutException(string.Join('\n', Lines))
         );
-
-    public ILogger CreateLogger(string categoryName) => this;
-
-    public IDisposable? BeginScope<TState>(TState state)
-        where TState : notnull => null;
-
-    public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information;
-
-    public void Log<TState>(
-        LogLevel logLevel,
-        EventId eventId,
-        TState state,
-        Exception? exception,
-        Func<TState, Exception?, string> formatter
-    ) => Lines.Enqueue($"{logLevel}: {formatter(state, exception)} {exception?.Message}");
-
-    public void Dispose()
-    {
-        // The host disposes its log providers, but a test starts several hosts.
-    }
 }

@@ -105,7 +105,7 @@ public sealed class SharedConfigTests
         await cluster.LoseQuorumAsync();
         await cluster.RestartAsync(cluster.Nodes[^1]);
         Assert.All([cluster.Nodes[0], cluster.Nodes[^1]], static node => Assert.Equal("red", GetColor(node)));
-        Assert.Contains(_log, static line => line.StartsWith("cannot read the config flags", StringComparison.Ordinal));
+        Assert.Contains(_log, static line => line.Contains("cannot read the config flags", StringComparison.Ordinal));
 
         await cluster.StartAsync(cluster.Nodes[1]);
         await cluster.StartAsync(cluster.Nodes[2]);

@@ -5,58 +5,60 @@ using Swarm.Api.Objects;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests managers that start again with another address.</summary>
-public sealed class ManagerAddressTests : IAsyncDisposable
+public sealed class ManagerAddressTests : IDisposable
 {
-    private readonly ManagerKit _kit = new();
+    private readonly NodeWorld _world = new();
 
-    public ValueTask DisposeAsync() => _kit.DisposeAsync();
+    public void Dispose() => _world.Dispose();
 
     [Fact]
-    public Task StartedUnderAnotherAddress_TellsTheOthers_AndTheyTellTheWorkers() =>
-        _kit.RunAsync(async () =>
+    public void StartedUnderAnotherAddress_TellsTheOthers_AndTheyTellTheWorkers() =>
+        _world.Run(async () =>
         {
-            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
-            SwarmNode[] nodes = await _kit.StartAsync(places);
-            ManagerPlace placeW = _kit.Place("w");
-            SwarmNode worker = await _kit.JoinAsync(placeW, nodes[0], places[0], NodeRole.Worker);
+            SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c")];
+            SwarmNode[] nodes = await _world.StartAsync(machines);
+            SimulatedMachine machineW = _world.AddMachine("w");
+            SwarmNode worker = await _world.JoinAsync(machineW, nodes[0], machines[0], NodeRole.Worker);
             await nodes[1].DisposeAsync();
-            places[1].Address = "10.0.0.22:4242";
+            machines[1].Endpoint = "10.0.0.22:4242";
 
-            SwarmNode moved = await _kit.StartAsync(places[1]);
+            SwarmNode moved = await _world.StartAsync(machines[1]);
 
-            await _kit.WaitUntilAsync("the others know", () =>
-                new[] { nodes[0], moved, nodes[2] }.All(n => ManagerKit.MemberOf(moved, n)?.Addr == places[1].Address)
+            await _world.WaitUntilAsync("the others know", () =>
+                new[] { nodes[0], moved, nodes[2] }.All(n => NodeWorld.MemberOf(moved, n)?.Addr == machines[1].Endpoint)
             );
-            await _kit.WaitUntilAsync("the worker knows", () => placeW.Identity.LoadManagers().Contains(places[1].Address));
+            await _world.WaitUntilAsync("the worker knows", () =>
+                machineW.Directory.Identity.LoadManagers().Contains(machines[1].Endpoint)
+            );
             Assert.Equal(NodeRole.Worker, worker.Role);
             Assert.Equal(3, nodes[0].Manager!.ManagerStatuses.Members.Count);
         });
 
     [Fact]
-    public Task Off_WhileTheLeaderGotANewAddress_FindsTheLeader() =>
-        _kit.RunAsync(async () =>
+    public void Off_WhileTheLeaderGotANewAddress_FindsTheLeader() =>
+        _world.Run(async () =>
         {
-            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
-            SwarmNode[] nodes = await _kit.StartAsync(places);
+            SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c")];
+            SwarmNode[] nodes = await _world.StartAsync(machines);
             await nodes[2].DisposeAsync();
             await nodes[1].DisposeAsync();
-            places[1].Address = "10.0.0.22:4242";
-            SwarmNode moved = await _kit.StartAsync(places[1]);
-            await _kit.WaitUntilAsync("the first manager knows the new address", () =>
-                ManagerKit.MemberOf(moved, nodes[0])?.Addr == places[1].Address
+            machines[1].Endpoint = "10.0.0.22:4242";
+            SwarmNode moved = await _world.StartAsync(machines[1]);
+            await _world.WaitUntilAsync("the first manager knows the new address", () =>
+                NodeWorld.MemberOf(moved, nodes[0])?.Addr == machines[1].Endpoint
             );
-            await _kit.WaitUntilAsync("the moved manager leads", () =>
+            await _world.WaitUntilAsync("the moved manager leads", () =>
             {
                 _ = nodes[0].Manager!.Writer.IsLeading ? nodes[0].Manager!.Membership.TransferLeadershipAsync() : null;
                 return moved.Manager!.Writer.IsLeading;
             });
 
             // The leader can reach this manager. But this manager knows only the old address of the leader, so the leader receives no responses.
-            SwarmNode again = await _kit.StartAsync(places[2]);
+            SwarmNode again = await _world.StartAsync(machines[2]);
 
-            await _kit.WaitUntilAsync(
+            await _world.WaitUntilAsync(
                 "it knows the new address",
-                () => ManagerKit.MemberOf(moved, again)?.Addr == places[1].Address,
+                () => NodeWorld.MemberOf(moved, again)?.Addr == machines[1].Endpoint,
                 nodes[0],
                 moved,
                 again
@@ -66,36 +68,38 @@ public sealed class ManagerAddressTests : IAsyncDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public Task AllStartedUnderOtherAddresses_EachWithTheAddressOfOneOther_FindEachOther(bool usesDiscovery) =>
-        _kit.RunAsync(async () =>
+    public void AllStartedUnderOtherAddresses_EachWithTheAddressOfOneOther_FindEachOther(bool usesDiscovery) =>
+        _world.Run(async () =>
         {
-            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
-            SwarmNode[] nodes = await _kit.StartAsync(places);
+            SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c")];
+            SwarmNode[] nodes = await _world.StartAsync(machines);
             string token = nodes[0].Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
             foreach (SwarmNode node in nodes)
             {
                 await node.DisposeAsync();
             }
 
-            Array.ForEach(places, static place => place.Address = place.Address.Replace("10.0.0.", "10.0.1.", StringComparison.Ordinal));
+            Array.ForEach(machines, static machine =>
+                machine.Endpoint = machine.Endpoint.Replace("10.0.0.", "10.0.1.", StringComparison.Ordinal)
+            );
             nodes = await Task.WhenAll(
-                places.Select(
-                    (place, i) =>
+                machines.Select(
+                    (machine, i) =>
                     {
-                        string next = places[(i + 1) % places.Length].Address;
-                        place.Discovery = usesDiscovery ? new StaticManagerDiscovery(next) : null;
-                        return _kit.StartAsync(place, o =>
+                        string next = machines[(i + 1) % machines.Length].Endpoint;
+                        machine.Discovery = usesDiscovery ? new StaticManagerDiscovery(next) : null;
+                        return _world.StartAsync(machine, o =>
                             (o.Cluster.JoinAddress, o.Cluster.JoinToken) = usesDiscovery ? ("", "") : (next, token)
                         );
                     }
                 )
             );
 
-            await _kit.WaitUntilAsync(
+            await _world.WaitUntilAsync(
                 "the managers have a leader, and all know the new addresses",
                 () =>
                     nodes.All(at =>
-                        at.Status.HasLeader && nodes.Zip(places).All(m => ManagerKit.MemberOf(m.First, at)?.Addr == m.Second.Address)
+                        at.Status.HasLeader && nodes.Zip(machines).All(m => NodeWorld.MemberOf(m.First, at)?.Addr == m.Second.Endpoint)
                     ),
                 nodes
             );
@@ -108,16 +112,16 @@ public sealed class ManagerAddressTests : IAsyncDisposable
         });
 
     [Fact]
-    public Task OnlyManager_StartedUnderAnotherAddress_IsKnownUnderIt() =>
-        _kit.RunAsync(async () =>
+    public void OnlyManager_StartedUnderAnotherAddress_IsKnownUnderIt() =>
+        _world.Run(async () =>
         {
-            ManagerPlace place = _kit.Place("a");
-            SwarmNode before = await _kit.StartAsync(place);
+            SimulatedMachine machine = _world.AddMachine("a");
+            SwarmNode before = await _world.StartAsync(machine);
             await before.DisposeAsync();
-            place.Address = "10.0.0.11:4242";
+            machine.Endpoint = "10.0.0.11:4242";
 
-            SwarmNode moved = await _kit.StartAsync(place);
+            SwarmNode moved = await _world.StartAsync(machine);
 
-            await _kit.WaitUntilAsync("it says so itself", () => ManagerKit.MemberOf(moved, moved)?.Addr == place.Address);
+            await _world.WaitUntilAsync("it says so itself", () => NodeWorld.MemberOf(moved, moved)?.Addr == machine.Endpoint);
         });
 }

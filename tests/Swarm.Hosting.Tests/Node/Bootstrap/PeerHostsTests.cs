@@ -14,7 +14,7 @@ namespace Swarm.Hosting.Tests;
 public sealed class PeerHostsTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
-    private readonly NodeKit _log = new();
+    private readonly LogRecorder _log = new();
     private readonly string[] _peers =
     [
         .. Enumerable.Range(0, 3).Select(static _ => AddSwarmNodeTests.FreeAddress()).Order(StringComparer.Ordinal),

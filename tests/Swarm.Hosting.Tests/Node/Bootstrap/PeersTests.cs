@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -13,287 +12,265 @@ using Swarm.Rpc;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests nodes with the same peers and the same secret, also with mistakes in their options.</summary>
-public sealed class PeersTests : IAsyncDisposable
+public sealed class PeersTests : IDisposable
 {
     internal const string Secret = "0123456789abcdef0123456789abcdef";
     private const string OtherSecret = "fedcba9876543210fedcba9876543210";
 
-    private readonly NodeKit _kit = new();
+    private readonly NodeWorld _world = new();
     private readonly List<(SwarmNode Node, Task Start)> _started = [];
-    private readonly ConcurrentQueue<(int From, string To)> _calls = new();
-    private readonly ConcurrentQueue<string?> _activitiesOfCalls = new();
-    private volatile IPAddress[] _dns = [];
-    private volatile bool _isDivided;
+    private readonly List<(int From, string To)> _calls = [];
+    private readonly List<string?> _activitiesOfCalls = [];
+    private bool _isDivided;
 
-    public async ValueTask DisposeAsync()
-    {
-        foreach ((SwarmNode node, _) in _started.AsEnumerable().Reverse())
-        {
-            await node.DisposeAsync();
-        }
-
-        _kit.Dispose();
-    }
+    public void Dispose() => _world.Dispose();
 
     [Fact]
-    public async Task Loops_ThatBeginInTheStart_AddNoSpansToItsTrace()
-    {
-        using var listener = new ActivityListener
+    public void Loops_ThatBeginInTheStart_AddNoSpansToItsTrace() =>
+        _world.Run(async () =>
         {
-            ShouldListenTo = static source => source.Name == "Swarm.Hosting",
-            Sample = static (ref options) =>
-                options.Name == "swarm.node.start" ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
-        };
-        ActivitySource.AddActivityListener(listener);
+            using var listener = new ActivityListener
+            {
+                ShouldListenTo = static source => source.Name == "Swarm.Hosting",
+                Sample = static (ref options) =>
+                    options.Name == "swarm.node.start" ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
+            };
+            ActivitySource.AddActivityListener(listener);
 
-        await OneClusterAsync(Start(1, Peers(2)), Start(2, Peers(2)));
+            await OneClusterAsync(Start(1, Peers(2)), Start(2, Peers(2)));
 
-        Assert.NotEmpty(_activitiesOfCalls);
-        Assert.DoesNotContain("swarm.node.start", _activitiesOfCalls);
-    }
+            Assert.NotEmpty(_activitiesOfCalls);
+            Assert.DoesNotContain("swarm.node.start", _activitiesOfCalls);
+        });
 
     [Fact]
-    public async Task Peers_HalfAreCutOff_NameTheMissingPeers_AndCreateOneClusterLater()
-    {
-        _isDivided = true;
-        SwarmNode[] nodes = [Start(4, Peers(4)), Start(2, Peers(4)), Start(1, Peers(4)), Start(3, Peers(4))];
+    public void Peers_HalfAreCutOff_NameTheMissingPeers_AndCreateOneClusterLater() =>
+        _world.Run(async () =>
+        {
+            _isDivided = true;
+            SwarmNode[] nodes = [Start(4, Peers(4)), Start(2, Peers(4)), Start(1, Peers(4)), Start(3, Peers(4))];
 
-        await WaitsAsync(nodes[2], "missing peers: 10.0.0.3:4242, 10.0.0.4:4242.");
-        await WaitsAsync(nodes[0], "missing peers: 10.0.0.1:4242, 10.0.0.2:4242.");
-        HealthCheckResult health = SwarmNodeHealthCheck.Check(nodes[0].Status, HealthStatus.Unhealthy);
-        Assert.Contains("missing peers: 10.0.0.1:4242, 10.0.0.2:4242.", health.Description, StringComparison.Ordinal);
-        _isDivided = false;
+            await WaitsAsync(nodes[2], "missing peers: 10.0.0.3:4242, 10.0.0.4:4242.");
+            await WaitsAsync(nodes[0], "missing peers: 10.0.0.1:4242, 10.0.0.2:4242.");
+            HealthCheckResult health = SwarmNodeHealthCheck.Check(nodes[0].Status, HealthStatus.Unhealthy);
+            Assert.Contains("missing peers: 10.0.0.1:4242, 10.0.0.2:4242.", health.Description, StringComparison.Ordinal);
+            _isDivided = false;
 
-        await OneClusterAsync(nodes);
-        Assert.All(nodes, node => Assert.Equal("", node.Status.StateReason));
-    }
+            await OneClusterAsync(nodes);
+            Assert.All(nodes, node => Assert.Equal("", node.Status.StateReason));
+        });
 
     [Theory]
     [InlineData(OtherSecret, 2, "10.0.0.2:4242: it has another secret")]
     [InlineData(Secret, 3, "10.0.0.2:4242: it has other peers (10.0.0.1:4242, 10.0.0.2:4242, 10.0.0.3:4242)")]
-    public async Task Peer_WithOtherOptions_IsNamed_AndJoinsAfterTheCorrection(string secret, int peers, string reason)
-    {
-        var identity = new InMemoryNodeIdentityStore();
-        SwarmNode first = Start(1, Peers(2));
-        SwarmNode wrong = Start(2, Peers(peers), identity, secret);
+    public void Peer_WithOtherOptions_IsNamed_AndJoinsAfterTheCorrection(string secret, int peers, string reason) =>
+        _world.Run(async () =>
+        {
+            var directory = MachineDirectory.Create();
+            SwarmNode first = Start(1, Peers(2));
+            SwarmNode wrong = Start(2, Peers(peers), directory, secret);
 
-        await WaitsAsync(first, reason);
-        await _kit.LineAsync("Warning: the node cannot enter its cluster, and tries again: missing peers: 10.0.0.2:4242.");
-        await wrong.StopAsync();
+            await WaitsAsync(first, reason);
+            await _world.WaitForLineAsync("Warning: the node cannot enter its cluster, and tries again: missing peers: 10.0.0.2:4242.");
+            await wrong.StopAsync();
 
-        await OneClusterAsync(first, Start(2, Peers(2), identity));
-    }
+            await OneClusterAsync(first, Start(2, Peers(2), directory));
+        });
 
     [Theory]
     [InlineData("production", false)]
     [InlineData("", true)]
-    public async Task Peer_OfAClusterWithAnotherName_DoesNotJoin_ExceptWhileTheClusterGetsItsFirstName(string name, bool joins)
-    {
-        SwarmNode first = Start(1, Peers(2), configure: options => options.Cluster.Name = name);
-        SwarmNode second = Start(2, Peers(2), configure: options => options.Cluster.Name = name);
-        await OneClusterAsync(first, second);
+    public void Peer_OfAClusterWithAnotherName_DoesNotJoin_ExceptWhileTheClusterGetsItsFirstName(string name, bool joins) =>
+        _world.Run(async () =>
+        {
+            SwarmNode first = Start(1, Peers(2), configure: options => options.Cluster.Name = name);
+            SwarmNode second = Start(2, Peers(2), configure: options => options.Cluster.Name = name);
+            await OneClusterAsync(first, second);
 
-        SwarmNode other = Start(3, Peers(3), configure: static options => options.Cluster.Name = "staging");
-        await WaitsAsync(other, "10.0.0.1:4242: it has another secret, or another cluster name");
-        await other.StopAsync();
-        other = Start(3, Peers(3), configure: static options =>
-            (options.Cluster.Name, options.Cluster.PreviousSecret) = ("staging", Secret)
-        );
+            SwarmNode other = Start(3, Peers(3), configure: static options => options.Cluster.Name = "staging");
+            await WaitsAsync(other, "10.0.0.1:4242: it has another secret, or another cluster name");
+            await other.StopAsync();
+            other = Start(3, Peers(3), configure: static options =>
+                (options.Cluster.Name, options.Cluster.PreviousSecret) = ("staging", Secret)
+            );
 
-        await (joins ? OneClusterAsync(first, other) : WaitsAsync(other, "another cluster name"));
-    }
-
-    [Fact]
-    public async Task DnsName_WithTooFewAddresses_Waits_AndCreatesOneClusterWithThree()
-    {
-        SwarmNode first = Start(1, ["app"]);
-        await WaitsAsync(first, "the DNS name app has no address");
-        _dns = [IPAddress.Parse("10.0.0.2"), IPAddress.Parse("10.0.0.1")];
-        SwarmNode second = Start(2, ["app"]);
-        await WaitsAsync(first, "a new cluster needs 3 addresses of the DNS name app, but it has 2");
-
-        _dns = [.. _dns, IPAddress.Parse("10.0.0.3")];
-
-        await OneClusterAsync(first, second, Start(3, ["app"]));
-    }
+            await (joins ? OneClusterAsync(first, other) : WaitsAsync(other, "another cluster name"));
+        });
 
     [Fact]
-    public async Task Worker_ConnectsFromAnotherAddress_AdvertisesItsEntry()
-    {
-        SwarmNode first = Start(1, Peers(2)),
-            worker = Start(2, Peers(2));
-        await OneClusterAsync(first, worker);
-        Node Stored() => first.Manager!.Writer.Committed.Get<Node>(worker.NodeId)!;
+    public void DnsName_WithTooFewAddresses_Waits_AndCreatesOneClusterWithThree() =>
+        _world.Run(async () =>
+        {
+            SwarmNode first = Start(1, ["app"]);
+            await WaitsAsync(first, "the DNS name app has no address");
+            _world.Dns = [IPAddress.Parse("10.0.0.2"), IPAddress.Parse("10.0.0.1")];
+            SwarmNode second = Start(2, ["app"]);
+            await WaitsAsync(first, "a new cluster needs 3 addresses of the DNS name app, but it has 2");
 
-        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => Stored().Description is not null));
+            _world.Dns = [.. _world.Dns, IPAddress.Parse("10.0.0.3")];
 
-        Assert.NotEqual("10.0.0.2", Stored().Status.Addr);
-        Assert.Equal("10.0.0.2", AdvertisedAddress.Get(Stored()));
-    }
-
-    [Fact]
-    public async Task Node_NotAmongItsPeers_FailsAfterItsTimeLimit()
-    {
-        SwarmNode node = Start(3, Peers(2), configure: static o => o.Cluster.Timeout = TimeSpan.FromSeconds(3));
-
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => _kit.AdvanceUntilAsync(StartOf(node)));
-
-        Assert.Contains(
-            "waited 3 s for its cluster: none of the peers 10.0.0.1:4242, 10.0.0.2:4242 is this machine",
-            e.Message,
-            StringComparison.Ordinal
-        );
-    }
+            await OneClusterAsync(first, second, Start(3, ["app"]));
+        });
 
     [Fact]
-    public async Task OnlyManager_LostItsDirectory_CreatesNoSecondCluster()
-    {
-        SwarmNode first = Start(1, Peers(2));
-        await OneClusterAsync(first, Start(2, Peers(2)));
-        await first.StopAsync();
+    public void Worker_ConnectsFromAnotherAddress_AdvertisesItsEntry() =>
+        _world.Run(async () =>
+        {
+            SwarmNode first = Start(1, Peers(2)),
+                worker = Start(2, Peers(2));
+            await OneClusterAsync(first, worker);
+            Node Stored() => first.Manager!.Writer.Committed.Get<Node>(worker.NodeId)!;
 
-        SwarmNode again = Start(1, Peers(2), configure: static o => o.Cluster.Timeout = TimeSpan.FromSeconds(10));
+            await _world.WaitUntilAsync(() => Stored().Description is not null);
 
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => _kit.AdvanceUntilAsync(StartOf(again)));
-        Assert.Contains("missing peers: 10.0.0.2:4242.", e.Message, StringComparison.Ordinal);
-    }
+            Assert.NotEqual("10.0.0.2", Stored().Status.Addr);
+            Assert.Equal("10.0.0.2", AdvertisedAddress.Get(Stored()));
+        });
 
     [Fact]
-    public async Task Worker_WithPeers_LosesItsAccess_IfTheClusterAllowsWorkersNothing()
-    {
-        CancellationToken cancel = TestContext.Current.CancellationToken;
-        SwarmNode first = Start(1, Peers(2)),
-            worker = Start(2, Peers(2));
-        await OneClusterAsync(first, worker);
-        await _kit.AdvanceUntilAsync(
-            Eventually.TrueAsync(() => worker.Status.IsReady, () => worker.Status.SessionProblem, "the worker is ready")
-        );
-        await _kit.AdvanceUntilAsync(ReadAsync());
+    public void Node_NotAmongItsPeers_FailsAfterItsTimeLimit() =>
+        _world.Run(async () =>
+        {
+            SwarmNode node = Start(3, Peers(2), configure: static o => o.Cluster.Timeout = TimeSpan.FromSeconds(3));
 
-        await _kit.AdvanceUntilAsync(
-            first.Client.Clusters.UpdateAsync(
+            SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => StartOf(node));
+
+            Assert.Contains(
+                "waited 3 s for its cluster: none of the peers 10.0.0.1:4242, 10.0.0.2:4242 is this machine",
+                e.Message,
+                StringComparison.Ordinal
+            );
+        });
+
+    [Fact]
+    public void OnlyManager_LostItsDirectory_CreatesNoSecondCluster() =>
+        _world.Run(async () =>
+        {
+            SwarmNode first = Start(1, Peers(2));
+            await OneClusterAsync(first, Start(2, Peers(2)));
+            await first.StopAsync();
+
+            SwarmNode again = Start(1, Peers(2), configure: static o => o.Cluster.Timeout = TimeSpan.FromSeconds(10));
+
+            SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => StartOf(again));
+            Assert.Contains("missing peers: 10.0.0.2:4242.", e.Message, StringComparison.Ordinal);
+        });
+
+    [Fact]
+    public void Worker_WithPeers_LosesItsAccess_IfTheClusterAllowsWorkersNothing() =>
+        _world.Run(async () =>
+        {
+            CancellationToken cancel = TestContext.Current.CancellationToken;
+            SwarmNode first = Start(1, Peers(2)),
+                worker = Start(2, Peers(2));
+            await OneClusterAsync(first, worker);
+            await _world.WaitUntilAsync(() => worker.Status.IsReady);
+            await ReadAsync();
+
+            await first.Client.Clusters.UpdateAsync(
                 first.ClusterId,
                 static spec => spec.Annotations.Labels[WorkerClients.Label] = WorkerClients.None,
                 cancellationToken: cancel
-            )
-        );
-
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => _kit.AdvanceUntilAsync(ReadAsync()));
-        Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
-        e = await Assert.ThrowsAsync<SwarmException>(() =>
-            _kit.AdvanceUntilAsync(worker.Client.Configs.ShareAsync("changed", "{}", cancellationToken: cancel))
-        );
-        Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
-
-        Task ReadAsync() => worker.Client.Nodes.ListAsync(cancellationToken: cancel);
-    }
-
-    [Fact]
-    public async Task Worker_LosesItsManager_DoesNotTakeOtherWorkersForManagers()
-    {
-        var identity = new InMemoryNodeIdentityStore();
-        static void OneManager(SwarmNodeOptions options) => options.Cluster.Managers = 1;
-        SwarmNode first = Start(1, Peers(3), configure: OneManager);
-        SwarmNode worker = Start(2, Peers(3), identity, configure: OneManager);
-        await OneClusterAsync(first, worker, Start(3, Peers(3), configure: OneManager));
-        await _kit.AdvanceUntilAsync(
-            Eventually.TrueAsync(() => worker.Status.IsReady, () => worker.Status.SessionProblem, "the worker is ready")
-        );
-        _calls.Clear();
-
-        await first.StopAsync();
-        await _kit.AdvanceUntilAsync(
-            Eventually.TrueAsync(
-                () => _calls.Count(static c => c == (2, "10.0.0.3:4242")) >= 2,
-                () => string.Join(", ", _calls),
-                "the worker has asked its peers twice"
-            )
-        );
-
-        Assert.Equal(["10.0.0.1:4242"], identity.LoadManagers());
-    }
-
-    [Fact]
-    public async Task Machine_RanAlone_GetsPeers_ThenANewSecretAndOneMoreMachine()
-    {
-        var identity = new InMemoryNodeIdentityStore();
-        SwarmNode alone = Start(1, [], identity);
-        await StartOf(alone);
-        await alone.StopAsync();
-        SwarmNode withPeers = Start(1, Peers(2), identity);
-        await OneClusterAsync(alone, withPeers, Start(2, Peers(2)));
-        await withPeers.StopAsync();
-
-        // The manager still has the old list.
-        await OneClusterAsync(alone, Start(1, Peers(2), identity, OtherSecret), Start(3, Peers(3), secret: OtherSecret));
-    }
-
-    [Fact]
-    public async Task Machine_ReturnsWithAnotherCluster_LogsAnError()
-    {
-        var identity = new InMemoryNodeIdentityStore();
-        SwarmNode old = Start(3, [], identity);
-        await StartOf(old);
-        await old.StopAsync();
-        await OneClusterAsync(Start(1, Peers(2)), Start(2, Peers(2)));
-
-        await StartOf(Start(3, Peers(3), identity));
-
-        await _kit.AdvanceUntilAsync(_kit.LineAsync("Error: There are two clusters: "));
-    }
-
-    [Fact]
-    public async Task Peer_WithAClockThatIsWrongByAnHour_IsNamed()
-    {
-        await using var kit = new ManagerKit();
-        ManagerPlace[] places = [kit.Place("a"), kit.Place("b")];
-        places[1].ClockShift = TimeSpan.FromHours(-1);
-        SwarmNode[] nodes = [.. places.Select(place => kit.Node(place, static o =>
-                {
-                    o.Peers = Peers(2);
-                    o.Secret = Secret;
-                }))];
-
-        await kit.RunAsync(async () =>
-        {
-            Array.ForEach(nodes, static node => _ = node.StartAsync(TestContext.Current.CancellationToken));
-
-            await kit.WaitUntilAsync("both nodes name the clock", () =>
-                nodes.All(static n => n.Status.StateReason.Contains("its clock differs from this clock by ", StringComparison.Ordinal))
             );
+
+            SwarmException e = await Assert.ThrowsAsync<SwarmException>(ReadAsync);
+            Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
+            e = await Assert.ThrowsAsync<SwarmException>(() =>
+                worker.Client.Configs.ShareAsync("changed", "{}", cancellationToken: cancel)
+            );
+            Assert.Equal(SwarmErrorCode.PermissionDenied, e.Code);
+
+            Task ReadAsync() => worker.Client.Nodes.ListAsync(cancellationToken: cancel);
         });
-    }
+
+    [Fact]
+    public void Worker_LosesItsManager_DoesNotTakeOtherWorkersForManagers() =>
+        _world.Run(async () =>
+        {
+            var directory = MachineDirectory.Create();
+            static void OneManager(SwarmNodeOptions options) => options.Cluster.Managers = 1;
+            SwarmNode first = Start(1, Peers(3), configure: OneManager);
+            SwarmNode worker = Start(2, Peers(3), directory, configure: OneManager);
+            await OneClusterAsync(first, worker, Start(3, Peers(3), configure: OneManager));
+            await _world.WaitUntilAsync(() => worker.Status.IsReady);
+            _calls.Clear();
+
+            await first.StopAsync();
+            await _world.WaitUntilAsync("the worker has asked its peers twice", () =>
+                _calls.Count(static c => c == (2, "10.0.0.3:4242")) >= 2
+            );
+
+            Assert.Equal(["10.0.0.1:4242"], directory.Identity.LoadManagers());
+        });
+
+    [Fact]
+    public void Machine_RanAlone_GetsPeers_ThenANewSecretAndOneMoreMachine() =>
+        _world.Run(async () =>
+        {
+            var directory = MachineDirectory.Create();
+            SwarmNode alone = Start(1, [], directory);
+            await StartOf(alone);
+            await alone.StopAsync();
+            SwarmNode withPeers = Start(1, Peers(2), directory);
+            await OneClusterAsync(alone, withPeers, Start(2, Peers(2)));
+            await withPeers.StopAsync();
+
+            // The manager still has the old list.
+            await OneClusterAsync(alone, Start(1, Peers(2), directory, OtherSecret), Start(3, Peers(3), secret: OtherSecret));
+        });
+
+    [Fact]
+    public void Machine_ReturnsWithAnotherCluster_LogsAnError() =>
+        _world.Run(async () =>
+        {
+            var directory = MachineDirectory.Create();
+            SwarmNode old = Start(3, [], directory);
+            await StartOf(old);
+            await old.StopAsync();
+            await OneClusterAsync(Start(1, Peers(2)), Start(2, Peers(2)));
+
+            await StartOf(Start(3, Peers(3), directory));
+
+            await _world.WaitForLineAsync("Error: There are two clusters: ");
+        });
+
+    [Fact]
+    public void Peer_WithAClockThatIsWrongByAnHour_IsNamed() =>
+        _world.Run(async () =>
+        {
+            SwarmNode first = Start(1, Peers(2));
+            SwarmNode second = Start(2, Peers(2));
+            _world.Machines[1].ClockOffset = TimeSpan.FromHours(-1);
+
+            await WaitsAsync(first, "its clock differs from this clock by ");
+            await WaitsAsync(second, "its clock differs from this clock by ");
+        });
 
     private static string[] Peers(int count) => [.. Enumerable.Range(1, count).Select(static number => $"10.0.0.{number}")];
 
     private SwarmNode Start(
         int number,
         string[] peers,
-        INodeIdentityStore? identity = null,
+        MachineDirectory? directory = null,
         string secret = Secret,
         Action<SwarmNodeOptions>? configure = null
     )
     {
-        var options = new SwarmNodeOptions
+        var machine = new SimulatedMachine($"node-{number}", number) { Directory = directory ?? MachineDirectory.Create() };
+        machine.Transport = inner => new DividedTransport(inner, address =>
         {
-            Peers = peers,
-            Secret = peers.Length > 0 ? secret : null,
-            Addresses = { Listen = $"10.0.0.{number}:4242" },
-            Tasks = { StopOnShutdown = false },
-        };
-        configure?.Invoke(options);
-        SwarmNode node = _kit.Node(
-            $"node-{number}",
-            identity ?? new InMemoryNodeIdentityStore(),
-            options,
-            transport: inner => new DividedTransport(inner, address =>
-            {
-                _calls.Enqueue((number, address));
-                _activitiesOfCalls.Enqueue(Activity.Current?.OperationName);
-                return _isDivided && IsLow(address) != IsLow(options.Addresses.Listen);
-            }),
-            resolve: (_, _) => Task.FromResult(_dns)
-        );
+            _calls.Add((number, address));
+            _activitiesOfCalls.Add(Activity.Current?.OperationName);
+            return _isDivided && IsLow(address) != IsLow(machine.Endpoint);
+        });
+        _world.Machines.Add(machine);
+        SwarmNode node = _world.Node(machine, options =>
+        {
+            options.Peers = peers;
+            options.Secret = peers.Length > 0 ? secret : null;
+            options.Tasks.StopOnShutdown = false;
+            configure?.Invoke(options);
+        });
         _started.Add((node, node.StartAsync(TestContext.Current.CancellationToken)));
         return node;
 
@@ -303,17 +280,15 @@ public sealed class PeersTests : IAsyncDisposable
     private Task StartOf(SwarmNode node) => _started.Single(s => s.Node == node).Start;
 
     private Task WaitsAsync(SwarmNode node, string words) =>
-        _kit.AdvanceUntilAsync(
-            Eventually.TrueAsync(
-                () => node.Status.StateReason.Contains(words, StringComparison.Ordinal),
-                () => node.Status.StateReason,
-                words
-            )
-        );
+        _world.WaitUntilAsync(words, () => node.Status.StateReason.Contains(words, StringComparison.Ordinal), node);
 
     private async Task OneClusterAsync(params SwarmNode[] nodes)
     {
-        await _kit.AdvanceUntilAsync(Task.WhenAll(nodes.Select(StartOf)));
+        foreach (SwarmNode node in nodes)
+        {
+            await StartOf(node);
+        }
+
         Assert.NotEqual("", Assert.Single(nodes.Select(static n => n.ClusterId).Distinct()));
 
         // The leader can already have promoted further peers.

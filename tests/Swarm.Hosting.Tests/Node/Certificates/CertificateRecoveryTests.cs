@@ -7,20 +7,20 @@ using Swarm.Rpc;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests nodes that were off while their certificates expired, or while the cluster changed its root certificate.</summary>
-public sealed class CertificateRecoveryTests : IAsyncDisposable
+public sealed class CertificateRecoveryTests : IDisposable
 {
-    private readonly ManagerKit _kit = new();
+    private readonly NodeWorld _world = new();
 
-    public ValueTask DisposeAsync() => _kit.DisposeAsync();
+    public void Dispose() => _world.Dispose();
 
     [Fact]
-    public Task AllNodesOff_UntilTheirCertificatesExpired_TheClusterReturns() =>
-        _kit.RunAsync(async () =>
+    public void AllNodesOff_UntilTheirCertificatesExpired_TheClusterReturns() =>
+        _world.Run(async () =>
         {
-            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c"), _kit.Place("d")];
-            SwarmNode[] managers = await _kit.StartAsync(places[..3]);
-            SwarmNode worker = await _kit.JoinAsync(places[3], managers[0], places[0], NodeRole.Worker);
-            await _kit.WaitUntilAsync("the worker is ready", () => worker.Status.IsReady);
+            SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c"), _world.AddMachine("d")];
+            SwarmNode[] managers = await _world.StartAsync(machines[..3]);
+            SwarmNode worker = await _world.JoinAsync(machines[3], managers[0], machines[0], NodeRole.Worker);
+            await _world.WaitUntilAsync("the worker is ready", () => worker.Status.IsReady);
             string[] ids = [.. managers.Append(worker).Select(static n => n.NodeId)];
             foreach (SwarmNode node in managers.Append(worker))
             {
@@ -28,60 +28,60 @@ public sealed class CertificateRecoveryTests : IAsyncDisposable
             }
 
             var later = TimeSpan.FromDays(100);
-            Array.ForEach(places, place => place.ClockShift = later);
-            SwarmNode[] returned = await Task.WhenAll(places.Select(place => _kit.StartAsync(place)));
+            Array.ForEach(machines, machine => machine.ClockOffset = later);
+            SwarmNode[] returned = await Task.WhenAll(machines.Select(machine => _world.StartAsync(machine)));
 
-            await _kit.WaitUntilAsync("all nodes are ready", () => returned.All(static n => n.Status.IsReady));
+            await _world.WaitUntilAsync("all nodes are ready", () => returned.All(static n => n.Status.IsReady));
             Assert.Equal(ids, returned.Select(static n => n.NodeId));
-            Assert.All(returned, n => Assert.True(n.Credentials.Current!.NotAfter > _kit.Time.GetUtcNow() + later));
+            Assert.All(returned, n => Assert.True(n.Credentials.Current!.NotAfter > _world.Time.GetUtcNow() + later));
         });
 
     [Fact]
-    public Task NewCertificate_IsAlreadyOld_IsRenewedAfterADelay() =>
-        _kit.RunAsync(async () =>
+    public void NewCertificate_IsAlreadyOld_IsRenewedAfterADelay() =>
+        _world.Run(async () =>
         {
-            ManagerPlace placeA = _kit.Place("a");
-            ManagerPlace placeB = _kit.Place("b");
-            SwarmNode manager = await _kit.StartAsync(placeA);
-            placeB.ClockShift = TimeSpan.FromDays(75);
+            SimulatedMachine machineA = _world.AddMachine("a");
+            SimulatedMachine machineB = _world.AddMachine("b");
+            SwarmNode manager = await _world.StartAsync(machineA);
+            machineB.ClockOffset = TimeSpan.FromDays(75);
 
-            await _kit.JoinAsync(placeB, manager, placeA, NodeRole.Worker);
+            await _world.JoinAsync(machineB, manager, machineA, NodeRole.Worker);
 
-            await _kit.WaitUntilAsync("the worker waits", () =>
-                _kit.Lines.Any(static l => l.Contains("already old", StringComparison.Ordinal))
+            await _world.WaitUntilAsync("the worker waits", () =>
+                _world.Log.Any(static l => l.Contains("already old", StringComparison.Ordinal))
             );
         });
 
     [Fact]
-    public Task ManagerAndWorkerOff_WhileTheRootChanges_Return() =>
-        _kit.RunAsync(async () =>
+    public void ManagerAndWorkerOff_WhileTheRootChanges_Return() =>
+        _world.Run(async () =>
         {
-            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c"), _kit.Place("d")];
-            SwarmNode[] managers = await _kit.StartAsync(places[..3]);
-            SwarmNode worker = await _kit.JoinAsync(places[3], managers[0], places[0], NodeRole.Worker);
-            await _kit.WaitUntilAsync("the worker is ready", () => worker.Status.IsReady);
+            SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c"), _world.AddMachine("d")];
+            SwarmNode[] managers = await _world.StartAsync(machines[..3]);
+            SwarmNode worker = await _world.JoinAsync(machines[3], managers[0], machines[0], NodeRole.Worker);
+            await _world.WaitUntilAsync("the worker is ready", () => worker.Status.IsReady);
             await managers[2].StopAsync();
             await worker.StopAsync();
-            await _kit.WaitUntilAsync("a leader knows that they are off", () =>
+            await _world.WaitUntilAsync("a leader knows that they are off", () =>
                 GetState(managers[0]).Count(static n => n.Status.State == NodeStatus.Types.State.Down) == 2
             );
 
             ByteString root = await ChangeRootAsync(managers[0]);
-            await _kit.WaitUntilAsync("the others trust the new root", () =>
+            await _world.WaitUntilAsync("the others trust the new root", () =>
                 managers[..2].All(n => n.Credentials.Current!.RootPem.Equals(root))
             );
-            SwarmNode manager = await _kit.StartAsync(places[2]);
-            worker = await _kit.StartAsync(places[3]);
+            SwarmNode manager = await _world.StartAsync(machines[2]);
+            worker = await _world.StartAsync(machines[3]);
 
             SwarmNode[] all = [managers[0], managers[1], manager, worker];
-            await _kit.WaitUntilAsync("all nodes trust the new root", () =>
+            await _world.WaitUntilAsync("all nodes trust the new root", () =>
                 Array.TrueForAll(all, n => n.Credentials.Current!.RootPem.Equals(root))
             );
-            await _kit.WaitUntilAsync("all nodes are ready", () => Array.TrueForAll(all, static n => n.Status.IsReady));
-            await _kit.WaitUntilAsync("the managers forget the former root", () =>
+            await _world.WaitUntilAsync("all nodes are ready", () => Array.TrueForAll(all, static n => n.Status.IsReady));
+            await _world.WaitUntilAsync("the managers forget the former root", () =>
                 !Swarm.Manager.FormerRoots.Exist(managers[0].Manager!.Writer.Committed)
             );
-            await _kit.WaitUntilAsync("all managers are reachable", () =>
+            await _world.WaitUntilAsync("all managers are reachable", () =>
                 managers[0]
                     .Manager!.ManagerStatuses.Members.Count(static m => m.Reachability == RaftMemberStatus.Types.Reachability.Reachable)
                 == 3
@@ -89,16 +89,16 @@ public sealed class CertificateRecoveryTests : IAsyncDisposable
         });
 
     [Fact]
-    public Task Worker_ThatNeverReceivedItsNewCertificate_ReturnsAfterAChangeOfTheRoot() =>
-        _kit.RunAsync(async () =>
+    public void Worker_ThatNeverReceivedItsNewCertificate_ReturnsAfterAChangeOfTheRoot() =>
+        _world.Run(async () =>
         {
-            ManagerPlace placeA = _kit.Place("a");
-            ManagerPlace placeB = _kit.Place("b");
+            SimulatedMachine machineA = _world.AddMachine("a");
+            SimulatedMachine machineB = _world.AddMachine("b");
             bool isLosing = false;
-            placeB.Transport = transport => new LossyTransport(transport, request => isLosing && request is NodeCertificateStatusRequest);
-            SwarmNode manager = await _kit.StartAsync(placeA);
-            SwarmNode worker = await _kit.JoinAsync(placeB, manager, placeA, NodeRole.Worker);
-            await _kit.WaitUntilAsync("the worker is ready", () => worker.Status.IsReady);
+            machineB.Transport = transport => new LossyTransport(transport, request => isLosing && request is NodeCertificateStatusRequest);
+            SwarmNode manager = await _world.StartAsync(machineA);
+            SwarmNode worker = await _world.JoinAsync(machineB, manager, machineA, NodeRole.Worker);
+            await _world.WaitUntilAsync("the worker is ready", () => worker.Status.IsReady);
             ByteString used = worker.Credentials.Current!.Pair.CertificatePem;
 
             isLosing = true;
@@ -113,7 +113,7 @@ public sealed class CertificateRecoveryTests : IAsyncDisposable
                 },
                 TestContext.Current.CancellationToken
             );
-            await _kit.WaitUntilAsync("the managers issued a new certificate", () =>
+            await _world.WaitUntilAsync("the managers issued a new certificate", () =>
                 GetState(manager).Single(n => n.Id == worker.NodeId).Certificate
                     is { Status.State: IssuanceStatus.Types.State.Issued } issued
                 && !issued.Certificate_.Equals(used)
@@ -121,37 +121,37 @@ public sealed class CertificateRecoveryTests : IAsyncDisposable
 
             // The worker opens a new session with the certificate that it has.
             await worker.StopAsync();
-            worker = await _kit.StartAsync(placeB);
-            await _kit.WaitUntilAsync("the worker is ready again", () => worker.Status.IsReady);
+            worker = await _world.StartAsync(machineB);
+            await _world.WaitUntilAsync("the worker is ready again", () => worker.Status.IsReady);
             await worker.StopAsync();
             Assert.Equal(used, worker.Credentials.Current!.Pair.CertificatePem);
-            await _kit.WaitUntilAsync("the manager knows that it is off", () =>
+            await _world.WaitUntilAsync("the manager knows that it is off", () =>
                 GetState(manager).Single(n => n.Id == worker.NodeId).Status.State == NodeStatus.Types.State.Down
             );
             ByteString root = await ChangeRootAsync(manager);
 
             isLosing = false;
-            worker = await _kit.StartAsync(placeB);
-            await _kit.WaitUntilAsync("the worker trusts the new root", () =>
+            worker = await _world.StartAsync(machineB);
+            await _world.WaitUntilAsync("the worker trusts the new root", () =>
                 worker.Status.IsReady && worker.Credentials.Current!.RootPem.Equals(root)
             );
         });
 
     [Fact]
-    public Task OnlyManager_RestartsAfterAChangeOfTheRoot() =>
-        _kit.RunAsync(async () =>
+    public void OnlyManager_RestartsAfterAChangeOfTheRoot() =>
+        _world.Run(async () =>
         {
-            ManagerPlace place = _kit.Place("a");
-            SwarmNode manager = await _kit.StartAsync(place);
+            SimulatedMachine machine = _world.AddMachine("a");
+            SwarmNode manager = await _world.StartAsync(machine);
             ByteString root = await ChangeRootAsync(manager);
-            await _kit.WaitUntilAsync("the manager trusts the new root", () => manager.Credentials.Current!.RootPem.Equals(root));
+            await _world.WaitUntilAsync("the manager trusts the new root", () => manager.Credentials.Current!.RootPem.Equals(root));
             await manager.StopAsync();
 
-            SwarmNode again = await _kit.StartAsync(place);
+            SwarmNode again = await _world.StartAsync(machine);
 
-            await _kit.WaitUntilAsync("the manager is ready", () => again.Status.IsReady);
+            await _world.WaitUntilAsync("the manager is ready", () => again.Status.IsReady);
             Assert.Equal(root, again.Credentials.Current!.RootPem);
-            SwarmNode joined = await _kit.JoinAsync(_kit.Place("b"), again, place, NodeRole.Worker);
+            SwarmNode joined = await _world.JoinAsync(_world.AddMachine("b"), again, machine, NodeRole.Worker);
             Assert.Equal(root, joined.Credentials.Current!.RootPem);
         });
 

@@ -13,7 +13,7 @@ public sealed class KnownManagersTests
     [Fact]
     public async Task Find_DiscoveryFailsAgainAndAgain_LogsEachProblemOnce()
     {
-        using var log = new NodeKit();
+        using var log = new LogRecorder();
         using ILoggerFactory loggers = LoggerFactory.Create(b => b.AddProvider(log));
         var discovery = new UnreliableDiscovery();
         var context = new NodeContext(

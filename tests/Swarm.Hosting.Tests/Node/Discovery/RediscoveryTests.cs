@@ -1,58 +1,56 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Hosting.Internal;
-
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests that a node discovers managers again after its manager has moved.</summary>
-public sealed class RediscoveryTests
+public sealed class RediscoveryTests : IDisposable
 {
     private const string OldAddress = "10.9.9.8:4242";
+    private const string NewAddress = "10.0.0.1:4242";
+
+    private readonly NodeWorld _world = new();
+
+    public void Dispose() => _world.Dispose();
 
     [Fact]
-    public async Task Worker_ThatLostAllManagersItKnows_FindsTheNewAddressByDiscovery()
-    {
-        using var kit = new NodeKit();
-        await using SwarmNode manager = kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
-        InMemoryNodeIdentityStore identity = await JoinWithWorkerAsync(kit, manager);
-        var discovery = new ChangingDiscovery(OldAddress);
-        await using SwarmNode worker = kit.Node("b", identity, new SwarmNodeOptions(), discovery: discovery, host: "b2");
-        await worker.StartAsync(TestContext.Current.CancellationToken);
-        await Eventually.TrueAsync(() => worker.Status.SessionProblem.Length > 0);
-        Assert.DoesNotContain(NodeKit.ManagerAddress, identity.LoadManagers());
-
-        discovery.Address = NodeKit.ManagerAddress;
-        await kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Status.SessionManager == NodeKit.ManagerAddress));
-
-        Assert.Contains(NodeKit.ManagerAddress, identity.LoadManagers());
-        Assert.Contains(kit.Lines, l => l.Contains("discovered others: " + NodeKit.ManagerAddress, StringComparison.Ordinal));
-    }
-
-    [Fact]
-    public async Task Worker_WhoseDiscoveryHasAnUnexpectedError_LogsItAndTriesAgain()
-    {
-        using var kit = new NodeKit();
-        await using SwarmNode manager = kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
-        InMemoryNodeIdentityStore identity = await JoinWithWorkerAsync(kit, manager);
-        await using SwarmNode worker = kit.Node("b", identity, new SwarmNodeOptions(), discovery: new UnreliableDiscovery(), host: "b2");
-
-        await worker.StartAsync(TestContext.Current.CancellationToken);
-        await kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Status.SessionManager == NodeKit.ManagerAddress));
-
-        Assert.Contains(kit.Lines, static l => l.Contains("the directory is closed", StringComparison.Ordinal));
-    }
-
-    // Returns the identity of a stopped worker that knows only old addresses of managers.
-    private static async Task<InMemoryNodeIdentityStore> JoinWithWorkerAsync(NodeKit kit, SwarmNode manager)
-    {
-        await manager.StartAsync(TestContext.Current.CancellationToken);
-        var identity = new InMemoryNodeIdentityStore();
-        await using (SwarmNode worker = kit.Node("b", identity, NodeKit.Worker(NodeKit.WorkerToken(manager))))
+    public void Worker_ThatLostAllManagersItKnows_FindsTheNewAddressByDiscovery() =>
+        _world.Run(async () =>
         {
-            await worker.StartAsync(TestContext.Current.CancellationToken);
-        }
+            SimulatedMachine machine = await JoinWithWorkerAsync();
+            var discovery = new ChangingDiscovery(OldAddress);
+            machine.Discovery = discovery;
+            SwarmNode worker = await _world.StartAsync(machine);
+            await _world.WaitUntilAsync(() => worker.Status.SessionProblem.Length > 0);
+            Assert.DoesNotContain(NewAddress, machine.Directory.Identity.LoadManagers());
 
-        identity.SaveManagers([OldAddress, "10.9.9.9:4242"]);
-        return identity;
+            discovery.Address = NewAddress;
+            await _world.WaitUntilAsync(() => worker.Status.SessionManager == NewAddress);
+
+            Assert.Contains(NewAddress, machine.Directory.Identity.LoadManagers());
+            Assert.Contains("discovered others: " + NewAddress, _world.History, StringComparison.Ordinal);
+        });
+
+    [Fact]
+    public void Worker_WhoseDiscoveryHasAnUnexpectedError_LogsItAndTriesAgain() =>
+        _world.Run(async () =>
+        {
+            SimulatedMachine machine = await JoinWithWorkerAsync();
+            machine.Discovery = new UnreliableDiscovery();
+
+            SwarmNode worker = await _world.StartAsync(machine);
+            await _world.WaitUntilAsync(() => worker.Status.SessionManager == NewAddress);
+
+            Assert.Contains("the directory is closed", _world.History, StringComparison.Ordinal);
+        });
+
+    // Returns the machine of a stopped worker that knows only old addresses of managers.
+    private async Task<SimulatedMachine> JoinWithWorkerAsync()
+    {
+        SwarmNode manager = await _world.StartAsync(_world.AddMachine("a"));
+        SimulatedMachine machine = _world.AddMachine("b");
+        SwarmNode worker = await _world.StartAsync(machine, NodeWorld.WorkerOf(manager));
+        await worker.DisposeAsync();
+        machine.Directory.Identity.SaveManagers([OldAddress, "10.9.9.9:4242"]);
+        return machine;
     }
 
     // Simulates a client of another system, which fails with its own exceptions.
@@ -65,7 +63,7 @@ public sealed class RediscoveryTests
             {
                 1 => new([OldAddress]),
                 2 => throw new InvalidOperationException("the directory is closed"),
-                _ => new([NodeKit.ManagerAddress]),
+                _ => new([NewAddress]),
             };
     }
 

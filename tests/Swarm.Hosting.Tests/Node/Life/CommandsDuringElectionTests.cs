@@ -39,18 +39,18 @@ public sealed class CommandsDuringElectionTests
     {
         for (int step = 1; step <= Writes; step++)
         {
-            var world = new FailoverWorld((ulong)step);
+            using var world = new FailoverWorld((ulong)step);
             SwarmClient client = Connect(world, callsLeader);
             StoreWriter leader = world.Leader.Node.Manager!.Writer;
             int before = CountReceipts(leader.Committed);
             Task commands = world.Begin(() => WriteAsync(client));
 
             // The write is in flight, or it is committed and its response is not sent yet.
-            world.Measure(() => CountReceipts(leader.Committed) == before + step - 1);
+            world.Until(() => CountReceipts(leader.Committed) == before + step - 1);
             bool isCommitted = fault != Fault.StepDown && (step % 2 == 0) == callsLeader;
-            world.Measure(() => isCommitted ? CountReceipts(leader.Committed) == before + step : !leader.Counters.IsIdle);
+            world.Until(() => isCommitted ? CountReceipts(leader.Committed) == before + step : !leader.Counters.IsIdle);
             Inject(world, fault);
-            world.End(commands);
+            world.Await(commands);
 
             world.Loop.RunFor(TimeSpan.FromSeconds(3));
             StoreView state = world.Leader.Node.Manager!.Writer.Committed;
@@ -67,13 +67,13 @@ public sealed class CommandsDuringElectionTests
     {
         foreach ((int tail, int milliseconds) in new[] { (0, 10), (0, 2000), (2, 21), (2, 30), (2, 2000), (-1, 100) })
         {
-            var world = new FailoverWorld((ulong)milliseconds, workers: 2);
+            using var world = new FailoverWorld((ulong)milliseconds, workers: 2);
             world.Create(ServiceBuilder.Replicated("count", 4).Work("count").Constraint("node.role==worker"));
             SwarmClient client = Connect(world, callsLeader);
             var selector = new LogSelector { ServiceIds = { world.State.GetByName<Service>("count")!.Id } };
 
             // With open connections, the old leader confirms the request within 20 ms. Otherwise the tail starts after the election.
-            world.End(world.Begin(() => client.Nodes.ListAsync(cancellationToken: Cancellation)));
+            world.Await(world.Begin(() => client.Nodes.ListAsync(cancellationToken: Cancellation)));
             DateTimeOffset start = world.Loop.Now;
             var lines = new List<LogMessage>();
             Task reading = world.Begin(() =>
@@ -104,7 +104,7 @@ public sealed class CommandsDuringElectionTests
     [MemberData(nameof(Faults))]
     public void EventsUsageAndWait_LeaderIsLost_Continue(Fault fault, bool callsLeader)
     {
-        var world = new FailoverWorld(1, workers: 1);
+        using var world = new FailoverWorld(1, workers: 1);
         SwarmClient client = Connect(world, callsLeader);
         var events = new List<ClusterEvent>();
         Task watching = world.Begin(() => CollectAsync(client.Events.WatchAsync(cancellationToken: Cancellation), events));
@@ -122,10 +122,10 @@ public sealed class CommandsDuringElectionTests
                 await client.Services.WaitAsync(name, cancellationToken: Cancellation);
             }
         });
-        world.Measure(() => events.Exists(static e => e.Name == "b.1"));
+        world.Until(() => events.Exists(static e => e.Name == "b.1"));
 
         Inject(world, fault);
-        world.End(commands);
+        world.Await(commands);
         world.Network.Heal();
         world.Loop.RunFor(TimeSpan.FromSeconds(20));
 
@@ -137,19 +137,19 @@ public sealed class CommandsDuringElectionTests
     [MemberData(nameof(Faults))]
     public void Promote_LeaderIsLostBeforeTheResponse_CompletesTheUpdate(Fault fault, bool callsLeader)
     {
-        var world = new FailoverWorld(1, workers: 1);
+        using var world = new FailoverWorld(1, workers: 1);
         world.Create(ServiceBuilder.From(TestWorkload.Service("a", 3)).Constraint("node.role==worker").Canary(1));
         SwarmClient client = Connect(world, callsLeader);
-        world.End(world.Begin(() => client.Services.EditAsync("a", static s => s.Task.ForceUpdate++, Cancellation)));
+        world.Await(world.Begin(() => client.Services.EditAsync("a", static s => s.Task.ForceUpdate++, Cancellation)));
         world.Loop.RunFor(TimeSpan.FromSeconds(30));
         Assert.Equal([0UL, 0UL, 1UL], GetRunning(world, "a").Select(static t => t.Spec.ForceUpdate).Order());
         StoreWriter leader = world.Leader.Node.Manager!.Writer;
         int before = CountReceipts(leader.Committed);
 
         Task promote = world.Begin(() => client.Services.PromoteAsync("a", Cancellation));
-        world.Measure(() => CountReceipts(leader.Committed) > before);
+        world.Until(() => CountReceipts(leader.Committed) > before);
         Inject(world, fault);
-        world.End(promote);
+        world.Await(promote);
         world.Loop.RunFor(TimeSpan.FromSeconds(60));
 
         Assert.Equal([1UL, 1UL, 1UL], GetRunning(world, "a").Select(static t => t.Spec.ForceUpdate));
@@ -159,15 +159,15 @@ public sealed class CommandsDuringElectionTests
     [MemberData(nameof(Faults))]
     public void Drain_LeaderIsLost_EndsWithAnEmptyNode(Fault fault, bool callsLeader)
     {
-        var world = new FailoverWorld(1, workers: 2);
+        using var world = new FailoverWorld(1, workers: 2);
         world.Create(ServiceBuilder.From(TestWorkload.Service("a", 4)).Constraint("node.role==worker"));
         SwarmClient client = Connect(world, callsLeader);
         string node = GetRunning(world, "a").First().NodeId;
-        world.End(world.Begin(() => client.Drains.StartAsync(node, cancellationToken: Cancellation)));
+        world.Await(world.Begin(() => client.Drains.StartAsync(node, cancellationToken: Cancellation)));
 
         Task wait = world.Begin(() => client.Drains.WaitAsync(node, cancellationToken: Cancellation));
         Inject(world, fault);
-        world.End(wait);
+        world.Await(wait);
 
         Assert.Equal(4, GetRunning(world, "a").Count());
         Assert.DoesNotContain(GetRunning(world, "a"), t => t.NodeId == node);
@@ -176,15 +176,15 @@ public sealed class CommandsDuringElectionTests
     [Fact]
     public void Write_QuorumIsLostDuringIt_EndsWithAnUnknownOutcome()
     {
-        var world = new FailoverWorld(1);
+        using var world = new FailoverWorld(1);
         SwarmClient client = Connect(world, callsLeader: true);
         Task create = world.Begin(() => client.Services.CreateAsync(TestWorkload.Service("a", 0), Cancellation));
-        world.Measure(() => world.State.GetByName<Service>("a") is not null);
+        world.Until(() => world.State.GetByName<Service>("a") is not null);
 
-        world.Kill(world.Nodes[0]);
-        world.Kill(world.Nodes[1]);
+        world.Kill(world.Machines[0]);
+        world.Kill(world.Machines[1]);
 
-        Assert.Equal(SwarmErrorCode.OutcomeUnknown, Assert.Throws<SwarmException>(() => world.End(create)).Code);
+        Assert.Equal(SwarmErrorCode.OutcomeUnknown, Assert.Throws<SwarmException>(() => world.Await(create)).Code);
     }
 
     private static async Task WriteAsync(SwarmClient client)
@@ -218,11 +218,11 @@ public sealed class CommandsDuringElectionTests
     private static int CountReceipts(StoreView state) => state.ResourcesByKind(Receipts.Kind).Count();
 
     private static SwarmClient Connect(FailoverWorld world, bool callsLeader) =>
-        world.Connect(world.Nodes.First(n => (n == world.Leader) == callsLeader));
+        world.Connect(world.Machines.First(n => (n == world.Leader) == callsLeader));
 
     private static void Inject(FailoverWorld world, Fault fault)
     {
-        SimulatedNode leader = world.Leader;
+        SimulatedMachine leader = world.Leader;
         switch (fault)
         {
             case Fault.Kill:
@@ -230,7 +230,7 @@ public sealed class CommandsDuringElectionTests
                 break;
             case Fault.Isolate:
                 // Clients and workers still reach it.
-                foreach (SimulatedNode other in world.Nodes.Where(n => n != leader && n.Node.Manager is not null))
+                foreach (SimulatedMachine other in world.Machines.Where(n => n != leader && n.Node.Manager is not null))
                 {
                     world.Network.Cut(leader.Name, other.Name);
                 }

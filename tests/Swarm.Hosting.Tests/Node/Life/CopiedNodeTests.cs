@@ -5,31 +5,31 @@ using Swarm.Api.Objects;
 namespace Swarm.Hosting.Tests.Life;
 
 /// <summary>Two machines start from the same disk image. They have no peers, so a person must correct it.</summary>
-public sealed class CopiedNodeTests : IAsyncDisposable
+public sealed class CopiedNodeTests : IDisposable
 {
-    private readonly ManagerKit _kit = new();
+    private readonly NodeWorld _world = new();
 
-    public ValueTask DisposeAsync() => _kit.DisposeAsync();
+    public void Dispose() => _world.Dispose();
 
     [Fact]
-    public Task CopyOfAWorker_StopsAndSaysWhy_TheOriginalKeepsItsSession() =>
-        _kit.RunAsync(async () =>
+    public void CopyOfAWorker_StopsAndSaysWhy_TheOriginalKeepsItsSession() =>
+        _world.Run(async () =>
         {
-            ManagerPlace first = _kit.Place("a");
-            ManagerPlace place = _kit.Place("b");
-            ManagerPlace other = _kit.Place("c");
-            SwarmNode manager = await _kit.StartAsync(first);
-            SwarmNode original = await _kit.JoinAsync(place, manager, first, NodeRole.Worker);
-            await _kit.WaitUntilAsync("the original is READY", IsReady);
-            other.Identity.Save(place.Identity.Load(null)!);
-            other.Identity.SaveManagers(place.Identity.LoadManagers());
+            SimulatedMachine first = _world.AddMachine("a");
+            SimulatedMachine machine = _world.AddMachine("b");
+            SimulatedMachine other = _world.AddMachine("c");
+            SwarmNode manager = await _world.StartAsync(first);
+            SwarmNode original = await _world.JoinAsync(machine, manager, first, NodeRole.Worker);
+            await _world.WaitUntilAsync("the original is READY", IsReady);
+            other.Directory.Identity.Save(machine.Directory.Identity.Load(null)!);
+            other.Directory.Identity.SaveManagers(machine.Directory.Identity.LoadManagers());
 
-            SwarmNode copy = await _kit.StartAsync(other);
+            SwarmNode copy = await _world.StartAsync(other);
 
-            await _kit.WaitUntilAsync("the copy has stopped", () => copy.Status.State == SwarmNodeState.Failed);
+            await _world.WaitUntilAsync("the copy has stopped", () => copy.Status.State == SwarmNodeState.Failed);
             Assert.Contains("this state directory is a copy", copy.Status.StateReason, StringComparison.Ordinal);
-            await _kit.WaitUntilAsync("the original is READY again", IsReady);
-            Assert.Contains(_kit.Lines, static line => line.Contains("Two machines run as node b", StringComparison.Ordinal));
+            await _world.WaitUntilAsync("the original is READY again", IsReady);
+            Assert.Contains(_world.Log, static line => line.Contains("Two machines run as node b", StringComparison.Ordinal));
 
             bool IsReady() =>
                 original.Status.IsReady

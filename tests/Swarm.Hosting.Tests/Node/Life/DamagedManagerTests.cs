@@ -51,7 +51,7 @@ public sealed class DamagedManagerTests : IDisposable
     public void Repair_OfAFollower_CostsNoLeaseOfAnotherHost()
     {
         _world.Start().Call(0, static c => c.Locks.AcquireAsync("import"));
-        SimulatedMachine damaged = _world.Hosts[2];
+        SimulatedMachine damaged = _world.Machines[2];
         _world.Kill(damaged);
         damaged.Directory.Disk.Delete(LastSegment(damaged));
 
@@ -59,7 +59,7 @@ public sealed class DamagedManagerTests : IDisposable
         double seconds = _world.Until(() => damaged.Node.Manager is not null);
 
         Assert.InRange(seconds, 0, 2);
-        Assert.Equal((_world.Hosts[0], 0), (_world.Leader, _world.Hosts.Sum(static host => host.LostLeases)));
+        Assert.Equal((_world.Machines[0], 0), (_world.Leader, _world.Machines.Sum(static host => host.LostLeases)));
     }
 
     [Theory]
@@ -68,7 +68,7 @@ public sealed class DamagedManagerTests : IDisposable
     [InlineData(FileDamage.Deleted)]
     public void ListOfMembers_IsDamaged_TheManagerTakesItFromItsLog(FileDamage damage)
     {
-        SimulatedMachine damaged = _world.Start().Hosts[2];
+        SimulatedMachine damaged = _world.Start().Machines[2];
         _world.Kill(damaged);
         damaged.Directory.Disk.Damage("/state/raft-members", damage, damaged.Directory.Disk);
 
@@ -82,14 +82,14 @@ public sealed class DamagedManagerTests : IDisposable
     [Fact]
     public void OnlyManager_HasLostTheEndOfItsLog_DoesNotStart_UntilItIsForced()
     {
-        SimulatedMachine host = _world.Start(hosts: 1).Hosts[0];
+        SimulatedMachine host = _world.Start(hosts: 1).Machines[0];
         _world.Kill(host);
         host.Directory.Disk.Open(LastSegment(host), writable: true).SetLength(4096);
 
         _world.Start(host);
         Exception? error = Record.Exception(() => _world.Await(host.Started));
         _world.Kill(host);
-        _world.Start(host, forcesNewCluster: true);
+        _world.Start(host, static options => options.Recovery.ForceNewCluster = true);
 
         Assert.Contains("start once with --force-new-cluster", error?.Message, StringComparison.Ordinal);
         UntilHealthy();
@@ -138,7 +138,7 @@ public sealed class DamagedManagerTests : IDisposable
         (SimulatedMachine intact, SimulatedMachine other, SimulatedMachine behind) = StoreOnTwo(out _);
         _world.Kill(intact);
         _world.Kill(other);
-        _world.Start(behind, forcesNewCluster: true);
+        _world.Start(behind, static options => options.Recovery.ForceNewCluster = true);
         _world.RunFor(10);
 
         _world.Start(intact);
@@ -155,14 +155,14 @@ public sealed class DamagedManagerTests : IDisposable
     [InlineData(true)]
     public void DemotedManager_KeepsNoCopyOfItsLog_AlsoIfItWasOff(bool isOff)
     {
-        SimulatedMachine demoted = _world.Start().Hosts[2];
+        SimulatedMachine demoted = _world.Start().Machines[2];
         SwarmNode node = demoted.Node;
         if (isOff)
         {
             _world.Kill(demoted);
         }
 
-        _world.Call(0, c => ManagerKit.SetRoleAsync(c.Node, node, NodeRole.Worker));
+        _world.Call(0, c => NodeWorld.SetRoleAsync(c.Node, node, NodeRole.Worker));
         _world.RunFor(10);
         if (isOff)
         {
@@ -188,12 +188,12 @@ public sealed class DamagedManagerTests : IDisposable
                     }
                 ));
         _world.RunFor(65);
-        SimulatedMachine wrong = _world.Hosts[index];
+        SimulatedMachine wrong = _world.Machines[index];
 
         wrong.Node.Manager!.Writer.Committed.All<Config>().Single().Spec.Data = ByteString.CopyFromUtf8("2");
         _world.RunFor(11 * 60);
 
-        Assert.Equal([wrong], _world.Hosts.Where(static host => host.Health.Status != HealthStatus.Healthy));
+        Assert.Equal([wrong], _world.Machines.Where(static host => host.Health.Status != HealthStatus.Healthy));
         Assert.StartsWith("the state of this manager differs from that of host-", wrong.Health.Description, StringComparison.Ordinal);
         Assert.Equal(1, _world.Logged("the state of this manager differs"));
     }
@@ -201,7 +201,7 @@ public sealed class DamagedManagerTests : IDisposable
     [Fact]
     public void ManagerAppliesNothing_ItIsUnhealthy_UntilItFollowsTheLogAgain()
     {
-        SimulatedMachine stalled = _world.Start().Hosts[2];
+        SimulatedMachine stalled = _world.Start().Machines[2];
         stalled.Host.Load.DiskDelay = TimeSpan.FromMinutes(4);
         _world.Enqueue("a");
 
@@ -215,20 +215,21 @@ public sealed class DamagedManagerTests : IDisposable
     private static string LastSegment(SimulatedMachine host) =>
         $"{Log}/{host.Directory.Disk.List(Log).Last(static name => name.EndsWith(".log", StringComparison.Ordinal))}";
 
-    private void UntilHealthy() => _world.Until(() => _world.Hosts.TrueForAll(static host => host.Health.Status == HealthStatus.Healthy));
+    private void UntilHealthy() =>
+        _world.Until(() => _world.Machines.TrueForAll(static host => host.Health.Status == HealthStatus.Healthy));
 
     // Stores 20 requests while the third manager is off.
     private (SimulatedMachine, SimulatedMachine, SimulatedMachine) StoreOnTwo(out SimulatedDisk earlierOfSecond)
     {
         _world.Start().Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         _world.RunFor(1);
-        _world.Kill(_world.Hosts[2]);
-        earlierOfSecond = _world.Hosts[1].Directory.Disk.Copy(seed: 1);
+        _world.Kill(_world.Machines[2]);
+        earlierOfSecond = _world.Machines[1].Directory.Disk.Copy(seed: 1);
         for (int i = 0; i < 20; i++)
         {
             _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail(new string('x', 5_000))));
         }
 
-        return (_world.Hosts[0], _world.Hosts[1], _world.Hosts[2]);
+        return (_world.Machines[0], _world.Machines[1], _world.Machines[2]);
     }
 }

@@ -17,16 +17,16 @@ public sealed class FailoverTests
     [MemberData(nameof(KilledNodes))]
     public void NodeIsKilled_OnlyItsCopiesRunElsewhereAfterOneSecond_AndLeaderOnlyWorkAfterSix(int index, ulong seed)
     {
-        var world = new FailoverWorld(seed, workers: index == 3 ? 1 : 0);
-        SimulatedNode killed = world.Nodes[index];
+        using var world = new FailoverWorld(seed, workers: index == 3 ? 1 : 0);
+        SimulatedMachine killed = world.Machines[index];
         int copies = world.Workload.Running.Count;
         world.StartLeaderOnlyWork(killed);
         Assert.Equal(index == 0, world.Leader == killed);
 
         world.Kill(killed);
-        double election = world.Measure(() => world.Nodes.Any(static n => !n.IsOff && n.Node.Manager is { Writer.IsLeading: true }));
-        double untilCopies = world.Measure(() => world.Workload.Started == copies + 2);
-        double untilLease = untilCopies + world.Measure(() => world.Terms == 2);
+        double election = world.Until(() => world.Machines.Any(static n => !n.IsOff && n.Node.Manager is { Writer.IsLeading: true }));
+        double untilCopies = world.Until(() => world.Workload.Started == copies + 2);
+        double untilLease = untilCopies + world.Until(() => world.Terms == 2);
         world.Loop.RunFor(Later);
 
         // An election usually takes 0.1 s. If the votes are split, it takes up to 2 s longer.
@@ -40,13 +40,13 @@ public sealed class FailoverTests
     [MemberData(nameof(Seeds))]
     public void FollowerIsKilled_WorkersThatUsedItKeepTheirCopies(ulong seed)
     {
-        var world = new FailoverWorld(seed, workers: 3);
+        using var world = new FailoverWorld(seed, workers: 3);
 
         // All nodes have joined through the leader. Now they select other managers.
         ResetAllConnections(world);
         world.Loop.RunFor(TimeSpan.FromSeconds(2));
-        string? used = world.Nodes.Skip(3).Select(static n => n.Node.Status.SessionManager).First(a => a != world.Leader.Place.Address);
-        world.Kill(world.Nodes.Single(n => n.Place.Address == used));
+        string? used = world.Machines.Skip(3).Select(static n => n.Node.Status.SessionManager).First(a => a != world.Leader.Endpoint);
+        world.Kill(world.Machines.Single(n => n.Endpoint == used));
         world.Loop.RunFor(TimeSpan.FromSeconds(2));
         Assert.Equal(14, world.Workload.Started);
         world.Loop.RunFor(Later);
@@ -62,11 +62,11 @@ public sealed class FailoverTests
     [InlineData(1, 8, 4UL)]
     public void ManagerIsPaused_NothingIsReplaced(int index, int seconds, ulong seed)
     {
-        var world = new FailoverWorld(seed);
-        SimulatedNode paused = world.Nodes[index];
-        world.StartLeaderOnlyWork(world.Nodes[2]);
+        using var world = new FailoverWorld(seed);
+        SimulatedMachine paused = world.Machines[index];
+        world.StartLeaderOnlyWork(world.Machines[2]);
 
-        world.Pause(paused, TimeSpan.FromSeconds(seconds));
+        paused.Host.Pause(TimeSpan.FromSeconds(seconds));
         world.Loop.RunFor(TimeSpan.FromSeconds(seconds) + Later);
 
         Assert.NotEqual(paused, world.Leader);
@@ -80,11 +80,11 @@ public sealed class FailoverTests
     [InlineData(2)]
     public void LeaderLosesItsNetwork_LeaderOnlyWorkOfAWorkerContinues(int resets)
     {
-        var world = new FailoverWorld(1, workers: 1);
-        world.StartLeaderOnlyWork(world.Nodes[3]);
+        using var world = new FailoverWorld(1, workers: 1);
+        world.StartLeaderOnlyWork(world.Machines[3]);
         for (int i = 0; i < resets; i++)
         {
-            world.ResetConnections(world.Nodes[3]);
+            world.ResetConnections(world.Machines[3]);
             world.Loop.RunFor(TimeSpan.FromSeconds(3));
         }
 
@@ -98,13 +98,13 @@ public sealed class FailoverTests
     [MemberData(nameof(Seeds))]
     public void LeaderChanges_NothingIsReplaced(ulong seed)
     {
-        var world = new FailoverWorld(seed, workers: 1);
-        world.StartLeaderOnlyWork(world.Nodes[(int)seed]);
+        using var world = new FailoverWorld(seed, workers: 1);
+        world.StartLeaderOnlyWork(world.Machines[(int)seed]);
 
-        world.Nodes[0].Node.Life.Consensus!.Node.TransferLeadership(world.Nodes[1].Node.Life.Consensus!.RaftId);
+        world.Machines[0].Node.Life.Consensus!.Node.TransferLeadership(world.Machines[1].Node.Life.Consensus!.RaftId);
         world.Loop.RunFor(Later);
 
-        Assert.Equal(world.Nodes[1], world.Leader);
+        Assert.Equal(world.Machines[1], world.Leader);
         AssertNothingIsReplaced(world);
     }
 
@@ -112,8 +112,8 @@ public sealed class FailoverTests
     [MemberData(nameof(Seeds))]
     public void FirewallResetsAllConnections_NothingIsReplaced(ulong seed)
     {
-        var world = new FailoverWorld(seed, workers: 1);
-        world.StartLeaderOnlyWork(world.Nodes[(int)seed]);
+        using var world = new FailoverWorld(seed, workers: 1);
+        world.StartLeaderOnlyWork(world.Machines[(int)seed]);
 
         ResetAllConnections(world);
         world.Loop.RunFor(Later);
@@ -125,7 +125,7 @@ public sealed class FailoverTests
     [MemberData(nameof(Seeds))]
     public void FirewallRejectsAllConnectionsForThreeSeconds_NoCopyIsReplaced(ulong seed)
     {
-        var world = new FailoverWorld(seed, workers: 1);
+        using var world = new FailoverWorld(seed, workers: 1);
 
         world.Network.Options.ResetProbability = 1;
         ResetAllConnections(world);
@@ -139,8 +139,8 @@ public sealed class FailoverTests
     [Fact]
     public void NodeOnlySeemedToHaveEnded_StopsTheReplacedCopies_AndKeepsItsOtherTasks()
     {
-        var world = new FailoverWorld(1, workers: 1);
-        SimulatedNode away = world.Nodes[3];
+        using var world = new FailoverWorld(1, workers: 1);
+        SimulatedMachine away = world.Machines[3];
         IEnumerable<string> TasksOnNode() => world.Workload.Running.Where(t => t.Node == away.Name).Select(static t => t.TaskId);
         string[] copies = [.. TasksOnNode()];
         world.Create(TestWorkload.Service("everywhere", replicas: null));
@@ -148,7 +148,7 @@ public sealed class FailoverTests
 
         world.Network.Isolate(away.Name);
         world.ResetConnections(away);
-        Assert.InRange(world.Measure(() => world.Workload.Started == 14), 1, 2);
+        Assert.InRange(world.Until(() => world.Workload.Started == 14), 1, 2);
         world.Network.Heal();
         world.Loop.RunFor(Later);
 
@@ -158,7 +158,7 @@ public sealed class FailoverTests
 
     private static void ResetAllConnections(FailoverWorld world)
     {
-        foreach (SimulatedNode node in world.Nodes)
+        foreach (SimulatedMachine node in world.Machines)
         {
             world.ResetConnections(node);
         }
@@ -166,7 +166,7 @@ public sealed class FailoverTests
 
     private static void AssertNothingIsReplaced(FailoverWorld world) =>
         Assert.Equal(
-            (2 * world.Nodes.Count, 2 * world.Nodes.Count, 1),
+            (2 * world.Machines.Count, 2 * world.Machines.Count, 1),
             (world.Workload.Running.Count, world.Workload.Started, world.Terms)
         );
 }

@@ -12,11 +12,13 @@ public sealed class KeptManagersTests
     {
         using SimulatedManagers cluster = Start(nodes: 3);
 
-        foreach (SimulatedNode node in cluster.Nodes)
+        foreach (SimulatedNode node in cluster.Machines)
         {
-            cluster.TurnOff(node, isNoticed: false);
+            cluster.Kill(node, silently: true);
             cluster.Write($"without-{node.Name}");
-            cluster.RunUntil(() => cluster.Leader?.Node.Manager!.Writer.Committed.GetByName<Config>($"without-{node.Name}") is not null);
+            cluster.RunUntil(() =>
+                cluster.FindLeader()?.Node.Manager!.Writer.Committed.GetByName<Config>($"without-{node.Name}") is not null
+            );
             cluster.Settle(TimeSpan.Zero);
         }
 
@@ -28,15 +30,15 @@ public sealed class KeptManagersTests
     public void FourthNode_ReplacesALostLeader_ButNotALeaderThatRestarts()
     {
         using SimulatedManagers cluster = Start(nodes: 4);
-        SimulatedNode spare = cluster.Nodes.Single(static n => n.Role == NodeRole.Worker);
+        SimulatedNode spare = cluster.Machines.Single(static n => n.Role == NodeRole.Worker);
 
-        cluster.TurnOff(cluster.Leader!, isNoticed: true);
+        cluster.Kill(cluster.FindLeader()!);
         cluster.RunFor(TimeSpan.FromMinutes(1));
         cluster.Settle(TimeSpan.Zero);
         Assert.Equal(2, Count(cluster, "becomes a manager:"));
 
-        SimulatedNode lost = cluster.Leader!;
-        cluster.TurnOff(lost, isNoticed: true);
+        SimulatedNode lost = cluster.FindLeader()!;
+        cluster.Kill(lost);
         TimeSpan time = cluster.RunUntil(() => spare.Node.Manager is not null);
         Assert.InRange(time, TimeSpan.FromMinutes(5), TimeSpan.FromMinutes(6));
 
@@ -54,7 +56,7 @@ public sealed class KeptManagersTests
         using SimulatedManagers cluster = Start(nodes: 3);
         cluster.Write("before");
         cluster.Settle(TimeSpan.Zero);
-        SimulatedNode node = cluster.Leader!;
+        SimulatedNode node = cluster.FindLeader()!;
         string former = node.Id;
 
         cluster.JoinAsWorkerAfterLoss(node);
@@ -65,7 +67,7 @@ public sealed class KeptManagersTests
         Assert.InRange(time, TimeSpan.Zero, TimeSpan.FromMinutes(1));
         node.Role = NodeRole.Manager;
         cluster.Settle(TimeSpan.Zero);
-        Assert.True(cluster.Leader!.Node.Manager!.IsBlacklisted(former));
+        Assert.True(cluster.FindLeader()!.Node.Manager!.IsBlacklisted(former));
         Assert.Equal(1, Count(cluster, $"was removed: its machine has joined again as node {node.Id}"));
     }
 
@@ -73,7 +75,7 @@ public sealed class KeptManagersTests
     public void NodeWithoutTheOption_IsNotPromoted_SoTwoNodesHaveOneManager()
     {
         using var cluster = new SimulatedManagers(seed: 1, nodes: 3, keepsLogs: true);
-        cluster.Nodes[0].Managers = cluster.Nodes[1].Managers = 3;
+        cluster.Machines[0].Managers = cluster.Machines[1].Managers = 3;
 
         cluster.Start();
         cluster.Settle(TimeSpan.FromSeconds(30));
@@ -86,17 +88,17 @@ public sealed class KeptManagersTests
     private static SimulatedManagers Start(int nodes)
     {
         var cluster = new SimulatedManagers(seed: 1, nodes, keepsLogs: true);
-        foreach (SimulatedNode node in cluster.Nodes)
+        foreach (SimulatedNode node in cluster.Machines)
         {
             node.Managers = 3;
         }
 
         cluster.CreateCluster();
         TimeSpan time = cluster.RunUntil(() =>
-            cluster.Nodes.All(static n => n.Command.IsCompleted) && cluster.Nodes.Count(static n => n.Node.Manager is not null) == 3
+            cluster.Machines.All(static n => n.Command.IsCompleted) && cluster.Machines.Count(static n => n.Node.Manager is not null) == 3
         );
         Assert.InRange(time, TimeSpan.Zero, TimeSpan.FromSeconds(10));
-        foreach (SimulatedNode node in cluster.Nodes)
+        foreach (SimulatedNode node in cluster.Machines)
         {
             node.Role = node.Node.Manager is null ? NodeRole.Worker : NodeRole.Manager;
         }

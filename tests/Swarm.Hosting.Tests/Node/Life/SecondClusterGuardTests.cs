@@ -6,24 +6,24 @@ using Swarm.Hosting.Internal;
 namespace Swarm.Hosting.Tests.Life;
 
 /// <summary>The first manager loses its state directory, and is started with the options that once created the cluster.</summary>
-public sealed class SecondClusterGuardTests : IAsyncDisposable
+public sealed class SecondClusterGuardTests : IDisposable
 {
-    private readonly ManagerKit _kit = new();
+    private readonly NodeWorld _world = new();
 
-    public ValueTask DisposeAsync() => _kit.DisposeAsync();
+    public void Dispose() => _world.Dispose();
 
     [Fact]
-    public Task NewCluster_CalledByItsFormerManagers_IsUnhealthy_AndAcceptsNoRequests() =>
-        _kit.RunAsync(async () =>
+    public void NewCluster_CalledByItsFormerManagers_IsUnhealthy_AndAcceptsNoRequests() =>
+        _world.Run(async () =>
         {
-            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
-            SwarmNode[] managers = await _kit.StartAsync(places);
+            SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c")];
+            SwarmNode[] managers = await _world.StartAsync(machines);
             await managers[0].StopAsync();
-            places[0].Erase();
+            machines[0].Directory = MachineDirectory.Create();
 
-            SwarmNode again = await _kit.StartAsync(places[0]);
+            SwarmNode again = await _world.StartAsync(machines[0]);
 
-            await _kit.WaitUntilAsync("it notices the other cluster", () => again.Status.ManagerProblem.Length > 0);
+            await _world.WaitUntilAsync("it notices the other cluster", () => again.Status.ManagerProblem.Length > 0);
             HealthCheckResult health = SwarmNodeHealthCheck.Check(again.Status, HealthStatus.Unhealthy);
             Assert.Equal(HealthStatus.Unhealthy, health.Status);
             Assert.StartsWith("this node has created a new cluster, but", health.Description, StringComparison.Ordinal);

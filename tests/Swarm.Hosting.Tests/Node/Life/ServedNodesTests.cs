@@ -15,18 +15,18 @@ public sealed class ServedNodesTests
     public void LeaderLosesItsPower_NodesOfTheOtherManagersKeepTheirSessions(ulong seed, bool isNoticed)
     {
         using SimulatedManagers cluster = Start(seed);
-        SimulatedNode leader = cluster.Leader!;
-        SimulatedNode[] others = [.. cluster.Nodes.Where(n => n != leader && ManagerOf(cluster, n) != leader)];
+        SimulatedNode leader = cluster.FindLeader()!;
+        SimulatedNode[] others = [.. cluster.Machines.Where(n => n != leader && ManagerOf(cluster, n) != leader)];
         int[] sessions = [.. others.Select(n => SessionsOf(cluster, n).Length)];
         ulong[] versions = [.. others.Select(n => Stored(cluster, n).Meta.Version.Index)];
 
-        cluster.TurnOff(leader, isNoticed);
+        cluster.Kill(leader, silently: !isNoticed);
         cluster.RunFor(TimeSpan.FromMinutes(1));
 
         Assert.NotEmpty(others);
         Assert.Equal(sessions, others.Select(n => SessionsOf(cluster, n).Length));
         Assert.Equal(versions, others.Select(n => Stored(cluster, n).Meta.Version.Index));
-        Assert.All(cluster.Nodes, n => Assert.Equal(n == leader ? State.Down : State.Ready, Stored(cluster, n).Status.State));
+        Assert.All(cluster.Machines, n => Assert.Equal(n == leader ? State.Down : State.Ready, Stored(cluster, n).Status.State));
     }
 
     [Fact]
@@ -35,15 +35,15 @@ public sealed class ServedNodesTests
         using SimulatedManagers cluster = Start(3);
         (SimulatedNode worker, SimulatedNode follower) = FindWorkerOfAFollower(cluster);
 
-        foreach (SimulatedNode other in cluster.Nodes.Take(3).Where(n => n != follower))
+        foreach (SimulatedNode other in cluster.Machines.Take(3).Where(n => n != follower))
         {
             cluster.Cut(follower, other);
         }
 
         Assert.InRange(cluster.RunUntil(() => ManagerOf(cluster, worker) != follower), TimeSpan.Zero, TimeSpan.FromSeconds(7));
         cluster.RunFor(TimeSpan.FromMinutes(1));
-        Assert.Equal(1, cluster.Leader!.Node.Manager!.DispatcherStatistics.LostNodes);
-        Assert.All(cluster.Nodes, n => Assert.Equal(n == follower ? State.Down : State.Ready, Stored(cluster, n).Status.State));
+        Assert.Equal(1, cluster.FindLeader()!.Node.Manager!.DispatcherStatistics.LostNodes);
+        Assert.All(cluster.Machines, n => Assert.Equal(n == follower ? State.Down : State.Ready, Stored(cluster, n).Status.State));
     }
 
     [Theory]
@@ -54,10 +54,10 @@ public sealed class ServedNodesTests
         using SimulatedManagers cluster = Start(4);
         (SimulatedNode worker, SimulatedNode follower) = FindWorkerOfAFollower(cluster);
 
-        cluster.TurnOff(worker, isNoticed: false);
+        cluster.Kill(worker, silently: true);
         if (withItsManager)
         {
-            cluster.TurnOff(follower, isNoticed: false);
+            cluster.Kill(follower, silently: true);
         }
 
         TimeSpan time = cluster.RunUntil(() => Stored(cluster, worker).Status.State == State.Down);
@@ -70,9 +70,9 @@ public sealed class ServedNodesTests
     public void AllManagersStopOneAfterTheOther_TheLastDoesNotWaitForALeader(bool isLeaderLast)
     {
         using SimulatedManagers cluster = Start(5);
-        SimulatedNode leader = cluster.Leader!;
+        SimulatedNode leader = cluster.FindLeader()!;
 
-        foreach (SimulatedNode manager in cluster.Nodes.Take(3).OrderBy(n => n == leader == isLeaderLast))
+        foreach (SimulatedNode manager in cluster.Machines.Take(3).OrderBy(n => n == leader == isLeaderLast))
         {
             Task stopped = manager.Node.StopAsync();
             TimeSpan took = cluster.RunUntil(() => stopped.IsCompleted);
@@ -87,10 +87,10 @@ public sealed class ServedNodesTests
     {
         var cluster = new SimulatedManagers(seed, nodes: 10, keepsLogs: true);
         cluster.Start();
-        cluster.Promote(cluster.Nodes.Take(3));
+        cluster.Promote(cluster.Machines.Take(3));
 
         // Until now, all nodes use the first manager.
-        foreach (SimulatedNode worker in cluster.Nodes.Skip(3))
+        foreach (SimulatedNode worker in cluster.Machines.Skip(3))
         {
             cluster.Restart(worker, isNoticed: true);
         }
@@ -100,10 +100,10 @@ public sealed class ServedNodesTests
     }
 
     private static (SimulatedNode Worker, SimulatedNode Follower) FindWorkerOfAFollower(SimulatedManagers cluster) =>
-        cluster.Nodes.Skip(3).Select(n => (n, Manager: ManagerOf(cluster, n))).First(pair => pair.Manager != cluster.Leader);
+        cluster.Machines.Skip(3).Select(n => (n, Manager: ManagerOf(cluster, n))).First(pair => pair.Manager != cluster.FindLeader());
 
     private static Node Stored(SimulatedManagers cluster, SimulatedNode node) =>
-        cluster.Leader!.Node.Manager!.Writer.Committed.Get<Node>(node.Id)!;
+        cluster.FindLeader()!.Node.Manager!.Writer.Committed.Get<Node>(node.Id)!;
 
     private static string[] SessionsOf(SimulatedManagers cluster, SimulatedNode node) =>
         [
@@ -115,6 +115,5 @@ public sealed class ServedNodesTests
         ];
 
     private static SimulatedNode ManagerOf(SimulatedManagers cluster, SimulatedNode node) =>
-        cluster.Nodes.FirstOrDefault(m => SessionsOf(cluster, node)[^1].Contains(Opened + m.Place.Address, StringComparison.Ordinal))
-        ?? node;
+        cluster.Machines.FirstOrDefault(m => SessionsOf(cluster, node)[^1].Contains(Opened + m.Endpoint, StringComparison.Ordinal)) ?? node;
 }

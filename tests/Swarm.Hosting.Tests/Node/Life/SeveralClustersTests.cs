@@ -9,41 +9,41 @@ using Swarm.Runtime;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests a node that leaves its cluster and enters another one in the same process, and a node that waits for calls.</summary>
-public sealed class SeveralClustersTests : IAsyncDisposable
+public sealed class SeveralClustersTests : IDisposable
 {
-    private readonly ManagerKit _kit = new();
+    private readonly NodeWorld _world = new();
 
-    public ValueTask DisposeAsync() => _kit.DisposeAsync();
+    public void Dispose() => _world.Dispose();
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
-    public Task Worker_Leaves_AndJoinsAgainInTheSameProcess_AsAnotherNode() =>
-        _kit.RunAsync(async () =>
+    public void Worker_Leaves_AndJoinsAgainInTheSameProcess_AsAnotherNode() =>
+        _world.Run(async () =>
         {
-            ManagerPlace placeA = _kit.Place("a");
-            ManagerPlace placeB = _kit.Place("b");
-            SwarmNode a = await _kit.StartAsync(placeA);
-            SwarmNode b = await _kit.JoinAsync(placeB, a, placeA, NodeRole.Worker);
+            SimulatedMachine machineA = _world.AddMachine("a");
+            SimulatedMachine machineB = _world.AddMachine("b");
+            SwarmNode a = await _world.StartAsync(machineA);
+            SwarmNode b = await _world.JoinAsync(machineB, a, machineA, NodeRole.Worker);
             string before = b.NodeId;
 
             await b.LeaveAsync(cancellationToken: Cancellation);
             Assert.Equal((SwarmNodeState.NoCluster, ""), (b.Status.State, b.NodeId));
-            await b.JoinAsync(placeA.Address, Token(a, NodeRole.Manager), Cancellation);
+            await b.JoinAsync(machineA.Endpoint, Token(a, NodeRole.Manager), Cancellation);
 
             Assert.Equal((SwarmNodeState.Manager, a.ClusterId), (b.Status.State, b.ClusterId));
             Assert.NotEqual(before, b.NodeId);
-            await _kit.WaitUntilAsync("both know each other", () =>
-                ManagerKit.MemberOf(b, a) is not null && ManagerKit.MemberOf(a, b) is not null
+            await _world.WaitUntilAsync("both know each other", () =>
+                NodeWorld.MemberOf(b, a) is not null && NodeWorld.MemberOf(a, b) is not null
             );
         });
 
     [Fact]
-    public Task NodeWithoutACluster_WaitsForCalls_AndCreatesOneClusterAfterAnother() =>
-        _kit.RunAsync(async () =>
+    public void NodeWithoutACluster_WaitsForCalls_AndCreatesOneClusterAfterAnother() =>
+        _world.Run(async () =>
         {
-            ManagerPlace place = _kit.Place("a");
-            SwarmNode node = await _kit.StartAsync(place, o => o.Cluster.IsOptional = true);
+            SimulatedMachine machine = _world.AddMachine("a");
+            SwarmNode node = await _world.StartAsync(machine, o => o.Cluster.IsOptional = true);
             Assert.Equal((SwarmNodeState.NoCluster, ""), (node.Status.State, node.ClusterId));
 
             var clusters = new HashSet<string>();
@@ -56,19 +56,19 @@ public sealed class SeveralClustersTests : IAsyncDisposable
                 await node.LeaveAsync(force: true, Cancellation);
             }
 
-            Assert.Empty(place.Left);
+            Assert.Empty(machine.Directory.ManagerFiles);
         });
 
     // The next cluster does not know the containers of the previous one.
     [Fact]
-    public Task Leave_RemovesTheWorkOfAllTasks_EvenIfAnExecutorFails() =>
-        _kit.RunAsync(async () =>
+    public void Leave_RemovesTheWorkOfAllTasks_EvenIfAnExecutorFails() =>
+        _world.Run(async () =>
         {
             var executors = new WorkRemover[] { new("first"), new("second") };
-            _kit.MoreExecutors.AddRange(executors);
-            SwarmNode node = await _kit.StartAsync(_kit.Place("a"), o => o.Cluster.IsOptional = true);
+            _world.Executors = host => [new InProcessExecutor(host), .. executors];
+            SwarmNode node = await _world.StartAsync(_world.AddMachine("a"), o => o.Cluster.IsOptional = true);
             await node.CreateClusterAsync(Cancellation);
-            await _kit.WaitUntilAsync("the first assignments", () => executors.All(static e => e.Removals == 1));
+            await _world.WaitUntilAsync("the first assignments", () => executors.All(static e => e.Removals == 1));
             executors[0].Error = new SwarmException(SwarmErrorCode.Internal, "broken");
 
             await node.LeaveAsync(force: true, Cancellation);
@@ -78,33 +78,33 @@ public sealed class SeveralClustersTests : IAsyncDisposable
         });
 
     [Fact]
-    public Task JoinFails_TheNodeStaysWithoutACluster_AndTheNextAttemptSucceeds() =>
-        _kit.RunAsync(async () =>
+    public void JoinFails_TheNodeStaysWithoutACluster_AndTheNextAttemptSucceeds() =>
+        _world.Run(async () =>
         {
-            ManagerPlace placeA = _kit.Place("a");
-            ManagerPlace placeB = _kit.Place("b");
-            SwarmNode a = await _kit.StartAsync(placeA);
-            SwarmNode b = await _kit.StartAsync(placeB, o => o.Cluster.IsOptional = true);
-            JoinToken other = ClusterCa.Create(TestIssuer.Instance, _kit.Time.GetUtcNow()).CreateToken();
+            SimulatedMachine machineA = _world.AddMachine("a");
+            SimulatedMachine machineB = _world.AddMachine("b");
+            SwarmNode a = await _world.StartAsync(machineA);
+            SwarmNode b = await _world.StartAsync(machineB, o => o.Cluster.IsOptional = true);
+            JoinToken other = ClusterCa.Create(TestIssuer.Instance, _world.Time.GetUtcNow()).CreateToken();
 
-            await Assert.ThrowsAsync<SwarmException>(() => b.JoinAsync(placeA.Address, other.Text, Cancellation));
+            await Assert.ThrowsAsync<SwarmException>(() => b.JoinAsync(machineA.Endpoint, other.Text, Cancellation));
             Assert.Equal(SwarmNodeState.NoCluster, b.Status.State);
-            await b.JoinAsync(placeA.Address, Token(a, NodeRole.Worker), Cancellation);
+            await b.JoinAsync(machineA.Endpoint, Token(a, NodeRole.Worker), Cancellation);
 
             Assert.Equal(SwarmNodeState.Worker, b.Status.State);
         });
 
     [Fact]
-    public Task LockedManager_StartsLocked_AndContinuesWithTheRightKeyOnly() =>
-        _kit.RunAsync(async () =>
+    public void LockedManager_StartsLocked_AndContinuesWithTheRightKeyOnly() =>
+        _world.Run(async () =>
         {
-            ManagerPlace place = _kit.Place("a");
-            SwarmNode node = await _kit.StartAsync(place, o => o.NewCluster.AutoLock = true);
+            SimulatedMachine machine = _world.AddMachine("a");
+            SwarmNode node = await _world.StartAsync(machine, o => o.NewCluster.AutoLock = true);
             string key = ClusterKeys.Find(node.Manager!.Writer.Committed.All<Cluster>().Single())!.Text;
-            await _kit.WaitUntilAsync("the keys are encrypted", () => IsLocked(place));
+            await _world.WaitUntilAsync("the keys are encrypted", () => IsLocked(machine));
             await node.DisposeAsync();
 
-            node = await _kit.StartAsync(place, o => o.Cluster.IsOptional = true);
+            node = await _world.StartAsync(machine, o => o.Cluster.IsOptional = true);
             Assert.Equal(SwarmNodeState.Locked, node.Status.State);
             Assert.Contains("locked", node.Status.StateReason, StringComparison.Ordinal);
             string wrong = UnlockKey.Create(TestIssuer.Instance).Text;
@@ -114,7 +114,7 @@ public sealed class SeveralClustersTests : IAsyncDisposable
             await node.UnlockAsync(key, Cancellation);
 
             Assert.Equal((SwarmNodeState.Manager, ""), (node.Status.State, node.Status.StateReason));
-            await _kit.WaitUntilAsync("it leads", () => node.Status.HasLeader);
+            await _world.WaitUntilAsync("it leads", () => node.Status.HasLeader);
         });
 
     private static string Token(SwarmNode manager, NodeRole role)
@@ -123,11 +123,11 @@ public sealed class SeveralClustersTests : IAsyncDisposable
         return role == NodeRole.Manager ? tokens.Manager : tokens.Worker;
     }
 
-    private static bool IsLocked(ManagerPlace place)
+    private static bool IsLocked(SimulatedMachine machine)
     {
         try
         {
-            ManagerKeys.Inspect($"/{place.Name}", null, place.Disk)?.Dispose();
+            ManagerKeys.Inspect(MachineDirectory.Path, null, machine.Directory.Disk)?.Dispose();
             return false;
         }
         catch (ManagerLockedException)

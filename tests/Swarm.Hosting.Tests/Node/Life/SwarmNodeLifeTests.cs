@@ -10,155 +10,170 @@ namespace Swarm.Hosting.Tests;
 /// <summary>Tests the start, failed starts, the stop and restarts of a node.</summary>
 public sealed class SwarmNodeLifeTests : IDisposable
 {
-    private readonly NodeKit _kit = new();
+    private readonly NodeWorld _world = new();
+    private readonly SimulatedMachine _a;
+    private readonly SimulatedMachine _b;
 
-    public void Dispose() => _kit.Dispose();
-
-    [Fact]
-    public async Task Start_PortInUse_LeavesNothingRunningOrKept()
+    public SwarmNodeLifeTests()
     {
-        await using SwarmNode first = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
-        await first.StartAsync(TestContext.Current.CancellationToken);
-        var identity = new InMemoryNodeIdentityStore();
-        var tasks = new DisposalCountingStore();
-        SwarmNode second = _kit.Node("a", identity, NodeKit.Manager(), tasks);
-
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => second.StartAsync(TestContext.Current.CancellationToken));
-
-        Assert.Contains(NodeKit.ManagerAddress, e.Message, StringComparison.Ordinal);
-        Assert.Null(identity.Load(null));
-        Assert.Null(identity.LoadRoot());
-        Assert.Equal(1, tasks.Disposals);
-        await second.DisposeAsync();
-        await second.DisposeAsync();
-        Assert.Equal(1, tasks.Disposals);
+        _a = _world.AddMachine("a");
+        _b = _world.AddMachine("b");
     }
 
-    [Fact]
-    public async Task Stop_WhileStarting_EndsTheStart_AndLeavesNothingServing()
-    {
-        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        SwarmNode node = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager(), transport: t => new HangingTransport(t, asked));
-        Task start = node.StartAsync(TestContext.Current.CancellationToken);
-        await asked.Task;
-
-        await node.StopAsync();
-
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => start);
-        await using SwarmNode next = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
-        await next.StartAsync(TestContext.Current.CancellationToken);
-    }
+    public void Dispose() => _world.Dispose();
 
     [Fact]
-    public async Task Stop_BeforeStart_DisposesTheStore_AndTheNodeCannotStart()
-    {
-        var tasks = new DisposalCountingStore();
-        SwarmNode node = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager(), tasks);
-
-        await node.StopAsync();
-
-        Assert.Equal(1, tasks.Disposals);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => node.StartAsync(TestContext.Current.CancellationToken));
-        await node.DisposeAsync();
-    }
-
-    [Fact]
-    public async Task Start_Twice_IsRejected_AndTheFirstGoesOn()
-    {
-        await using SwarmNode node = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
-        await node.StartAsync(TestContext.Current.CancellationToken);
-
-        await Assert.ThrowsAsync<InvalidOperationException>(() => node.StartAsync(TestContext.Current.CancellationToken));
-
-        Assert.NotNull(node.Manager);
-    }
-
-    [Fact]
-    public async Task Start_ExpiredWorkerCertificate_StartsAndSaysWhatToDo()
-    {
-        ClusterCa ca = ClusterCa.Create(_kit.Issuer, _kit.Time.GetUtcNow());
-        var identity = new InMemoryNodeIdentityStore();
-        identity.Save(ca.IssueCredentials("worker", NodeRole.Worker, "cluster", TimeSpan.FromDays(90), _kit.Time.GetUtcNow()));
-        identity.SaveManagers([NodeKit.ManagerAddress]);
-        _kit.Time.Advance(TimeSpan.FromDays(91));
-        await using SwarmNode node = _kit.Node("b", identity, new SwarmNodeOptions());
-
-        await node.StartAsync(TestContext.Current.CancellationToken);
-
-        Assert.False(node.Status.IsReady);
-        string warning = Assert.Single(_kit.Lines, static l =>
-            l.Contains("the certificate of node worker expired at 2026-04-01", StringComparison.Ordinal)
-        );
-        Assert.Contains("join again", warning, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Restart_ManagerWithExpiredCertificate_IssuesItselfANewOne()
-    {
-        var identity = new InMemoryNodeIdentityStore();
-        string id;
-        await using (SwarmNode first = _kit.Node("a", identity, NodeKit.Manager()))
+    public void Start_PortInUse_LeavesNothingRunningOrKept() =>
+        _world.Run(async () =>
         {
-            await first.StartAsync(TestContext.Current.CancellationToken);
-            id = first.NodeId;
-        }
+            SwarmNode first = await _world.StartAsync(_a);
+            InMemoryNodeIdentityStore identity = _b.Directory.Identity;
+            var tasks = new DisposalCountingStore();
+            _b.Address = _a.Address;
+            SwarmNode second = _world.Node(_b, tasks: tasks);
 
-        _kit.Time.Advance(TimeSpan.FromDays(100));
-        await using SwarmNode again = _kit.Node("a", identity, NodeKit.Manager());
-        await again.StartAsync(TestContext.Current.CancellationToken);
+            SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => second.StartAsync(TestContext.Current.CancellationToken));
 
-        Assert.Equal(id, again.NodeId);
-        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => identity.Load(null)!.NotAfter > _kit.Time.GetUtcNow()));
-    }
+            Assert.Contains(_a.Endpoint, e.Message, StringComparison.Ordinal);
+            Assert.Null(identity.Load(null));
+            Assert.Null(identity.LoadRoot());
+            Assert.Equal(1, tasks.Disposals);
+            await second.DisposeAsync();
+            await second.DisposeAsync();
+            Assert.Equal(1, tasks.Disposals);
+        });
 
     [Fact]
-    public async Task Restart_WorkerWithoutJoinAddress_FindsTheManagerItKnew()
-    {
-        await using SwarmNode manager = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
-        await manager.StartAsync(TestContext.Current.CancellationToken);
-        var identity = new InMemoryNodeIdentityStore();
-        string id;
-        await using (SwarmNode first = _kit.Node("b", identity, NodeKit.Worker(NodeKit.WorkerToken(manager))))
+    public void Stop_WhileStarting_EndsTheStart_AndLeavesNothingServing() =>
+        _world.Run(async () =>
         {
-            await first.StartAsync(TestContext.Current.CancellationToken);
-            id = first.NodeId;
-        }
+            var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _a.Transport = transport => new HangingTransport(transport, asked);
+            SwarmNode node = _world.Node(_a);
+            _a.Transport = static transport => transport;
+            Task start = node.StartAsync(TestContext.Current.CancellationToken);
+            await asked.Task;
 
-        Assert.Equal([NodeKit.ManagerAddress], identity.LoadManagers());
-        await using SwarmNode again = _kit.Node("b", identity, new SwarmNodeOptions());
-        await again.StartAsync(TestContext.Current.CancellationToken);
-        Assert.Equal(id, again.NodeId);
-    }
+            await node.StopAsync();
 
-    [Fact]
-    public async Task Start_WorkerThatKnowsNoManager_SaysWhatToGive()
-    {
-        var identity = new InMemoryNodeIdentityStore();
-        identity.Save(
-            ClusterCa
-                .Create(_kit.Issuer, _kit.Time.GetUtcNow())
-                .IssueCredentials("worker", NodeRole.Worker, "cluster", TimeSpan.FromDays(90), _kit.Time.GetUtcNow())
-        );
-        await using SwarmNode node = _kit.Node("b", identity, new SwarmNodeOptions());
-
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => node.StartAsync(TestContext.Current.CancellationToken));
-
-        Assert.Contains("--join-addr", e.Message, StringComparison.Ordinal);
-    }
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => start);
+            SwarmNode next = await _world.StartAsync(_a);
+        });
 
     [Fact]
-    public async Task Start_WithAManagerToken_IsRejected_AndKeepsNothing()
-    {
-        await using SwarmNode manager = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
-        await manager.StartAsync(TestContext.Current.CancellationToken);
-        var identity = new InMemoryNodeIdentityStore();
-        await using SwarmNode second = _kit.Node("b", identity, NodeKit.Worker(NodeKit.ManagerToken(manager)));
+    public void Stop_BeforeStart_DisposesTheStore_AndTheNodeCannotStart() =>
+        _world.Run(async () =>
+        {
+            var tasks = new DisposalCountingStore();
+            SwarmNode node = _world.Node(_a, tasks: tasks);
 
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => second.StartAsync(TestContext.Current.CancellationToken));
+            await node.StopAsync();
 
-        Assert.Contains("manager", e.Message, StringComparison.Ordinal);
-        Assert.Null(identity.Load(null));
-    }
+            Assert.Equal(1, tasks.Disposals);
+            await Assert.ThrowsAsync<InvalidOperationException>(() => node.StartAsync(TestContext.Current.CancellationToken));
+            await node.DisposeAsync();
+        });
+
+    [Fact]
+    public void Start_Twice_IsRejected_AndTheFirstGoesOn() =>
+        _world.Run(async () =>
+        {
+            SwarmNode node = await _world.StartAsync(_a);
+
+            await Assert.ThrowsAsync<InvalidOperationException>(() => node.StartAsync(TestContext.Current.CancellationToken));
+
+            Assert.NotNull(node.Manager);
+        });
+
+    [Fact]
+    public void Start_ExpiredWorkerCertificate_StartsAndSaysWhatToDo() =>
+        _world.Run(async () =>
+        {
+            ClusterCa ca = ClusterCa.Create(_world.Issuer, _world.Time.GetUtcNow());
+            InMemoryNodeIdentityStore identity = _b.Directory.Identity;
+            identity.Save(ca.IssueCredentials("worker", NodeRole.Worker, "cluster", TimeSpan.FromDays(90), _world.Time.GetUtcNow()));
+            identity.SaveManagers([_a.Endpoint]);
+            _b.ClockOffset = TimeSpan.FromDays(91);
+            SwarmNode node = await _world.StartAsync(_b);
+
+            Assert.False(node.Status.IsReady);
+            string warning = Assert.Single(_world.Log, static l =>
+                l.Contains("the certificate of node worker expired at 2026-04-01", StringComparison.Ordinal)
+            );
+            Assert.Contains("join again", warning, StringComparison.Ordinal);
+        });
+
+    [Fact]
+    public void Restart_ManagerWithExpiredCertificate_IssuesItselfANewOne() =>
+        _world.Run(async () =>
+        {
+            InMemoryNodeIdentityStore identity = _a.Directory.Identity;
+            string id;
+            await using (SwarmNode first = _world.Node(_a))
+            {
+                await first.StartAsync(TestContext.Current.CancellationToken);
+                id = first.NodeId;
+            }
+
+            _a.ClockOffset = TimeSpan.FromDays(100);
+            SwarmNode again = await _world.StartAsync(_a);
+
+            Assert.Equal(id, again.NodeId);
+            await _world.WaitUntilAsync(() => identity.Load(null)!.NotAfter > _a.Host.Time.GetUtcNow());
+        });
+
+    [Fact]
+    public void Restart_WorkerWithoutJoinAddress_FindsTheManagerItKnew() =>
+        _world.Run(async () =>
+        {
+            SwarmNode manager = await _world.StartAsync(_a);
+            InMemoryNodeIdentityStore identity = _b.Directory.Identity;
+            string id;
+            await using (SwarmNode first = _world.Node(_b, NodeWorld.WorkerOf(manager)))
+            {
+                await first.StartAsync(TestContext.Current.CancellationToken);
+                id = first.NodeId;
+            }
+
+            Assert.Equal([_a.Endpoint], identity.LoadManagers());
+            SwarmNode again = await _world.StartAsync(_b);
+            Assert.Equal(id, again.NodeId);
+        });
+
+    [Fact]
+    public void Start_WorkerThatKnowsNoManager_SaysWhatToGive() =>
+        _world.Run(async () =>
+        {
+            InMemoryNodeIdentityStore identity = _b.Directory.Identity;
+            identity.Save(
+                ClusterCa
+                    .Create(_world.Issuer, _world.Time.GetUtcNow())
+                    .IssueCredentials("worker", NodeRole.Worker, "cluster", TimeSpan.FromDays(90), _world.Time.GetUtcNow())
+            );
+            SwarmNode node = _world.Node(_b);
+
+            SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => node.StartAsync(TestContext.Current.CancellationToken));
+
+            Assert.Contains("--join-addr", e.Message, StringComparison.Ordinal);
+        });
+
+    [Fact]
+    public void Start_WithAManagerToken_IsRejected_AndKeepsNothing() =>
+        _world.Run(async () =>
+        {
+            SwarmNode manager = await _world.StartAsync(_a);
+            InMemoryNodeIdentityStore identity = _b.Directory.Identity;
+            SwarmNode second = _world.Node(_b, options =>
+            {
+                NodeWorld.Join(manager, _a.Endpoint, NodeRole.Manager)(options);
+                options.Addresses.Listen = new SwarmNodeOptions().Addresses.Listen;
+            });
+
+            SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => second.StartAsync(TestContext.Current.CancellationToken));
+
+            Assert.Contains("manager", e.Message, StringComparison.Ordinal);
+            Assert.Null(identity.Load(null));
+        });
 
     private sealed class HangingTransport(INodeTransport inner, TaskCompletionSource asked) : INodeTransport
     {

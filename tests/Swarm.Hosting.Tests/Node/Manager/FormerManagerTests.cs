@@ -8,58 +8,58 @@ using Swarm.Rpc;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>The services of the consensus must reject a former manager, but accept a new one that a member does not know yet.</summary>
-public sealed class FormerManagerTests : IAsyncDisposable
+public sealed class FormerManagerTests : IDisposable
 {
     private const ulong UnknownMember = 77;
 
-    private readonly ManagerKit _kit = new();
+    private readonly NodeWorld _world = new();
 
-    public ValueTask DisposeAsync() => _kit.DisposeAsync();
+    public void Dispose() => _world.Dispose();
 
     [Fact]
-    public Task OldCertificate_ActsAsAnUnknownMember_IsRejectedByAllManagers() =>
-        _kit.RunAsync(async () =>
+    public void OldCertificate_ActsAsAnUnknownMember_IsRejectedByAllManagers() =>
+        _world.Run(async () =>
         {
-            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
-            SwarmNode[] nodes = await _kit.StartAsync(places);
-            NodeCredentials old = places[2].Identity.Load(null)!;
-            await Task.Delay(TimeSpan.FromMinutes(1), _kit.Time);
-            await ManagerKit.SetRoleAsync(nodes[0], nodes[2], NodeRole.Worker);
-            await _kit.WaitUntilAsync("c is a worker", () =>
+            SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c")];
+            SwarmNode[] nodes = await _world.StartAsync(machines);
+            NodeCredentials old = machines[2].Directory.Identity.Load(null)!;
+            await Task.Delay(TimeSpan.FromMinutes(1), _world.Time);
+            await NodeWorld.SetRoleAsync(nodes[0], nodes[2], NodeRole.Worker);
+            await _world.WaitUntilAsync("c is a worker", () =>
                 nodes[..2].All(n => n.Manager!.Writer.Committed.Get<Node>(old.NodeId)!.Role == NodeRole.Worker)
             );
 
-            foreach (ManagerPlace place in places[..2])
+            foreach (SimulatedMachine machine in machines[..2])
             {
-                await using IRpcConnection connection = _kit.Connect(place, old);
+                await using IRpcConnection connection = _world.Connect(machine, old);
                 await AssertDeniedAsync(ExchangeAsync(connection));
                 await AssertDeniedAsync(SendHeartbeatAsync(connection));
             }
         });
 
     [Fact]
-    public Task NewCertificate_OfAWorkerThatWasPromotedWhileAManagerWasOff_IsAccepted() =>
-        _kit.RunAsync(async () =>
+    public void NewCertificate_OfAWorkerThatWasPromotedWhileAManagerWasOff_IsAccepted() =>
+        _world.Run(async () =>
         {
-            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
-            SwarmNode[] nodes = await _kit.StartAsync(places);
-            ManagerPlace promoted = _kit.Place("d");
-            SwarmNode worker = await _kit.JoinAsync(promoted, nodes[0], places[0], NodeRole.Worker);
-            await _kit.WaitUntilAsync("c knows d", () =>
+            SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c")];
+            SwarmNode[] nodes = await _world.StartAsync(machines);
+            SimulatedMachine promoted = _world.AddMachine("d");
+            SwarmNode worker = await _world.JoinAsync(promoted, nodes[0], machines[0], NodeRole.Worker);
+            await _world.WaitUntilAsync("c knows d", () =>
                 nodes[2].Manager!.Writer.Committed.Get<Node>(worker.NodeId)?.Certificate.Certificate_.IsEmpty == false
             );
-            await Task.Delay(TimeSpan.FromMinutes(1), _kit.Time);
+            await Task.Delay(TimeSpan.FromMinutes(1), _world.Time);
             await nodes[2].StopAsync();
-            await ManagerKit.SetRoleAsync(nodes[0], worker, NodeRole.Manager);
-            await _kit.WaitUntilAsync("d is a manager", () => worker.Manager is not null);
+            await NodeWorld.SetRoleAsync(nodes[0], worker, NodeRole.Manager);
+            await _world.WaitUntilAsync("d is a manager", () => worker.Manager is not null);
             foreach (SwarmNode node in new[] { worker, nodes[1], nodes[0] })
             {
                 await node.StopAsync();
             }
 
-            await _kit.StartAsync(places[2]);
+            await _world.StartAsync(machines[2]);
 
-            await using IRpcConnection connection = _kit.Connect(places[2], promoted.Identity.Load(null)!);
+            await using IRpcConnection connection = _world.Connect(machines[2], promoted.Directory.Identity.Load(null)!);
             await ExchangeAsync(connection);
             await SendHeartbeatAsync(connection);
         });

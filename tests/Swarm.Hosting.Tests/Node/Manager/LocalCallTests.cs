@@ -11,22 +11,22 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests the calls of a program to the manager in its own process.</summary>
-public sealed class LocalCallTests : IAsyncDisposable
+public sealed class LocalCallTests : IDisposable
 {
-    private readonly ManagerKit _kit = new();
+    private readonly NodeWorld _world = new();
     private int _conversions;
 
     private static CallOptions Options => new(cancellationToken: TestContext.Current.CancellationToken);
 
-    public ValueTask DisposeAsync() => _kit.DisposeAsync();
+    public void Dispose() => _world.Dispose();
 
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public Task DirectRequestAndResponses_OnLeaderOrFollower_AreNotSerialized(int index) =>
-        _kit.RunAsync(async () =>
+    public void DirectRequestAndResponses_OnLeaderOrFollower_AreNotSerialized(int index) =>
+        _world.Run(async () =>
         {
-            SwarmNode node = (await _kit.StartAsync(_kit.Place("m1"), _kit.Place("m2")))[index];
+            SwarmNode node = (await _world.StartAsync(_world.AddMachine("m1"), _world.AddMachine("m2")))[index];
             var watch = new Method<WatchRequest, WatchMessage>(
                 MethodType.ServerStreaming,
                 Watch.Descriptor.FullName,
@@ -52,10 +52,10 @@ public sealed class LocalCallTests : IAsyncDisposable
         });
 
     [Fact]
-    public Task Request_ChangedWhileTheCallRuns_DoesNotChangeTheStore() =>
-        _kit.RunAsync(async () =>
+    public void Request_ChangedWhileTheCallRuns_DoesNotChangeTheStore() =>
+        _world.Run(async () =>
         {
-            SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+            SwarmNode node = await _world.StartAsync(_world.AddMachine("m1"));
             CreateConfigRequest request = Request(1);
             ConfigSpec sent = request.Spec.Clone();
             Task<CreateConfigResponse> call = CreateAsync(node, request, CreateConfigResponse.Parser);
@@ -69,10 +69,10 @@ public sealed class LocalCallTests : IAsyncDisposable
 
     // The other managers parse the bytes of the log. The leader must have the same object.
     [Fact]
-    public Task RequestOfTheHost_WithBrokenTextAndSharedBuffer_IsStoredAsParsed() =>
-        _kit.RunAsync(async () =>
+    public void RequestOfTheHost_WithBrokenTextAndSharedBuffer_IsStoredAsParsed() =>
+        _world.Run(async () =>
         {
-            SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+            SwarmNode node = await _world.StartAsync(_world.AddMachine("m1"));
             byte[] buffer = [1, 2, 3];
             CreateConfigRequest request = Request(1);
             request.Spec.Data = UnsafeByteOperations.UnsafeWrap(buffer);
@@ -86,10 +86,10 @@ public sealed class LocalCallTests : IAsyncDisposable
         });
 
     [Fact]
-    public Task Response_ChangedByTheCaller_DoesNotChangeTheStore() =>
-        _kit.RunAsync(async () =>
+    public void Response_ChangedByTheCaller_DoesNotChangeTheStore() =>
+        _world.Run(async () =>
         {
-            SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+            SwarmNode node = await _world.StartAsync(_world.AddMachine("m1"));
             CreateConfigResponse created = await CreateAsync(node, Request(1), CreateConfigResponse.Parser);
             ListConfigsResponse listed = await new Control.ControlClient(node.Client.Invoker).ListConfigsAsync(
                 new ListConfigsRequest(),
@@ -103,10 +103,10 @@ public sealed class LocalCallTests : IAsyncDisposable
         });
 
     [Fact]
-    public Task Request_AboveTheSizeLimit_IsRejectedWithItsSizeInBytes() =>
-        _kit.RunAsync(async () =>
+    public void Request_AboveTheSizeLimit_IsRejectedWithItsSizeInBytes() =>
+        _world.Run(async () =>
         {
-            SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+            SwarmNode node = await _world.StartAsync(_world.AddMachine("m1"));
             CreateConfigRequest request = Request(SwarmDefaults.MaxMessageSize);
 
             RpcException e = await Assert.ThrowsAsync<RpcException>(() => CreateAsync(node, request, CreateConfigResponse.Parser));
@@ -116,10 +116,10 @@ public sealed class LocalCallTests : IAsyncDisposable
         });
 
     [Fact]
-    public Task Response_ReadAsAnotherTypeWithTheSameFields_IsConverted() =>
-        _kit.RunAsync(async () =>
+    public void Response_ReadAsAnotherTypeWithTheSameFields_IsConverted() =>
+        _world.Run(async () =>
         {
-            SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+            SwarmNode node = await _world.StartAsync(_world.AddMachine("m1"));
 
             GetConfigResponse response = await CreateAsync(node, Request(1), GetConfigResponse.Parser);
 

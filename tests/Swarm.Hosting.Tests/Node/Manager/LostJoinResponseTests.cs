@@ -8,71 +8,71 @@ using Swarm.Rpc;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests managers that join, but do not receive the response of the leader at first.</summary>
-public sealed class LostJoinResponseTests : IAsyncDisposable
+public sealed class LostJoinResponseTests : IDisposable
 {
-    private readonly ManagerKit _kit = new();
+    private readonly NodeWorld _world = new();
 
-    public ValueTask DisposeAsync() => _kit.DisposeAsync();
+    public void Dispose() => _world.Dispose();
 
     [Fact]
-    public Task Joining_ResponsesAreLost_ContinuesAsTheSameMemberAtTheNextStart() =>
-        _kit.RunAsync(async () =>
+    public void Joining_ResponsesAreLost_ContinuesAsTheSameMemberAtTheNextStart() =>
+        _world.Run(async () =>
         {
-            ManagerPlace placeA = _kit.Place("a");
-            ManagerPlace placeB = _kit.Place("b");
-            SwarmNode a = await _kit.StartAsync(placeA);
-            placeB.Transport = static transport => new LossyTransport(transport, static request => request is JoinRequest);
+            SimulatedMachine machineA = _world.AddMachine("a");
+            SimulatedMachine machineB = _world.AddMachine("b");
+            SwarmNode a = await _world.StartAsync(machineA);
+            machineB.Transport = static transport => new LossyTransport(transport, static request => request is JoinRequest);
             string token = a.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
-            SwarmNode first = _kit.Node(placeB, o =>
+            SwarmNode first = _world.Node(machineB, o =>
             {
-                o.Cluster.JoinAddress = placeA.Address;
+                o.Cluster.JoinAddress = machineA.Endpoint;
                 o.Cluster.JoinToken = token;
                 o.StartTimeout = TimeSpan.FromSeconds(30);
             });
             Task start = first.StartAsync(TestContext.Current.CancellationToken);
-            await _kit.WaitUntilAsync("a has added b", () => ManagerKit.MemberOf(first, a) is not null);
-            ulong member = ManagerKit.MemberOf(first, a)!.RaftId;
+            await _world.WaitUntilAsync("a has added b", () => NodeWorld.MemberOf(first, a) is not null);
+            ulong member = NodeWorld.MemberOf(first, a)!.RaftId;
             await start;
             Assert.Contains("did not accept this manager", first.Status.ManagerProblem, StringComparison.Ordinal);
             await first.DisposeAsync();
-            placeB.Transport = static transport => transport;
+            machineB.Transport = static transport => transport;
 
-            SwarmNode b = await _kit.StartAsync(placeB);
+            SwarmNode b = await _world.StartAsync(machineB);
 
             Assert.Equal(first.NodeId, b.NodeId);
-            await _kit.WaitUntilAsync("both know each other", () => b.Manager!.ManagerStatuses.Members.Count == 2);
-            Assert.Equal(member, ManagerKit.MemberOf(b, a)!.RaftId);
+            await _world.WaitUntilAsync("both know each other", () => b.Manager!.ManagerStatuses.Members.Count == 2);
+            Assert.Equal(member, NodeWorld.MemberOf(b, a)!.RaftId);
         });
 
     [Fact]
-    public Task Joining_TheOtherManagerIsStillJoining_AsksAgain() =>
-        _kit.RunAsync(async () =>
+    public void Joining_TheOtherManagerIsStillJoining_AsksAgain() =>
+        _world.Run(async () =>
         {
-            ManagerPlace placeA = _kit.Place("a");
-            ManagerPlace placeB = _kit.Place("b");
-            SwarmNode a = await _kit.StartAsync(placeA);
+            SimulatedMachine machineA = _world.AddMachine("a");
+            SimulatedMachine machineB = _world.AddMachine("b");
+            SwarmNode a = await _world.StartAsync(machineA);
             int requests = 0;
-            placeB.Transport = transport => new LossyTransport(transport, request =>
+            machineB.Transport = transport => new LossyTransport(transport, request =>
                 request is GetUnlockKeyRequest && requests++ == 0
                     ? throw new RpcException(new Status(StatusCode.Unimplemented, "Service is unimplemented."))
                     : false
             );
 
-            await _kit.JoinAsync(placeB, a, placeA, NodeRole.Manager);
+            await _world.JoinAsync(machineB, a, machineA, NodeRole.Manager);
 
             Assert.Equal(2, requests);
         });
 
     [Fact]
-    public Task FirstStart_TheTransportThrows_EndsWithItsError() =>
-        _kit.RunAsync(async () =>
+    public void FirstStart_TheTransportThrows_EndsWithItsError() =>
+        _world.Run(async () =>
         {
-            ManagerPlace place = _kit.Place("a");
-            place.Transport = static transport => new BrokenTransport(transport);
+            SimulatedMachine machine = _world.AddMachine("a");
+            machine.Transport = static transport => new BrokenTransport(transport);
 
-            await Assert.ThrowsAsync<InvalidOperationException>(() => _kit.StartAsync(place));
+            await Assert.ThrowsAsync<InvalidOperationException>(() => _world.StartAsync(machine));
 
-            Assert.Contains(_kit.Lines, static line => line.Contains("failed with an unexpected error", StringComparison.Ordinal));
+            Assert.Contains(_world.Log, static line => line.Contains("failed with an unexpected error", StringComparison.Ordinal));
         });
 
     private sealed class BrokenTransport(INodeTransport inner) : INodeTransport

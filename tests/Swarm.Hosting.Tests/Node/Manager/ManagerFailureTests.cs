@@ -5,63 +5,61 @@ using Swarm.Raft.Storage;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests managers whose log fails: the disk is full, or the disk lost entries.</summary>
-public sealed class ManagerFailureTests : IAsyncDisposable
+public sealed class ManagerFailureTests : IDisposable
 {
     private const int NoSpace = 28;
-    private readonly ManagerKit _kit = new();
+    private readonly NodeWorld _world = new();
 
-    public ValueTask DisposeAsync() => _kit.DisposeAsync();
+    public void Dispose() => _world.Dispose();
 
     [Fact]
-    public Task DisksOfTwoOfThreeFull_SpaceFreed_ClusterAcceptsWritesAgain() =>
-        _kit.RunAsync(async () =>
+    public void DisksOfTwoOfThreeFull_SpaceFreed_ClusterAcceptsWritesAgain() =>
+        _world.Run(async () =>
         {
-            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
-            SwarmNode[] nodes = await _kit.StartAsync(places);
+            SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c")];
+            SwarmNode[] nodes = await _world.StartAsync(machines);
             SwarmNode leader = nodes.Single(n => n.Manager!.Writer.IsLeading);
             SwarmNode[] full = [.. nodes.Where(n => n != leader)];
             foreach (SwarmNode node in full)
             {
-                places[Array.IndexOf(nodes, node)].Disk.Fault = static (operation, path, _) =>
+                machines[Array.IndexOf(nodes, node)].Directory.Disk.Fault = static (operation, path, _) =>
                     operation is DiskOperation.Write or DiskOperation.Flush && path.Contains("/raft/", StringComparison.Ordinal)
                         ? NoSpace
                         : 0;
             }
 
             Task write = LabelAsync(leader, "during");
-            await _kit.WaitUntilAsync("both manager parts have stopped", () => full.All(n => n.Manager is null));
-            Array.ForEach(places, static place => place.Disk.Fault = null);
+            await _world.WaitUntilAsync("both manager parts have stopped", () => full.All(n => n.Manager is null));
+            Array.ForEach(machines, static machine => machine.Directory.Disk.Fault = null);
 
-            await _kit.WaitUntilAsync("all managers work again", () =>
+            await _world.WaitUntilAsync("all managers work again", () =>
                 nodes.All(n => n.Status is { HasManager: true, HasLeader: true, ManagerProblem: "" })
             );
-            await write.ContinueWith(static _ => { }, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
+            await _world.WaitUntilAsync(() => write.IsCompleted);
             await LabelAsync(nodes[0], "after");
-            await _kit.WaitUntilAsync("all managers have the write", () => nodes.All(n => HasLabel(n, nodes[0], "after")));
+            await _world.WaitUntilAsync("all managers have the write", () => nodes.All(n => HasLabel(n, nodes[0], "after")));
         });
 
     [Fact]
-    public Task DirectoryIsAnOlderCopy_TheLeaderShowsTheLoss_AndTheManagerRepairsItself() =>
-        _kit.RunAsync(async () =>
+    public void DirectoryIsAnOlderCopy_TheLeaderShowsTheLoss_AndTheManagerRepairsItself() =>
+        _world.Run(async () =>
         {
-            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
-            SwarmNode[] nodes = await _kit.StartAsync(places);
+            SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c")];
+            SwarmNode[] nodes = await _world.StartAsync(machines);
             SwarmNode leader = nodes.Single(n => n.Manager!.Writer.IsLeading);
             int damaged = Array.FindIndex(nodes, n => n != leader);
-            SimulatedDisk before = places[damaged].Disk.Copy(9);
+            SimulatedDisk before = machines[damaged].Directory.Disk.Copy(9);
             await LabelAsync(leader, "lost");
-            await _kit.WaitUntilAsync("it has the entry", () => HasLabel(nodes[damaged], leader, "lost"));
+            await _world.WaitUntilAsync("it has the entry", () => HasLabel(nodes[damaged], leader, "lost"));
             await nodes[damaged].DisposeAsync();
-            places[damaged].Disk = before;
+            machines[damaged].Directory = machines[damaged].Directory with { Disk = before };
 
-            SwarmNode node = await _kit.StartAsync(places[damaged]);
+            SwarmNode node = await _world.StartAsync(machines[damaged]);
 
-            await _kit.WaitUntilAsync("it has the entry again, and is healthy", () =>
+            await _world.WaitUntilAsync("it has the entry again, and is healthy", () =>
                 HasLabel(node, leader, "lost") && node.Status is { HasLeader: true, ManagerProblem: "" }
             );
-            Assert.Contains(_kit.Lines, static l =>
-                l.StartsWith("Error: The log of this manager cannot be used", StringComparison.Ordinal)
-            );
+            Assert.Contains(_world.Log, static l => l.Contains("Error: The log of this manager cannot be used", StringComparison.Ordinal));
         });
 
     private static Task LabelAsync(SwarmNode node, string label) =>

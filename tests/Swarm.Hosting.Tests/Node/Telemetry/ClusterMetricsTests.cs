@@ -11,106 +11,98 @@ namespace Swarm.Hosting.Tests;
 /// <summary>Tests the metrics of nodes and of their cluster.</summary>
 public sealed class ClusterMetricsTests : IDisposable
 {
-    private readonly SimulatedMeters _meters = new();
-    private readonly NodeKit _kit;
+    private readonly NodeWorld _world = new();
 
-    public ClusterMetricsTests() => _kit = new NodeKit { Meters = _meters };
-
-    public void Dispose()
-    {
-        _meters.Dispose();
-        _kit.Dispose();
-    }
+    public void Dispose() => _world.Dispose();
 
     /// <summary>The first node of each test has the same id, and the tests of other classes run at the same time.</summary>
     [Fact]
-    public async Task Read_NodeOfAnotherTestHasTheSameId_IgnoresIt()
-    {
-        await using SwarmNode node = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
-        await node.StartAsync(TestContext.Current.CancellationToken);
-        using var other = new Meter("another test");
-        other.CreateObservableGauge("swarm.node.ready", () =>
-            new Measurement<long>(0, new KeyValuePair<string, object?>("swarm.node.id", node.NodeId))
-        );
-
-        Assert.Single(Read("swarm.node.ready", node));
-    }
-
-    [Fact]
-    public async Task Leader_ReportsTheCluster_AWorkerOnlyItself()
-    {
-        await using SwarmNode manager = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
-        await manager.StartAsync(TestContext.Current.CancellationToken);
-        await using SwarmNode worker = _kit.Node("b", new InMemoryNodeIdentityStore(), NodeKit.Worker(NodeKit.WorkerToken(manager)));
-        await worker.StartAsync(TestContext.Current.CancellationToken);
-        await Eventually.TrueAsync(() => worker.Status.IsReady && Read("swarm.cluster.nodes", manager, ("state", "ready")) is [2]);
-
-        Assert.Equal([1], Read("swarm.manager.leading", manager));
-        Assert.Equal([2], Read("swarm.manager.nodes.connected", manager));
-        Assert.Equal([2], Read("swarm.cluster.objects", manager, ("kind", "node")));
-        Assert.Equal([1], Read("swarm.cluster.managers", manager, ("state", "reachable")));
-        Assert.Equal([1], Read("swarm.node.ready", worker));
-        Assert.All(
-            (string[])["swarm.manager.leading", "swarm.manager.nodes.connected", "swarm.cluster.nodes", "swarm.cluster.services"],
-            metric => Assert.Empty(Read(metric, worker))
-        );
-    }
-
-    [Fact]
-    public async Task Service_WithoutANode_IsPendingWithItsReason()
-    {
-        var executor = new InProcessExecutor(new ThreadPoolMailboxFactory(_kit.Time)).Register("work", Work);
-        await using SwarmNode node = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager(), executors: [executor]);
-        await node.StartAsync(TestContext.Current.CancellationToken);
-        await node.Client.Services.CreateAsync(Service("runs"), cancellationToken: TestContext.Current.CancellationToken);
-        await node.Client.Services.CreateAsync(
-            Service("pending", "node.labels.disk==ssd"),
-            cancellationToken: TestContext.Current.CancellationToken
-        );
-
-        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => Read("swarm.cluster.tasks", node, ("state", "running")) is [1]));
-
-        Assert.Equal([1], Read("swarm.node.tasks", node, ("state", "running")));
-        Assert.Equal([1], Read("swarm.cluster.tasks.pending", node, ("reason", "constraint-not-met")));
-        Assert.Equal([2], Read("swarm.cluster.services", node));
-    }
-
-    [Fact]
-    public async Task Service_ThatFailsAgainAndAgain_IsACrashLoop()
-    {
-        var executor = new InProcessExecutor(new ThreadPoolMailboxFactory(_kit.Time)).Register("work", Fail);
-        await using SwarmNode node = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager(), executors: [executor]);
-        await node.StartAsync(TestContext.Current.CancellationToken);
-        await node.Client.Services.CreateAsync(Service("broken"), cancellationToken: TestContext.Current.CancellationToken);
-        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => Read("swarm.cluster.tasks.crashing", node) is [1]));
-    }
-
-    [Fact]
-    public async Task Job_WithoutAHost_ReportsItsRequestsByState()
-    {
-        const string Metric = "swarm.cluster.work.claims";
-        const string Job = "queue/mail";
-        await using SwarmNode node = _kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
-        await node.StartAsync(TestContext.Current.CancellationToken);
-        await node.Manager!.Writer.SubmitAsync(
-            "test",
-            static tx => Swarm.Manager.ClaimTransaction.Run(tx, AddJob),
-            TestContext.Current.CancellationToken
-        );
-
-        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => Read(Metric, node, ("work", Job), ("state", "waiting")) is [2]));
-
-        Assert.Equal([0], Read(Metric, node, ("work", Job), ("state", "running")));
-        Assert.Equal([1], Read(Metric, node, ("work", Job), ("state", "failed")));
-
-        static void AddJob(Swarm.Manager.ClaimTransaction claims)
+    public void Read_NodeOfAnotherTestHasTheSameId_IgnoresIt() =>
+        _world.Run(async () =>
         {
-            Swarm.Manager.ClaimRecords.Write(claims.Store, new Api.Ext.WorkStatus { Work = Job });
-            claims.Enqueue(new Api.Ext.Claim { Work = Job, Key = "a" });
-            claims.Enqueue(new Api.Ext.Claim { Work = Job, Key = "b" });
-            claims.End(new Api.Ext.Claim { Work = Job, Key = "c" }, Api.Ext.Claim.Types.State.Failed);
-        }
-    }
+            SwarmNode node = await _world.StartAsync(_world.AddMachine("a"));
+            using var other = new Meter("another test");
+            other.CreateObservableGauge("swarm.node.ready", () =>
+                new Measurement<long>(0, new KeyValuePair<string, object?>("swarm.node.id", node.NodeId))
+            );
+
+            Assert.Single(Read("swarm.node.ready", node));
+        });
+
+    [Fact]
+    public void Leader_ReportsTheCluster_AWorkerOnlyItself() =>
+        _world.Run(async () =>
+        {
+            SwarmNode manager = await _world.StartAsync(_world.AddMachine("a"));
+            SwarmNode worker = await _world.StartAsync(_world.AddMachine("b"), NodeWorld.WorkerOf(manager));
+            await _world.WaitUntilAsync(() => worker.Status.IsReady && Read("swarm.cluster.nodes", manager, ("state", "ready")) is [2]);
+
+            Assert.Equal([1], Read("swarm.manager.leading", manager));
+            Assert.Equal([2], Read("swarm.manager.nodes.connected", manager));
+            Assert.Equal([2], Read("swarm.cluster.objects", manager, ("kind", "node")));
+            Assert.Equal([1], Read("swarm.cluster.managers", manager, ("state", "reachable")));
+            Assert.Equal([1], Read("swarm.node.ready", worker));
+            Assert.All(
+                (string[])["swarm.manager.leading", "swarm.manager.nodes.connected", "swarm.cluster.nodes", "swarm.cluster.services"],
+                metric => Assert.Empty(Read(metric, worker))
+            );
+        });
+
+    [Fact]
+    public void Service_WithoutANode_IsPendingWithItsReason() =>
+        _world.Run(async () =>
+        {
+            _world.Executors = static host => [new InProcessExecutor(host).Register("work", Work)];
+            SwarmNode node = await _world.StartAsync(_world.AddMachine("a"));
+            await node.Client.Services.CreateAsync(Service("runs"), cancellationToken: TestContext.Current.CancellationToken);
+            await node.Client.Services.CreateAsync(
+                Service("pending", "node.labels.disk==ssd"),
+                cancellationToken: TestContext.Current.CancellationToken
+            );
+
+            await _world.WaitUntilAsync(() => Read("swarm.cluster.tasks", node, ("state", "running")) is [1]);
+
+            Assert.Equal([1], Read("swarm.node.tasks", node, ("state", "running")));
+            Assert.Equal([1], Read("swarm.cluster.tasks.pending", node, ("reason", "constraint-not-met")));
+            Assert.Equal([2], Read("swarm.cluster.services", node));
+        });
+
+    [Fact]
+    public void Service_ThatFailsAgainAndAgain_IsACrashLoop() =>
+        _world.Run(async () =>
+        {
+            _world.Executors = static host => [new InProcessExecutor(host).Register("work", Fail)];
+            SwarmNode node = await _world.StartAsync(_world.AddMachine("a"));
+            await node.Client.Services.CreateAsync(Service("broken"), cancellationToken: TestContext.Current.CancellationToken);
+            await _world.WaitUntilAsync(() => Read("swarm.cluster.tasks.crashing", node) is [1]);
+        });
+
+    [Fact]
+    public void Queue_WithoutAHost_ReportsItsJobsByState() =>
+        _world.Run(async () =>
+        {
+            const string Metric = "swarm.cluster.work.claims";
+            const string Job = "queue/mail";
+            SwarmNode node = await _world.StartAsync(_world.AddMachine("a"));
+            await node.Manager!.Writer.SubmitAsync(
+                "test",
+                static tx => Swarm.Manager.ClaimTransaction.Run(tx, AddJob),
+                TestContext.Current.CancellationToken
+            );
+
+            await _world.WaitUntilAsync(() => Read(Metric, node, ("work", Job), ("state", "waiting")) is [2]);
+
+            Assert.Equal([0], Read(Metric, node, ("work", Job), ("state", "running")));
+            Assert.Equal([1], Read(Metric, node, ("work", Job), ("state", "failed")));
+
+            static void AddJob(Swarm.Manager.ClaimTransaction claims)
+            {
+                Swarm.Manager.ClaimRecords.Write(claims.Store, new Api.Ext.WorkStatus { Work = Job });
+                claims.Enqueue(new Api.Ext.Claim { Work = Job, Key = "a" });
+                claims.Enqueue(new Api.Ext.Claim { Work = Job, Key = "b" });
+                claims.End(new Api.Ext.Claim { Work = Job, Key = "c" }, Api.Ext.Claim.Types.State.Failed);
+            }
+        });
 
     private static Task Fail(InProcessTaskContext context, CancellationToken stop) =>
         Task.FromException(new InvalidOperationException($"{context.TaskName} is broken"));
@@ -132,7 +124,10 @@ public sealed class ClusterMetricsTests : IDisposable
 
     private IReadOnlyList<double> Read(string metric, SwarmNode node, params (string Name, string Value)[] labels)
     {
-        using var recorder = new MetricRecorder(metric, _meters);
+        using var recorder = new MetricRecorder(
+            metric,
+            _world.Machines.Single(m => m.Directory.Identity.Load(null)?.NodeId == node.NodeId).Meters
+        );
         return recorder.Read([("swarm.node.id", node.NodeId), .. labels]);
     }
 }

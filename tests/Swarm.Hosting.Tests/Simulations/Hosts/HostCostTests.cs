@@ -35,8 +35,8 @@ public sealed class HostCostTests
     public void Start_OneHostAfterAKill_WaitsForNoLeaseAndNoRestartDelay() =>
         AssertCosts(new(Kilobytes: 3_000, Messages: 0, Entries: 5, Timers: 2), hosts: 1, static world =>
         {
-            world.Kill(world.Hosts[0]);
-            world.Start(world.Hosts[0]);
+            world.Kill(world.Machines[0]);
+            world.Start(world.Machines[0]);
             world.Until(() => Works(world));
         });
 
@@ -96,7 +96,7 @@ public sealed class HostCostTests
         );
 
     private static bool Works(ClaimWorld world) =>
-        world.Hosts[0].Program.Services.GetRequiredService<Starts>() is { Work: > 0, LeaderOnly: > 0 };
+        world.Machines[0].Program.Services.GetRequiredService<Starts>() is { Work: > 0, LeaderOnly: > 0 };
 
     private static void Edit(ClaimWorld world, Action<ServiceSpec> change)
     {
@@ -154,7 +154,7 @@ public sealed class HostCostTests
         new(
             GC.GetAllocatedBytesForCurrentThread() / 1000,
             world.Network.Sent,
-            world.Hosts.Count == 0 ? 0 : (long)world.State.Index,
+            world.Machines.Count == 0 ? 0 : (long)world.State.Index,
             world.Loop.FiredTimers
         );
 

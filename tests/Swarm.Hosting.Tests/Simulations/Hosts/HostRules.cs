@@ -63,7 +63,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             return $"{sick.Name} is not healthy: {sick.Health.Description}";
         }
 
-        if (hosts.Leader?.Node.Manager is not { } leader)
+        if (hosts.FindLeader()?.Node.Manager is not { } leader)
         {
             return "there is no leader";
         }
@@ -109,14 +109,14 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     public void ObserveManagers()
     {
         // A paused manager can still believe that it is the leader.
-        if (hosts.Leader is { } leader && leader.Node.Manager!.Writer.LeadingTerm >= _term)
+        if (hosts.FindLeader() is { } leader && leader.Node.Manager!.Writer.LeadingTerm >= _term)
         {
             _term = leader.Node.Manager.Writer.LeadingTerm;
             _voters = leader.Node.Life.Consensus!.Node.Members.Voters;
             hosts.Shop.NoteHolders(leader.Node.Manager.Writer.Committed);
         }
 
-        foreach (SimulatedMachine machine in hosts.Machines)
+        foreach (HostMachine machine in hosts.Machines)
         {
             if (machine.Responds && !machine.IsIsolated && machine.Node.Life.Consensus is { } member)
             {
@@ -135,12 +135,12 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             : null;
     }
 
-    private SimulatedMachine? FindHealthy() =>
+    private HostMachine? FindHealthy() =>
         hosts.Machines.FirstOrDefault(m => !m.IsOff && Now - m.Host.PausedUntil > DetectionTime && m.Health.Status == HealthStatus.Healthy);
 
     private string? ObserveSchedule()
     {
-        if (hosts.Leader?.Node.Manager!.Writer.Committed is not { } state || state == _observed)
+        if (hosts.FindLeader()?.Node.Manager!.Writer.Committed is not { } state || state == _observed)
         {
             return null;
         }
@@ -158,7 +158,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             return "two machines are the same node";
         }
 
-        foreach (SimulatedMachine machine in hosts.Machines)
+        foreach (HostMachine machine in hosts.Machines)
         {
             Node? stored = leader.Writer.Committed.Get<Node>(machine.Node.NodeId);
             if (
@@ -293,7 +293,3 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             ? $"{different.Name} has another state than the leader"
             : null;
 }
-
-/// <summary>A rule of <see cref="HostRules"/> does not hold.</summary>
-#pragma warning disable CA1032, CA1064 // Only the scenario catches it.
-internal sealed class BrokenRuleException(string message) : Exception(message);

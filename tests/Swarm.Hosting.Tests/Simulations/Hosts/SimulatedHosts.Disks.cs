@@ -10,14 +10,14 @@ internal sealed partial class SimulatedHosts
     {
         // Only a minority may be damaged, so no earlier fault may still replace a manager.
         SettleCompletely();
-        string cluster = Leader!.Node.ClusterId;
-        SimulatedMachine[] managers =
+        string cluster = FindLeader()!.Node.ClusterId;
+        HostMachine[] managers =
         [
             .. Machines.Skip(fault.Host).Concat(Machines.Take(fault.Host)).Where(static m => m.Node.Manager is not null),
         ];
-        SimulatedMachine damaged = managers[0];
-        SimulatedMachine[] behind = HasVolumes && Pick(true, true, false) ? managers[^(managers.Length / 2)..] : [];
-        SimulatedMachine[] intact = managers[1..^behind.Length];
+        HostMachine damaged = managers[0];
+        HostMachine[] behind = HasVolumes && Pick(true, true, false) ? managers[^(managers.Length / 2)..] : [];
+        HostMachine[] intact = managers[1..^behind.Length];
         SimulatedDisk earlier = damaged.Directory.Disk.Copy(seed: 1);
 
         // The leader must not replace the managers that are behind.
@@ -27,16 +27,16 @@ internal sealed partial class SimulatedHosts
 
         bool cutsPower = Pick(true, false, false);
         TurnOff(damaged, cutsPower: cutsPower);
-        DiskDamage damage = DiskDamage.Cause(damaged.Directory.Disk, ["/state", "/state/raft"], earlier, cutsPower, _random);
+        DiskDamage damage = DiskDamage.Cause(damaged.Directory.Disk, ["/state", "/state/raft"], earlier, cutsPower, Random);
         Note($"{damaged.Name}: {damage}");
         if (behind.Length > 0 && !damage.MayBeUndetectable)
         {
             Array.ForEach(intact, machine => TurnOff(machine));
         }
 
-        Array.ForEach(behind, Start);
+        Array.ForEach(behind, StartAgain);
         RunFor(damage.MayBeUndetectable ? 2 * FailoverTime : TimeSpan.Zero);
-        Start(damaged);
+        StartAgain(damaged);
         RunFor(fault.Length);
         Settle(withSchedule: false);
         Require(Machines.All(m => m.Node.ClusterId == cluster), "one damaged file has cost the state of the cluster");

@@ -24,7 +24,7 @@ internal sealed partial class SimulatedHosts
     /// <summary>Gets or sets whether a host that a job has ended always returns late, and without its directory.</summary>
     public bool AreRestartsHard { get; set; }
 
-    private void BurdenWithJobs(SimulatedMachine machine, HostFault fault)
+    private void BurdenWithJobs(HostMachine machine, HostFault fault)
     {
         SettleCompletely();
         Shop.Open();
@@ -42,7 +42,7 @@ internal sealed partial class SimulatedHosts
         }
     }
 
-    private void PoisonJob(SimulatedMachine machine, TimeSpan workTime)
+    private void PoisonJob(HostMachine machine, TimeSpan workTime)
     {
         string id = $"poison-{++_jobs}";
         string cluster = machine.Node.ClusterId;
@@ -63,10 +63,11 @@ internal sealed partial class SimulatedHosts
         Require(_crashes == ClaimLimits.MaxDeaths, $"the job has ended {_crashes} processes");
         Require(Machines.All(m => m.Node.ClusterId == cluster), "one job has cost the state of the cluster");
 
-        Claim? Find() => Leader is { } leader ? ClaimRecords.FindClaim(leader.Node.Manager!.Writer.Committed, $"queue/report/{id}") : null;
+        Claim? Find() =>
+            FindLeader() is { } leader ? ClaimRecords.FindClaim(leader.Node.Manager!.Writer.Committed, $"queue/report/{id}") : null;
     }
 
-    private void OutageBesideLongJob(SimulatedMachine machine)
+    private void OutageBesideLongJob(HostMachine machine)
     {
         int starts = Shop.Reports;
         Call(machine, services => SimulatedShop.EnqueueReportAsync(services, $"long-{++_jobs}", Minute, crashes: false));
@@ -74,12 +75,11 @@ internal sealed partial class SimulatedHosts
         // In the model of the network, a connection that has lost a packet is silent for 20 s more. And a slow election needs 10 s.
         bool isPartition = _longLease > Minute;
         TimeSpan length = isPartition || CanElectWithinALease ? Outage : Outage / 2;
-        foreach (SimulatedMachine each in Machines)
+        foreach (HostMachine each in Machines)
         {
             if (isPartition)
             {
-                each.IsIsolated = true;
-                _network.Isolate(each.Name);
+                Isolate(each);
             }
             else
             {
@@ -92,7 +92,7 @@ internal sealed partial class SimulatedHosts
         Require(Shop.Reports == starts + 1 || _longLease < Outage, $"the long job has started {Shop.Reports - starts} times");
     }
 
-    private void FillQueue(SimulatedMachine machine)
+    private void FillQueue(HostMachine machine)
     {
         var stored = new List<string>();
         while (TryEnqueue($"ballast-{++_jobs}"))
@@ -155,7 +155,7 @@ internal sealed partial class SimulatedHosts
         void After(TimeSpan delay, Action action) => _supervisor.Time.CreateTimer(_ => action(), null, delay, Timeout.InfiniteTimeSpan);
     }
 
-    private void FailWithoutVolume(SimulatedMachine machine, HostFault fault)
+    private void FailWithoutVolume(HostMachine machine, HostFault fault)
     {
         SettleCompletely();
         Shop.Open();
@@ -166,8 +166,7 @@ internal sealed partial class SimulatedHosts
                 machine.Host.Pause(fault.Length);
                 break;
             case HostFaultKind.Isolate:
-                machine.IsIsolated = true;
-                _network.Isolate(machine.Name);
+                Isolate(machine);
                 RunFor(fault.Length);
                 break;
             case HostFaultKind.Restart:
@@ -192,6 +191,6 @@ internal sealed partial class SimulatedHosts
         Settle(withSchedule: false);
     }
 
-    private void Call(SimulatedMachine machine, Func<IServiceProvider, Task> call) =>
+    private void Call(HostMachine machine, Func<IServiceProvider, Task> call) =>
         Loop.Run(machine.Host.Create("operator"), () => call(machine.Program.Services), Limit);
 }

@@ -15,9 +15,9 @@ internal sealed partial class SimulatedHosts
     // Longer than the longest lease.
     private static readonly TimeSpan Outage = TimeSpan.FromSeconds(20);
 
-    private ulong Term => Leader?.Node.Manager!.Writer.LeadingTerm ?? 0;
+    private ulong Term => FindLeader()?.Node.Manager!.Writer.LeadingTerm ?? 0;
 
-    private void Overload(SimulatedMachine machine, HostFault fault)
+    private void Overload(HostMachine machine, HostFault fault)
     {
         switch (fault.Kind)
         {
@@ -56,11 +56,11 @@ internal sealed partial class SimulatedHosts
         Heal();
     }
 
-    private void RequireCalm(Action<SimulatedMachine> overload, string? problem)
+    private void RequireCalm(Action<HostMachine> overload, string? problem)
     {
         ulong term = Term;
         int[] lost = CountLostLeases();
-        Machines.ToList().ForEach(overload);
+        Machines.ForEach(overload);
         RunFor(Minute / 2);
         Require(
             problem is null || Machines.All(static m => m.Node.Life.Load.Current.Cause == LoadCause.ThreadPool),
@@ -75,17 +75,17 @@ internal sealed partial class SimulatedHosts
 
     private void KillLeaderOfBlockedPools()
     {
-        SimulatedMachine leader = Leader!;
+        HostMachine leader = FindLeader()!;
         int[] lost = CountLostLeases();
-        Machines.ToList().ForEach(static m => m.Host.Load.BlockPool(Minute));
+        Machines.ForEach(static m => m.Host.Load.BlockPool(Minute));
         RunFor(Minute / 4);
         ulong term = leader.Node.Life.Consensus!.Node.Term;
         TurnOff(leader, silently: false);
         RunFor(Minute / 2);
-        Require(Leader is not null, "no leader was elected while the pools were blocked");
+        Require(FindLeader() is not null, "no leader was elected while the pools were blocked");
 
         // Each split vote costs up to 2 s. The page of guarantees names this limit.
-        ulong splitVotes = Leader!.Node.Life.Consensus!.Node.Term - term - 1;
+        ulong splitVotes = FindLeader()!.Node.Life.Consensus!.Node.Term - term - 1;
         if (CanElectWithinALease && splitVotes < 2)
         {
             RequireLeases(lost, Machines.Where(m => m != leader), permitted: 0);
@@ -94,13 +94,13 @@ internal sealed partial class SimulatedHosts
 
     private void SlowLeaderDisk(TimeSpan delay)
     {
-        SimulatedMachine leader = Leader!;
+        HostMachine leader = FindLeader()!;
         int[] lost = CountLostLeases();
 
         // A leader keeps its leadership while its writes take less than an election timeout.
         leader.Host.Load.DiskDelay = delay + (20 * _tick);
         RunFor(Minute / 2);
-        Require(Leader is not null && Leader != leader, "the leader with the slow disk still leads");
+        Require(FindLeader() is not null && FindLeader() != leader, "the leader with the slow disk still leads");
         int completed = Shop.Completed;
         Shop.Open();
         RunFor(Minute);
@@ -113,7 +113,7 @@ internal sealed partial class SimulatedHosts
         int devices = DevicesOfHost * Machines.Count;
         SetDevices(devices);
         int[] lost = CountLostLeases();
-        foreach (SimulatedMachine machine in Machines)
+        foreach (HostMachine machine in Machines)
         {
             machine.Host.Load.Cpus = FewCpus;
             machine.Host.Pause(Outage);
@@ -144,11 +144,11 @@ internal sealed partial class SimulatedHosts
 
     private int[] CountLostLeases() => [.. Machines.Select(static m => m.LostLeases)];
 
-    private void RequireLeases(int[] before, IEnumerable<SimulatedMachine> machines, int permitted)
+    private void RequireLeases(int[] before, IEnumerable<HostMachine> machines, int permitted)
     {
-        foreach (SimulatedMachine machine in machines)
+        foreach (HostMachine machine in machines)
         {
-            int lost = machine.LostLeases - before[Machines.ToList().IndexOf(machine)];
+            int lost = machine.LostLeases - before[Machines.IndexOf(machine)];
             Require(lost <= permitted, $"{machine.Name} has lost {lost} leases");
         }
     }

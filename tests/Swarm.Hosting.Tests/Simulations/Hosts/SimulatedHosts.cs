@@ -20,45 +20,27 @@ using Swarm.Testing;
 namespace Swarm.Hosting.Tests.Hosts;
 
 /// <summary>
-/// Complete applications with <see cref="SwarmNodeOptions.Peers"/>, in one thread with simulated time. The seed selects their number, their
-/// options and their limits. No operator helps them. The same seed gives the same run.
+/// The faults of machines, for applications with <see cref="SwarmNodeOptions.Peers"/>. The seed selects their number, their options and their
+/// limits. No operator helps them.
 /// </summary>
-internal sealed partial class SimulatedHosts : IDisposable
+internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
 {
     // The time in which the cluster notices a lost machine, and has a leader again.
     private static readonly TimeSpan FailoverTime = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(25);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
-    private readonly SimulatedNetwork _network;
-    private readonly InMemoryNetwork _connections;
-    private readonly SimulatedCertificateIssuer _issuer;
-    private readonly SeededRandom _random;
     private readonly HostRules _rules;
-    private readonly List<string> _history = [];
-    private readonly bool _keepsLogs;
     private readonly int _managers;
     private readonly TimeSpan _tick;
     private readonly TimeSpan _replacementDelay;
     private int _addresses;
 
     public SimulatedHosts(ulong seed, bool keepsLogs)
+        : base(seed, keepsLogs)
     {
-        Loop = new SimulationLoop(seed);
-        _keepsLogs = keepsLogs;
-        _network = new SimulatedNetwork(Loop);
-        _issuer = new SimulatedCertificateIssuer(Loop.ForkRandom());
-        _random = Loop.ForkRandom();
-        _connections = new InMemoryNetwork(
-            new InMemoryNetworkOptions
-            {
-                Policy = _network,
-                Issuer = _issuer,
-                FindHost = FindHost,
-            }
-        );
-        _network.Options.MaxDelay = TimeSpan.FromMilliseconds(Pick(1, 5, 50));
-        Machines = [.. Enumerable.Range(1, Pick(3, 3, 4, 5)).Select(static number => new SimulatedMachine(number))];
+        Limit = TimeSpan.FromMinutes(25);
+        Network.Options.MaxDelay = TimeSpan.FromMilliseconds(Pick(1, 5, 50));
+        Machines.AddRange(Enumerable.Range(1, Pick(3, 3, 4, 5)).Select(static number => new HostMachine(number)));
         _managers = Pick(3, Machines.Count == 5 ? 5 : 3);
         _tick = TimeSpan.FromMilliseconds(Pick(100, 300, 500));
 
@@ -72,15 +54,11 @@ internal sealed partial class SimulatedHosts : IDisposable
         _longLease = TimeSpan.FromSeconds(seed % 3 == 0 ? 45 : (seed % 3 == 1 ? 15 : 90));
         _supervisor = Loop.AddHost("supervisor");
         Shop.Crash = CrashAndRestart;
-        foreach (SimulatedMachine machine in Machines)
+        foreach (HostMachine machine in Machines)
         {
             machine.MemoryLimit = SmallMemory + ((long)((seed + (ulong)machine.Name[^1]) % 3) * 1024 * 1024);
         }
     }
-
-    public SimulationLoop Loop { get; }
-
-    public IReadOnlyList<SimulatedMachine> Machines { get; }
 
     /// <summary>Gets whether the directories outlive their processes. If not, only one machine fails at a time.</summary>
     public bool HasVolumes { get; }
@@ -95,32 +73,18 @@ internal sealed partial class SimulatedHosts : IDisposable
 
     public SimulatedAuthority Authority { get; }
 
-    public string History => string.Join('\n', _history);
-
-    public Dictionary<string, int> Effects { get; } = [];
-
-    /// <summary>Gets the leader of the newest term. Null if there is none.</summary>
-    public SimulatedMachine? Leader =>
-        Machines
-            .Where(static m => !m.IsOff && m.Node.Manager is { Writer.IsLeading: true })
-            .MaxBy(static m => m.Node.Manager!.Writer.LeadingTerm);
-
     /// <summary>Starts all machines, and waits for a leader.</summary>
     public void StartMachines()
     {
-        foreach (SimulatedMachine machine in Machines)
-        {
-            Start(machine);
-        }
-
-        Require(Loop.RunUntil(() => Leader is not null, Limit), "the cluster starts");
+        TurnOn();
+        Require(Loop.RunUntil(() => FindLeader() is not null, Limit), "the cluster starts");
     }
 
     /// <summary>Starts all machines, and waits until all rules hold.</summary>
     public void Start()
     {
         StartMachines();
-        SimulatedMachine first = Leader!;
+        HostMachine first = FindLeader()!;
         Loop.Run(
             first.Host.Create("operator"),
             async () =>
@@ -139,17 +103,17 @@ internal sealed partial class SimulatedHosts : IDisposable
     /// <summary>Causes one fault, and lets some time pass.</summary>
     public void Execute(HostFault fault)
     {
-        SimulatedMachine machine = Machines[fault.Host];
+        HostMachine machine = Machines[fault.Host];
         if (fault.Kind is HostFaultKind.Restart or HostFaultKind.Pause && !machine.Responds)
         {
             return;
         }
 
         Note($"- {fault}");
-        Effects[$"{fault.Kind}"] = Effects.GetValueOrDefault($"{fault.Kind}") + 1;
+        CountEffect(fault.Kind);
         Shop.Open();
         Sharing.Change();
-        Application.Load += _random.Next(SimulatedApplication.LoadPerReplica / 2);
+        Application.Load += Random.Next(SimulatedApplication.LoadPerReplica / 2);
         switch (fault.Kind)
         {
             case HostFaultKind.DamageFile:
@@ -163,27 +127,25 @@ internal sealed partial class SimulatedHosts : IDisposable
                 break;
             case HostFaultKind.Restart:
                 Stop(machine);
-                Start(machine);
+                StartAgain(machine);
                 break;
             case HostFaultKind.Crash:
-                TurnOff(machine);
-                Start(machine);
+                StartAgain(machine);
                 break;
             case HostFaultKind.TurnOff:
                 TurnOff(machine);
                 break;
             case HostFaultKind.Isolate:
-                machine.IsIsolated = true;
-                _network.Isolate(machine.Name);
+                Isolate(machine);
                 break;
             case HostFaultKind.Pause:
                 machine.Host.Pause(fault.Length);
                 break;
             case HostFaultKind.ChangeAddress:
-                ChangeAddress(machine);
+                ChangeAddress(machine, IPAddress.Parse($"10.0.1.{++_addresses}"));
                 break;
             case HostFaultKind.SetClock:
-                machine.Host.ClockOffset = machine.ClockOffset = fault.ClockOffset;
+                machine.ClockOffset = fault.ClockOffset;
                 break;
             case HostFaultKind.StartWithWrongClock:
                 TurnOff(machine);
@@ -193,7 +155,7 @@ internal sealed partial class SimulatedHosts : IDisposable
             case HostFaultKind.ReturnLate:
                 TurnOff(machine);
                 RunFor(_replacementDelay + FailoverTime);
-                Start(machine);
+                StartAgain(machine);
                 break;
             case HostFaultKind.Heal:
                 Heal();
@@ -230,7 +192,7 @@ internal sealed partial class SimulatedHosts : IDisposable
     }
 
     /// <summary>Lets time pass, and checks the rules that must hold at all times.</summary>
-    public void RunFor(TimeSpan time)
+    public override void RunFor(TimeSpan time)
     {
         for (TimeSpan left = time; left > TimeSpan.Zero; left -= CheckInterval)
         {
@@ -239,57 +201,72 @@ internal sealed partial class SimulatedHosts : IDisposable
         }
     }
 
-    public void Dispose()
+    protected override void OnBoot(HostMachine machine)
     {
-        foreach (SimulatedMachine machine in Machines)
+        base.OnBoot(machine);
+        machine.Networks = new SimulatedNetworks(machine.Host.Time, TimeSpan.FromMilliseconds(Pick(1, 200)))
         {
-            machine.Meters?.Dispose();
-        }
+            Description = new NodeDescription { Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe("overlay") } } },
+        };
     }
 
-    private static void Require(bool holds, string problem)
+    protected override void OnKilled(HostMachine machine) => Application.Crash(machine.Name);
+
+    protected override void Configure(ISwarmBuilder node, HostMachine machine)
     {
-        if (!holds)
+        TimeSpan lease = TimeSpan.FromSeconds(Pick(6, 10, 15));
+        node.Services.Configure<SwarmNodeOptions>(options =>
         {
-            throw new BrokenRuleException(problem);
-        }
+            options.Peers = [.. Machines.Select(static m => m.Name)];
+            options.Secret = "0123456789abcdef0123456789abcdef";
+            options.Cluster.Managers = _managers;
+            options.Leases.Duration = lease;
+            options.Leases.LongJobDuration = _longLease;
+            options.Storage.IsEphemeral = !HasVolumes;
+        });
+        node.Services.AddSingleton(
+            new ManagerConsensusOptions
+            {
+                TickInterval = _tick,
+                Node = Pick(new RaftNodeOptions(), new RaftNodeOptions { SnapshotBytes = 32 * 1024, KeepBytes = 1024 }),
+            }
+        );
+        node.Services.AddSingleton<INodeNetworks>(machine.Networks);
+        node.Services.AddSingleton(Storage.CreatePlugins(machine.Name));
+        Application.AddTo(node, machine.Name);
+        Shop.AddTo(node);
+        Sharing.AddTo(node);
     }
 
-    private T Pick<T>(params T[] choices) => choices[_random.Next(choices.Length)];
-
-    private void Note(string text) => _history.Add($"{Loop.Now:HH:mm:ss.fff} {text}");
-
-    private string? FindHost(string caller, string name) =>
-        name == "127.0.0.1" ? caller : Machines.FirstOrDefault(m => m.Name == name || m.Address.ToString() == name)?.Name;
+    // Small limits let rare branches run, such as the split of a write or of a message.
+    protected override SwarmManagerOptions CreateManagerOptions() =>
+        new()
+        {
+            Store = new StoreWriterOptions
+            {
+                MaxCommandsPerTurn = Pick(1, 256),
+                MaxWritesPerController = Pick(2, 1_000),
+                MaxEntriesInFlight = Pick(1, 64),
+            },
+            Dispatcher = new DispatcherOptions
+            {
+                AssignmentBatchChanges = Pick(1, 100),
+                MaxWriteItems = Pick(1, 500),
+                MaxWritesInFlight = Pick(1, 32),
+                HeartbeatJitter = Pick(0, 0.1),
+            },
+            ReplacementDelay = _replacementDelay,
+            OrderCertificate = (_, _, host, time, cancellationToken) => Authority.OrderAsync(host, time, cancellationToken),
+        };
 
     private void Heal()
     {
-        _network.Heal();
-        foreach (SimulatedMachine machine in Machines)
-        {
-            machine.IsIsolated = false;
-            machine.ClockOffset = TimeSpan.Zero;
-            machine.Host.ClockOffset = TimeSpan.Zero;
-            machine.Host.Load.Reset();
-            if (machine.IsOff)
-            {
-                Start(machine);
-            }
-        }
-    }
-
-    private void ChangeAddress(SimulatedMachine machine)
-    {
-        machine.Address = IPAddress.Parse($"10.0.1.{++_addresses}");
-        machine.OnAddressChanged?.Invoke();
-        foreach (SimulatedMachine other in Machines.Where(m => m != machine))
-        {
-            _connections.Break(machine.Name, other.Name);
-        }
+        StopFaults();
+        TurnOn();
     }
 
     // Raft needs a majority with intact disks. So these faults happen to a cluster without other faults, and it must recover from each.
-    private void ReplaceDirectory(SimulatedMachine machine, HostFault fault)
+    private void ReplaceDirectory(HostMachine machine, HostFault fault)
     {
         Settle(withSchedule: false);
         MachineDirectory before = machine.Directory.Copy();
@@ -321,7 +298,7 @@ internal sealed partial class SimulatedHosts : IDisposable
         );
     }
 
-    private void StartWith(SimulatedMachine machine, MachineDirectory directory)
+    private void StartWith(HostMachine machine, MachineDirectory directory)
     {
         TurnOff(machine);
         Storage.Destroy(machine.Name);
@@ -330,16 +307,16 @@ internal sealed partial class SimulatedHosts : IDisposable
         Settle(withSchedule: false);
     }
 
-    private void Stop(SimulatedMachine machine)
+    private void Stop(HostMachine machine)
     {
         // A program whose start still waits is killed.
         if (machine.Started.IsCompleted)
         {
-            Task stopped = machine.Host.Create("stop").RunAsync(machine.Program.StopAsync);
+            Task stopped = BeginStop(machine);
             // A stop has many steps. Each of them can wait for the thread pool, or for the disks of a quorum.
             bool isSlow = machine.Host.Load.PoolDelay > TimeSpan.Zero || Machines.Any(static m => m.Host.Load.DiskDelay > TimeSpan.Zero);
             TimeSpan limit = TimeSpan.FromMinutes(isSlow ? 60 : 2);
-            // A request can end the process meanwhile.
+            // A job can end the process meanwhile.
             Require(Loop.RunUntil(() => stopped.IsCompleted || machine.IsOff, limit), $"{machine.Name} does not stop");
             Require(!stopped.IsFaulted, $"the stop of {machine.Name} has thrown: {stopped.Exception}");
         }
@@ -347,127 +324,18 @@ internal sealed partial class SimulatedHosts : IDisposable
         TurnOff(machine);
     }
 
-    private void TurnOff(SimulatedMachine machine, bool? silently = null, bool cutsPower = true)
+    private void TurnOff(HostMachine machine, bool? silently = null, bool cutsPower = true)
     {
         if (!machine.IsOff)
         {
-            machine.Host.Crash();
-            _connections.Crash(machine.Name, silently ?? Pick(true, false));
-            if (cutsPower)
-            {
-                machine.Directory.Disk.CutPower();
-            }
-            else
-            {
-                machine.Directory.Disk.KillProcess();
-            }
-
-            Application.Crash(machine.Name);
+            Kill(machine, silently ?? Pick(true, false), cutsPower);
         }
     }
 
-    private void Start(SimulatedMachine machine)
+    // The supervisor can have started it again, after a job had ended it.
+    private void StartAgain(HostMachine machine)
     {
-        if (machine.Host is { Crashed: false })
-        {
-            // The supervisor has started it again, after a request had ended it.
-            TurnOff(machine);
-        }
-        Note($"{machine.Name} starts at {machine.Address}");
-        SimulatedHost host = Loop.AddHost(machine.Name, machine.ClockOffset);
-        host.IsMeasured = true;
-        host.Load.MemoryLimit = machine.MemoryLimit;
-        machine.Meters?.Dispose();
-        machine.Host = host;
-        machine.Meters = new SimulatedMeters();
-        machine.Networks = new SimulatedNetworks(host.Time, TimeSpan.FromMilliseconds(Pick(1, 200)))
-        {
-            Description = new NodeDescription { Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe("overlay") } } },
-        };
-        var dependencies = new SwarmNodeDependencies
-        {
-            Executors = [],
-            Identity = machine.Directory.Identity,
-            Tasks = machine.Directory.Tasks,
-            Transport = new InMemoryNodeTransport(_connections.AddHost(machine.Name, host.CreateVital("network")), host.Create("services"))
-            {
-                VitalServices = host.CreateVital("links"),
-            },
-            Issuer = _issuer,
-            Mailboxes = host,
-            Ids = new SeededIdGenerator(_random.Fork()),
-            ManagerState = new ManagerStateDirectory("/state", machine.Directory.Disk)
-            {
-                LogOptions = static path => new RaftDiskOptions { Directory = path, SegmentBytes = RaftDiskOptions.MinSegmentBytes },
-            },
-            Manager = CreateManagerOptions(),
-            Loggers = _keepsLogs ? new SimulatedLoggers(text => Note($"    {machine.Name}: {text}")) : NullLoggerFactory.Instance,
-        };
-        machine.Program = new TestNodeHost(new SwarmNodeOptions { Hostname = machine.Name }, dependencies, node =>
-            Configure(node, machine)
-        );
-        machine.Started = host.Create("start").RunAsync(() => machine.Program.StartServicesAsync());
+        TurnOff(machine);
+        Start(machine);
     }
-
-    private void Configure(ISwarmBuilder node, SimulatedMachine machine)
-    {
-        TimeSpan lease = TimeSpan.FromSeconds(Pick(6, 10, 15));
-        node.Services.Configure<SwarmNodeOptions>(options =>
-        {
-            options.Peers = [.. Machines.Select(static m => m.Name)];
-            options.Secret = "0123456789abcdef0123456789abcdef";
-            options.Cluster.Managers = _managers;
-            options.Leases.Duration = lease;
-            options.Leases.LongJobDuration = _longLease;
-            options.Storage.IsEphemeral = !HasVolumes;
-        });
-        node.Services.AddSingleton(
-            new MachineNetwork
-            {
-                Resolve = (name, _) => Task.FromResult<IPAddress[]>([Machines.Single(m => m.Name == name).Address]),
-                GetAddresses = () => [machine.Address],
-                HasAddress = address =>
-                    machine.HidesAddresses ? throw new IOException("no file descriptors") : address.Equals(machine.Address),
-                WatchAddresses = changed =>
-                {
-                    machine.OnAddressChanged = changed;
-                    return static () => { };
-                },
-            }
-        );
-        node.Services.AddSingleton(
-            new ManagerConsensusOptions
-            {
-                TickInterval = _tick,
-                Node = Pick(new RaftNodeOptions(), new RaftNodeOptions { SnapshotBytes = 32 * 1024, KeepBytes = 1024 }),
-            }
-        );
-        node.Services.AddSingleton<IMeterFactory>(machine.Meters!);
-        node.Services.AddSingleton<INodeNetworks>(machine.Networks);
-        node.Services.AddSingleton(Storage.CreatePlugins(machine.Name));
-        Application.AddTo(node, machine.Name);
-        Shop.AddTo(node);
-        Sharing.AddTo(node);
-    }
-
-    // Small limits let rare branches run, such as the split of a write or of a message.
-    private SwarmManagerOptions CreateManagerOptions() =>
-        new()
-        {
-            Store = new StoreWriterOptions
-            {
-                MaxCommandsPerTurn = Pick(1, 256),
-                MaxWritesPerController = Pick(2, 1_000),
-                MaxEntriesInFlight = Pick(1, 64),
-            },
-            Dispatcher = new DispatcherOptions
-            {
-                AssignmentBatchChanges = Pick(1, 100),
-                MaxWriteItems = Pick(1, 500),
-                MaxWritesInFlight = Pick(1, 32),
-                HeartbeatJitter = Pick(0, 0.1),
-            },
-            ReplacementDelay = _replacementDelay,
-            OrderCertificate = (_, _, host, time, cancellationToken) => Authority.OrderAsync(host, time, cancellationToken),
-        };
 }

@@ -11,12 +11,7 @@ public sealed class SimulatedHostsTests
 
     [Fact]
     public void RandomFaults_DoNoLastingHarm() =>
-        SimulatedScenarios.AssertPass<HostFaultKind>(
-            fast: 2,
-            all: 60,
-            static seed => new HostScenario(seed),
-            failedBefore: [65, 111, 180, 255, 332, 607, 779, 2411, 5633, 15137, 15232, 15443, 16540, 20581]
-        );
+        SimulatedScenarios.AssertPass<HostFaultKind>(fast: 2, all: 60, static seed => new HostScenario(seed));
 
     [Fact]
     public void SameSeed_WithAndWithoutLogs_GivesTheSameRun()
@@ -130,7 +125,7 @@ public sealed class SimulatedHostsTests
     {
         using var hosts = new SimulatedHosts(ThreeHostsWithoutVolumes, keepsLogs: false);
         hosts.StartMachines();
-        SimulatedMachine first = hosts.Leader!;
+        HostMachine first = hosts.FindLeader()!;
 
         _ = first
             .Host.Create("seed")

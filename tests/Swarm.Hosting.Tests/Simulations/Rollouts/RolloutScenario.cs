@@ -29,7 +29,7 @@ internal enum RolloutAction
     Heal,
 }
 
-/// <summary>Replaces, adds and removes hosts at random in a <see cref="RolloutWorld"/>, together with faults.</summary>
+/// <summary>Replaces, adds and removes hosts at random in a <see cref="RolloutRules"/>, together with faults.</summary>
 internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Scenario(Seed, Kept)
 {
     private const int Actions = 4;
@@ -43,7 +43,7 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
     public override SimulatedResult Run(bool keepsLogs = false)
     {
         var random = new SeededRandom(Seed, ActionStream);
-        var world = new RolloutWorld(Seed, keepsLogs) { WaitsForRemovals = Seed % 5 == 0 };
+        var world = new RolloutRules(Seed, keepsLogs) { WaitsForRemovals = Seed % 5 == 0 };
         using SimulatedPlatform platform = world.Platform;
         platform.HasVolumes = random.Next(5) == 0;
         bool hasFaults = random.Next(4) > 0;
@@ -54,7 +54,6 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
 
         // Each action has its own numbers. So it stays the same if others are left out.
         SeededRandom[] choices = [.. Enumerable.Range(0, Actions).Select(_ => random.Fork())];
-        var effects = new Dictionary<string, int>();
         List<PodTemplate> templates = [platform.Template];
         string? error = null;
         try
@@ -64,7 +63,7 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
             {
                 RolloutAction action = Choose(choice, hasFaults);
                 platform.Note($"- {action}");
-                effects[$"{action}"] = effects.GetValueOrDefault($"{action}") + 1;
+                platform.CountEffect(action);
                 world.Shop.Open();
                 Execute(world, action, choice, templates);
 
@@ -74,14 +73,14 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
 
             platform.Template = templates.FindLast(static template => !template.CrashesAtStart)!;
             world.Settle();
-            effects["runs with a lost majority"] = world.WasRecovered ? 1 : 0;
+            platform.Effects["runs with a lost majority"] = world.WasRecovered ? 1 : 0;
         }
         catch (Exception e)
         {
             error = e is BrokenRuleException ? e.Message : e.ToString();
         }
 
-        return new SimulatedResult(error, platform.History, effects);
+        return new SimulatedResult(error, platform.History, platform.Effects);
     }
 
     private static T Pick<T>(SeededRandom random, params T[] choices) => choices[random.Next(choices.Length)];
@@ -93,7 +92,7 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
         return action == RolloutAction.KillAllPods && random.Next(4) > 0 ? RolloutAction.KillPod : action;
     }
 
-    private static void Execute(RolloutWorld world, RolloutAction action, SeededRandom random, List<PodTemplate> templates)
+    private static void Execute(RolloutRules world, RolloutAction action, SeededRandom random, List<PodTemplate> templates)
     {
         SimulatedPlatform platform = world.Platform;
         SimulatedPod[] running = [.. platform.Pods.Where(static pod => pod.Runs)];
@@ -126,7 +125,7 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
                 platform.Delete(running[(Array.IndexOf(running, pod) + 1) % running.Length]);
                 break;
             case RolloutAction.Heal:
-                platform.Heal();
+                platform.StopFaults();
                 break;
             default:
                 CauseFault(world, action, pod, random);
@@ -135,22 +134,22 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
         }
     }
 
-    private static void CauseFault(RolloutWorld world, RolloutAction action, SimulatedPod pod, SeededRandom random)
+    private static void CauseFault(RolloutRules world, RolloutAction action, SimulatedPod pod, SeededRandom random)
     {
         SimulatedPlatform platform = world.Platform;
         platform.Note($"  of {pod.Name}");
         switch (action)
         {
             case RolloutAction.KillPod:
-                platform.Kill(pod, silently: random.Next(2) == 0);
+                platform.Destroy(pod, silently: random.Next(2) == 0);
                 break;
             case RolloutAction.KillPodThatStops:
                 platform.Delete(pod);
                 world.Loop.RunFor(random.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromSeconds(Pick(random, 0.05, 0.5))));
-                platform.Kill(pod, silently: random.Next(2) == 0);
+                platform.Destroy(pod, silently: random.Next(2) == 0);
                 break;
             case RolloutAction.KillAllPods:
-                platform.Pods.ToList().ForEach(each => platform.Kill(each, silently: true));
+                platform.Pods.ToList().ForEach(each => platform.Destroy(each, silently: true));
                 break;
             case RolloutAction.CrashProgram:
                 platform.Crash(pod, keepsDirectory: random.Next(2) == 0);
@@ -158,13 +157,13 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
             case RolloutAction.Isolate:
                 platform.Isolate(pod);
                 break;
-            case RolloutAction.Pause when pod.Host!.PausedUntil > world.Loop.Now:
+            case RolloutAction.Pause when pod.Host.PausedUntil > world.Loop.Now:
                 break;
             case RolloutAction.Pause:
-                pod.Host!.Pause(random.NextTimeSpan(TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(Pick(random, 4, 40))));
+                pod.Host.Pause(random.NextTimeSpan(TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(Pick(random, 4, 40))));
                 break;
             case RolloutAction.SetClock:
-                pod.Host!.ClockOffset = TimeSpan.FromMinutes(Pick(random, -3_000, -5, -0.2, 0.2, 5, 3_000, 300_000));
+                pod.ClockOffset = TimeSpan.FromMinutes(Pick(random, -3_000, -5, -0.2, 0.2, 5, 3_000, 300_000));
                 break;
             default:
                 platform.Network.Options.LossProbability = 0.002;

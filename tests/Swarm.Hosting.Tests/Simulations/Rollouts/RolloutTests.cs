@@ -5,10 +5,10 @@ using Swarm.Hosting.Tests.Hosts;
 
 namespace Swarm.Hosting.Tests.Rollouts;
 
-/// <summary>What a platform does to the hosts of an application, in simulated time. All options have their defaults, and <see cref="RolloutWorld"/> has the rules.</summary>
+/// <summary>What a platform does to the hosts of an application, in simulated time. All options have their defaults, and <see cref="RolloutRules"/> has the rules.</summary>
 public sealed class RolloutTests : IDisposable
 {
-    private readonly RolloutWorld _world = new(seed: 1);
+    private readonly RolloutRules _world = new(seed: 1);
 
     private SimulatedPlatform Platform => _world.Platform;
 
@@ -171,7 +171,7 @@ public sealed class RolloutTests : IDisposable
     {
         Start(replicas: 3);
         SimulatedPod survivor = Platform.Pods[0];
-        Swarm.Testing.SimulatedHost program = survivor.Host!;
+        Swarm.Testing.SimulatedHost program = survivor.Host;
 
         Platform.Pods.Skip(1).ToList().ForEach(Kill);
         _world.RunFor(TimeSpan.FromMinutes(1));
@@ -339,7 +339,7 @@ public sealed class RolloutTests : IDisposable
         SimulatedPod worker = Platform.Pods.Except(_world.Voters).First();
 
         IReadOnlyList<Node> nodes = _world.Loop.Run(
-            worker.Host!.Create("caller"),
+            worker.Host.Create("caller"),
             () => worker.Node.Client.Nodes.ListAsync(),
             Platform.Grace
         );
@@ -357,7 +357,7 @@ public sealed class RolloutTests : IDisposable
         Platform.Isolate(pod);
         _world.OnFault();
         _world.Until(() => _world.Leader is { IsIsolated: false } && _world.State.Get<Node>(first) is null, "the node is removed");
-        Change(Platform.Heal);
+        Change(Platform.StopFaults);
 
         Assert.NotEqual(first, pod.Node.NodeId);
     }
@@ -372,7 +372,7 @@ public sealed class RolloutTests : IDisposable
         Platform.Crash(pod, keepsDirectory: true);
         _world.OnFault();
         _world.RunFor(TimeSpan.FromSeconds(8));
-        Change(Platform.Heal);
+        Change(Platform.StopFaults);
 
         Assert.Contains(pod, _world.Voters);
     }
@@ -426,7 +426,7 @@ public sealed class RolloutTests : IDisposable
 
     private void Kill(SimulatedPod pod)
     {
-        Platform.Kill(pod, silently: true);
+        Platform.Destroy(pod, silently: true);
         _world.OnFault();
     }
 

@@ -18,50 +18,20 @@ using Swarm.Testing;
 namespace Swarm.Hosting.Tests.Rollouts;
 
 /// <summary>
-/// A model of a Deployment or a StatefulSet of Kubernetes, with a headless service. Its pods are complete applications, in one thread with
-/// simulated time. It knows only their readiness, and gives them only a DNS name. The same seed gives the same run.
+/// A model of a Deployment or a StatefulSet of Kubernetes, with a headless service. It creates and deletes machines, which are its pods. It
+/// knows only their readiness, and gives them only a DNS name.
 /// </summary>
-internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
+internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedWorld<SimulatedPod>(seed, keepsLogs, passesObjects: true)
 {
     // A small pool lets a new pod get the address of a former one.
     private const int Addresses = 24;
 
-    private readonly InMemoryNetwork _connections;
-    private readonly SimulatedCertificateIssuer _issuer;
-    private readonly SeededRandom _random;
     private readonly Dictionary<string, MachineDirectory> _volumes = [];
-    private readonly Dictionary<string, SimulatedPod> _byAddress = [];
-    private readonly HashSet<string> _isolated = [];
-    private readonly HashSet<string> _silent = [];
-    private readonly List<string> _history = [];
-    private readonly bool _keepsLogs;
+    private readonly HashSet<string> _formerAddresses = [];
     private (DateTimeOffset Until, IPAddress[] Addresses) _dns;
     private int _created;
 
-    public SimulatedPlatform(ulong seed, bool keepsLogs)
-    {
-        Loop = new SimulationLoop(seed);
-        _keepsLogs = keepsLogs;
-        Network = new SimulatedNetwork(Loop);
-        _issuer = new SimulatedCertificateIssuer(Loop.ForkRandom());
-        _random = Loop.ForkRandom();
-        _connections = new InMemoryNetwork(
-            new InMemoryNetworkOptions
-            {
-                Policy = this,
-                Issuer = _issuer,
-                FindHost = (caller, name) => name == "127.0.0.1" ? caller : _byAddress.GetValueOrDefault(name)?.Name,
-                PassesObjects = true,
-            }
-        );
-    }
-
-    public SimulationLoop Loop { get; }
-
-    public SimulatedNetwork Network { get; }
-
-    /// <summary>Gets all pods, the oldest first.</summary>
-    public List<SimulatedPod> Pods { get; } = [];
+    public List<SimulatedPod> Pods => Machines;
 
     /// <summary>Gets or sets whether the pods are those of a StatefulSet.</summary>
     public bool HasVolumes { get; set; }
@@ -97,15 +67,11 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
     /// <summary>Gets the number of programs that needed more than <see cref="Grace"/> for their stop.</summary>
     public int Overdue { get; private set; }
 
-    public string History => string.Join('\n', _history);
-
     /// <summary>Gets the pods that the platform has not deleted.</summary>
     public IEnumerable<SimulatedPod> Active => Pods.Where(static pod => !pod.IsDeleted);
 
     public bool IsRolledOut =>
         Pods.Count == Replicas && Pods.TrueForAll(pod => pod is { IsReady: true, IsDeleted: false } && pod.Template == Template);
-
-    public void Note(string text) => _history.Add($"{Loop.Now:HH:mm:ss.fff} {text}");
 
     public IPAddress[] Resolve()
     {
@@ -148,57 +114,62 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
         pod.IsReady = false;
         if (pod.Runs)
         {
-            pod.Stopped = pod.Host!.Create("stop").RunAsync(pod.Program.StopAsync);
+            pod.Stopped = BeginStop(pod);
         }
     }
 
     /// <summary>Ends a pod without a signal. Its address no longer responds.</summary>
-    public void Kill(SimulatedPod pod, bool silently)
+    public void Destroy(SimulatedPod pod, bool silently)
     {
         Note($"{pod.Name} is gone");
-        End(pod, silently);
+        Kill(pod, silently);
         Pods.Remove(pod);
-        _byAddress.Remove($"{pod.Address}");
-        _silent.Add($"{pod.Address}");
-        _isolated.Remove(pod.Name);
+        _formerAddresses.Add($"{pod.Address}");
+
+        // A new pod of a StatefulSet gets the same name.
+        Network.Reconnect(pod.Name);
     }
 
     /// <summary>Kills the program. It starts again in the same pod, with an empty directory unless the pod has a volume.</summary>
     public void Crash(SimulatedPod pod, bool keepsDirectory)
     {
         Note($"the program of {pod.Name} crashes");
-        End(pod, silently: false);
+        Kill(pod);
         pod.Directory = HasVolumes || keepsDirectory ? pod.Directory : MachineDirectory.Create();
         pod.StartsAt = Loop.Now + UpTo(3);
     }
 
-    public void Isolate(SimulatedPod pod)
+    protected override void Configure(ISwarmBuilder node, SimulatedPod pod)
     {
-        pod.IsIsolated = true;
-        _isolated.Add(pod.Name);
-    }
-
-    public void Heal()
-    {
-        Network.StopFaults();
-        _isolated.Clear();
-        foreach (SimulatedPod pod in Pods)
+        node.Services.Configure<SwarmNodeOptions>(options =>
         {
-            pod.IsIsolated = false;
-            pod.Host?.ClockOffset = TimeSpan.Zero;
-        }
+            options.Peers = ["shop"];
+            options.Secret = pod.Template.Secret;
+            options.Cluster.PreviousSecret = pod.Template.PreviousSecret;
+            options.Cluster.MinPeers = MinPeers;
+            options.Cluster.FoundingHosts = FoundingHosts;
+            options.Storage.IsEphemeral = !HasVolumes;
+        });
+        node.Services.Configure<HostOptions>(host => host.ShutdownTimeout = ShutdownTimeout);
+        bool sendsSnapshots = Random.Next(2) == 0;
+        node.Services.AddSingleton(
+            new ManagerConsensusOptions
+            {
+                TickInterval = TickInterval,
+                Node = sendsSnapshots ? new RaftNodeOptions { SnapshotBytes = 32 * 1024, KeepBytes = 1024 } : new RaftNodeOptions(),
+            }
+        );
+        Application(node, pod);
     }
 
-    public void Dispose() => Pods.ForEach(static pod => pod.Meters.Dispose());
+    protected override void OnKilled(SimulatedPod pod) => pod.IsReady = false;
 
-    // An address at which nothing listens is its own host name.
-    LinkDecision ILinkPolicy.Decide(string from, string to, int size)
-    {
-        bool isCut = _silent.Contains(to) || _isolated.Contains(from) || _isolated.Contains(_byAddress.GetValueOrDefault(to)?.Name ?? to);
-        return isCut && from != to ? LinkDecision.Drop() : ((ILinkPolicy)Network).Decide(from, to, size);
-    }
+    protected override IPAddress[] Resolve(SimulatedPod pod, string name) => pod.IsIsolated ? [] : Resolve();
 
-    private TimeSpan UpTo(double seconds) => _random.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromSeconds(seconds));
+    protected override bool IsSilent(string address) =>
+        _formerAddresses.Contains(address) || (char.IsAsciiDigit(address[0]) && FindMachine(address) is { IsIsolated: true });
+
+    private TimeSpan UpTo(double seconds) => Random.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromSeconds(seconds));
 
     private void Supervise(SimulatedPod pod)
     {
@@ -209,11 +180,13 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
             {
                 Overdue += hasEnded ? 0 : 1;
                 Assert.Null(pod.Stopped?.Exception);
-                Kill(pod, silently: false);
+                Destroy(pod, silently: false);
             }
         }
         else if (Loop.Now >= pod.StartsAt)
         {
+            pod.StartsAt = null;
+            pod.Probe = Task.FromResult("the program has just started");
             Start(pod);
         }
         else if (pod.Runs && pod.Probe.IsCompleted && !pod.IsReady)
@@ -225,14 +198,14 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
             }
             else
             {
-                pod.Probe = pod.Host!.Create("probe").RunAsync(() => ProbeAsync(pod));
+                pod.Probe = pod.Host.Create("probe").RunAsync(() => ProbeAsync(pod));
             }
         }
     }
 
     private static async Task<string> ProbeAsync(SimulatedPod pod)
     {
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1), pod.Host!.Time);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1), pod.Host.Time);
         try
         {
             return await pod.Probes.FindReadinessProblemAsync(timeout.Token);
@@ -299,9 +272,9 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
     {
         string[] free =
         [
-            .. Enumerable.Range(1, Addresses + Pods.Count).Select(static i => $"10.0.0.{i}").Where(a => !_byAddress.ContainsKey(a)),
+            .. Enumerable.Range(1, Addresses + Pods.Count).Select(static i => $"10.0.0.{i}").Where(a => FindMachine(a) is null),
         ];
-        string address = free[_random.Next(free.Length)];
+        string address = free[Random.Next(free.Length)];
 
         // If new pods got all addresses of a cached response, it would list no member of the cluster. The page names this limit.
         if (Loop.Now < _dns.Until && address == $"{_dns.Addresses.FirstOrDefault()}")
@@ -309,86 +282,13 @@ internal sealed class SimulatedPlatform : ILinkPolicy, IDisposable
             address = free.First(other => other != address);
         }
 
-        var pod = new SimulatedPod(name, IPAddress.Parse(address), Template, directory)
+        var pod = new SimulatedPod(name, IPAddress.Parse(address), Template)
         {
+            Directory = directory,
             StartsAt = Template.CrashesAtStart ? null : Loop.Now + UpTo(3),
         };
         Note($"{name} is created at {address}: {Template}");
         Pods.Add(pod);
-        _byAddress[address] = pod;
-        _silent.Remove(address);
-    }
-
-    private void End(SimulatedPod pod, bool silently)
-    {
-        if (pod.Runs)
-        {
-            pod.Host!.Crash();
-            _connections.Crash(pod.Name, silently);
-            pod.Directory.Disk.CutPower();
-            pod.Meters.Dispose();
-        }
-
-        pod.IsReady = false;
-    }
-
-    private void Start(SimulatedPod pod)
-    {
-        SimulatedHost host = Loop.AddHost(pod.Name);
-        pod.Host = host;
-        pod.Meters = new SimulatedMeters();
-        pod.StartsAt = null;
-        pod.Probe = Task.FromResult("the program has just started");
-        var dependencies = new SwarmNodeDependencies
-        {
-            Executors = [],
-            Identity = pod.Directory.Identity,
-            Tasks = pod.Directory.Tasks,
-            Transport = new InMemoryNodeTransport(_connections.AddHost(pod.Name, host.Create("network")), host.Create("services")),
-            Issuer = _issuer,
-            Mailboxes = host,
-            Ids = new SeededIdGenerator(_random.Fork()),
-            ManagerState = new ManagerStateDirectory("/state", pod.Directory.Disk)
-            {
-                LogOptions = static path => new RaftDiskOptions { Directory = path, SegmentBytes = RaftDiskOptions.MinSegmentBytes },
-            },
-            Loggers = _keepsLogs ? new SimulatedLoggers(text => Note($"    {pod.Name}: {text}")) : NullLoggerFactory.Instance,
-        };
-        pod.Program = new TestNodeHost(new SwarmNodeOptions { Hostname = pod.Name }, dependencies, node => Configure(node, pod));
-        pod.Started = host.Create("start").RunAsync(() => pod.Program.StartServicesAsync());
-    }
-
-    private void Configure(ISwarmBuilder node, SimulatedPod pod)
-    {
-        node.Services.Configure<SwarmNodeOptions>(options =>
-        {
-            options.Peers = ["shop"];
-            options.Secret = pod.Template.Secret;
-            options.Cluster.PreviousSecret = pod.Template.PreviousSecret;
-            options.Cluster.MinPeers = MinPeers;
-            options.Cluster.FoundingHosts = FoundingHosts;
-            options.Storage.IsEphemeral = !HasVolumes;
-        });
-        node.Services.Configure<HostOptions>(host => host.ShutdownTimeout = ShutdownTimeout);
-        node.Services.AddSingleton(
-            new MachineNetwork
-            {
-                Resolve = (_, _) => Task.FromResult(pod.IsIsolated ? [] : Resolve()),
-                GetAddresses = () => [pod.Address],
-                HasAddress = pod.Address.Equals,
-                WatchAddresses = static _ => static () => { },
-                FindSource = _ => pod.Address,
-            }
-        );
-        node.Services.AddSingleton<System.Diagnostics.Metrics.IMeterFactory>(pod.Meters);
-        bool sendsSnapshots = _random.Next(2) == 0;
-        node.Services.AddSingleton(
-            new ManagerConsensusOptions
-            {
-                TickInterval = TickInterval,
-                Node = sendsSnapshots ? new RaftNodeOptions { SnapshotBytes = 32 * 1024, KeepBytes = 1024 } : new RaftNodeOptions(),
-            }
-        );
-        Application(node, pod);
+        _formerAddresses.Remove(address);
     }
 }

@@ -19,15 +19,9 @@ internal sealed record PodTemplate(int Revision, int Version, bool CrashesAtStar
 }
 
 /// <summary>A host of <see cref="SimulatedPlatform"/>, from its creation to its deletion.</summary>
-internal sealed class SimulatedPod(string name, IPAddress address, PodTemplate template, MachineDirectory directory)
+internal sealed class SimulatedPod(string name, IPAddress address, PodTemplate template) : SimulatedMachine(name, address)
 {
-    public string Name => name;
-
-    public IPAddress Address => address;
-
     public PodTemplate Template => template;
-
-    public MachineDirectory Directory { get; set; } = directory;
 
     /// <summary>Gets or sets when the platform starts the program. Null if it has started, or never does.</summary>
     public DateTimeOffset? StartsAt { get; set; }
@@ -35,31 +29,17 @@ internal sealed class SimulatedPod(string name, IPAddress address, PodTemplate t
     /// <summary>Gets or sets when the platform kills the program. Null unless the pod was deleted.</summary>
     public DateTimeOffset? KilledAt { get; set; }
 
-    public SimulatedHost? Host { get; set; }
-
-    public TestNodeHost Program { get; set; } = null!;
-
-    public Life.SimulatedMeters Meters { get; set; } = new();
-
-    public Task Started { get; set; } = Task.CompletedTask;
-
     public Task? Stopped { get; set; }
 
     public Task<string> Probe { get; set; } = Task.FromResult("the program has not started");
 
     public bool IsReady { get; set; }
 
-    public bool IsIsolated { get; set; }
-
-    public bool Runs => Host is { Crashed: false };
+    public bool Runs => !IsOff;
 
     public bool IsDeleted => KilledAt is not null;
 
-    public bool Works => Runs && !IsIsolated && Host!.PausedUntil <= Host.Loop.Now && Host.ClockOffset == TimeSpan.Zero;
-
-    public SwarmNode Node => Program.Node;
+    public bool Works => Responds && !IsIsolated && ClockOffset == TimeSpan.Zero;
 
     public NodeProbes Probes => Program.Services.GetRequiredService<NodeProbes>();
-
-    public HealthCheckResult Health => SwarmNodeHealthCheck.Check(Node.Status, HealthStatus.Unhealthy);
 }

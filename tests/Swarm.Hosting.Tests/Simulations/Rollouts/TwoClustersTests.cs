@@ -132,7 +132,7 @@ public sealed class TwoClustersTests
                     world.Platform.Crash(pod, keepsDirectory: true);
                     break;
                 case 1:
-                    world.Platform.Kill(pod, silently: true);
+                    world.Platform.Destroy(pod, silently: true);
                     break;
                 case 2:
                     world.Platform.Isolate(pod);
@@ -141,14 +141,14 @@ public sealed class TwoClustersTests
                     pod.Host?.Pause(TimeSpan.FromSeconds(1 + random.Next(20)));
                     break;
                 default:
-                    world.Platform.Heal();
+                    world.Platform.StopFaults();
                     winner = random.Next(2) == 0 ? Older : Younger;
                     world.Prefer(winner);
                     break;
             }
         }
 
-        world.Platform.Heal();
+        world.Platform.StopFaults();
         world.RunFor(120);
 
         world.Until(() => world.OnlyWorks(winner));
@@ -192,7 +192,7 @@ public sealed class TwoClustersTests
                 Replicas = Pods,
                 Application = (node, pod) =>
                 {
-                    node.Services.AddSingleton(new Place(this, pod, pod.Host!));
+                    node.Services.AddSingleton(new Place(this, pod, pod.Host));
                     node.AddLeaderOnly<Leader>("leader").AddReplicated<Replica>("web", 2).AddJobQueue<Note, NoteHandler>();
                 },
             };
@@ -222,7 +222,7 @@ public sealed class TwoClustersTests
 
         public void RunOnly(int[] numbers)
         {
-            Platform.Pods.Except(PodsOf(numbers)).ToList().ForEach(pod => Platform.Kill(pod, silently: false));
+            Platform.Pods.Except(PodsOf(numbers)).ToList().ForEach(pod => Platform.Destroy(pod, silently: false));
             Platform.Pending.Clear();
             Platform.Pending.UnionWith(Enumerable.Range(0, Pods).Except(numbers).Select(static number => $"pod-{number}"));
             Platform.Reconcile();
@@ -297,7 +297,7 @@ public sealed class TwoClustersTests
 
         private T Call<T>(SimulatedPod pod, Func<Task<T>> call)
         {
-            Task<T> task = pod.Host!.Create("caller").RunAsync(call);
+            Task<T> task = pod.Host.Create("caller").RunAsync(call);
             Assert.True(Platform.Loop.RunUntil(() => task.IsCompleted, TimeSpan.FromMinutes(2)));
             return task.GetAwaiter().GetResult();
         }

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Net;
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
+using Swarm.Hosting.Tests.Claims;
+using Swarm.Rpc;
+
+namespace Swarm.Hosting.Tests;
+
+/// <summary>Counts the spans of a cluster without work. A listener receives the activities of the whole process.</summary>
+[Collection(nameof(WholeProcess))]
+public sealed class IdleSpanTests : IDisposable
+{
+    private readonly TemporaryDirectory _temporary = new();
+    private readonly ConcurrentQueue<string> _spans = new();
+    private readonly ConcurrentQueue<(string Host, object Request)> _calls = new();
+
+    public void Dispose() => _temporary.Dispose();
+
+    [Fact]
+    public void IdleMinutes_OfThreeManagersAndAWorker_HaveNoSpan()
+    {
+        using ActivityListener listener = Listen(static _ => true);
+        using ClaimWorld world = new ClaimWorld().Start(hosts: 4);
+        world.RunFor(5);
+        _spans.Clear();
+
+        world.RunFor(120);
+
+        Assert.Empty(_spans);
+        world.Enqueue("a");
+        Assert.Contains($"{SwarmTelemetry.Hosting}: send", _spans);
+    }
+
+    // A simulation has no web server and no HTTP client.
+    [Fact]
+    public async Task Workers_JoinAndIdleOverTls_AddNoSpanOfAspNetHttpClientOrGrpc()
+    {
+        // The start of a node is a trace of this source.
+        using ActivityListener listener = Listen(static source => source != SwarmTelemetry.Hosting);
+        using IHost manager = await StartAsync("manager", join: null);
+        using IHost first = await StartAsync("first", manager.Services.GetRequiredService<SwarmNode>());
+        using IHost second = await StartAsync("second", manager.Services.GetRequiredService<SwarmNode>());
+
+        await Eventually.TrueAsync(() => HasIdled("first") && HasIdled("second"));
+
+        Assert.Empty(_spans);
+        await second.StopAsync();
+        await first.StopAsync();
+        await manager.StopAsync();
+
+        bool HasIdled(string host) =>
+            _calls.Any(call => call.Host == host && call.Request is HeartbeatRequest)
+            && _calls.Count(call => call.Host == host && call.Request is RenewLeaseRequest) >= 4;
+    }
+
+    private ActivityListener Listen(Func<string, bool> isWanted)
+    {
+        var listener = new ActivityListener
+        {
+            // OpenTelemetry does not collect the experimental sources of .NET, such as that of sockets.
+            ShouldListenTo = source => isWanted(source.Name) && !source.Name.StartsWith("Experimental.", StringComparison.Ordinal),
+
+            // As the default sampler of OpenTelemetry.
+            Sample = static (ref options) =>
+                options.Parent == default || options.Parent.TraceFlags == ActivityTraceFlags.Recorded
+                    ? ActivitySamplingResult.AllDataAndRecorded
+                    : ActivitySamplingResult.None,
+            ActivityStarted = activity =>
+            {
+                if (activity.Recorded)
+                {
+                    _spans.Enqueue($"{activity.Source.Name}: {activity.OperationName}");
+                }
+            },
+        };
+        ActivitySource.AddActivityListener(listener);
+        return listener;
+    }
+
+    private async Task<IHost> StartAsync(string name, SwarmNode? join)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        builder
+            .Services.AddFixedIds()
+            .AddSingleton<INodeTransport>(new ObservedTransport(request => _calls.Enqueue((name, request))))
+            .AddSwarmNode(node =>
+            {
+                node.Hostname = name;
+                node.StateDirectory = _temporary.At(name);
+                node.Cluster.JoinAddress = join?.Manager!.ManagerStatuses.Members[0].Addr ?? "";
+                node.Cluster.JoinToken = join is null ? "" : NodeWorld.TokensOf(join).Worker;
+            })
+            .AddLocks();
+        IHost host = builder.Build();
+        await host.StartAsync();
+        return host;
+    }
+
+    /// <summary>The real transport. It reports the request of each unary call.</summary>
+    private sealed class ObservedTransport(Action<object> onCall) : Interceptor, INodeTransport
+    {
+        private readonly KestrelNodeTransport _inner = new();
+
+        public IRpcConnector CreateConnector(RpcTrust trust) => new Connector(_inner.CreateConnector(trust), this);
+
+        public IRpcConnector CreateVitalConnector(RpcTrust trust, IMailboxFactory mailboxes) =>
+            new Connector(_inner.CreateVitalConnector(trust, mailboxes), this);
+
+        public int SelectPort(IPAddress address, int preferred) => _inner.SelectPort(address, preferred);
+
+        public Task<IAsyncDisposable> ServeAsync(
+            RpcServerOptions options,
+            NodeCredentialsSource credentials,
+            CancellationToken cancellationToken
+        ) => _inner.ServeAsync(options, credentials, cancellationToken);
+
+        public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
+            TRequest request,
+            ClientInterceptorContext<TRequest, TResponse> context,
+            AsyncUnaryCallContinuation<TRequest, TResponse> continuation
+        )
+        {
+            onCall(request);
+            return continuation(request, context);
+        }
+
+        private sealed class Connector(IRpcConnector inner, Interceptor observer) : IRpcConnector
+        {
+            public IRpcConnection Connect(string address, string serverName) =>
+                new Connection(inner.Connect(address, serverName), observer);
+        }
+
+        private sealed class Connection(IRpcConnection inner, Interceptor observer) : IRpcConnection
+        {
+            public CallInvoker Invoker { get; } = inner.Invoker.Intercept(observer);
+
+            public int Generation => inner.Generation;
+
+            public ValueTask DisposeAsync() => inner.DisposeAsync();
+        }
+    }
+}

@@ -1,0 +1,341 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Hosting.Tests.Claims;
+using Swarm.Hosting.Tests.Hosts;
+using Swarm.Manager;
+using Swarm.Manager.Internal;
+using Swarm.Runtime;
+using Swarm.Store;
+using Swarm.Testing;
+
+namespace Swarm.Hosting.Tests.Rollouts;
+
+/// <summary>
+/// Runs <see cref="SimulatedShop"/> on a <see cref="SimulatedPlatform"/>, and checks the promise: the cluster survives all that the platform
+/// does, if a majority lives until each handover has ended. Otherwise the health says what to do, and that works. Without faults, nobody
+/// waits for an election or a lease.
+/// </summary>
+internal sealed class RolloutRules
+{
+    private const int Managers = 3;
+    private const int Replicas = 2;
+
+    private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(12);
+
+    // Less than an election or a lease.
+    private static readonly TimeSpan MaxHandoverGap = TimeSpan.FromSeconds(2.5);
+
+    // An operator acts if the cluster has had no leader for this time, although nothing is wrong with the platform.
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(45);
+
+    private readonly List<(SimulatedHost Host, int Version)> _workers = [];
+    private readonly List<(SimulatedHost Host, long Token)> _leaders = [];
+    private string _clusterId = "";
+    private IReadOnlyList<ulong> _voters = [];
+    private ulong _term;
+    private DateTimeOffset _lastFault;
+    private bool _wasAtRisk;
+
+    // True as long as there was no fault, and there was always a ready pod that could take the work.
+    private bool _isPlanned = true;
+    private bool _hadReadyPod;
+
+    public RolloutRules(ulong seed, bool keepsLogs = true)
+    {
+        Platform = new SimulatedPlatform(seed, keepsLogs) { Application = AddApplication };
+        Shop = new SimulatedShop(Loop) { IsInService = host => Platform.Pods.Exists(pod => pod.Host == host && pod.IsReady) };
+    }
+
+    public SimulatedPlatform Platform { get; }
+
+    public SimulationLoop Loop => Platform.Loop;
+
+    public SimulatedShop Shop { get; }
+
+    /// <summary>Gets whether the nodes of killed pods must have disappeared in the end. This takes more than a minute.</summary>
+    public bool WaitsForRemovals { get; init; } = true;
+
+    /// <summary>Gets whether the cluster has lost its majority, so that an operator had to act.</summary>
+    public bool WasRecovered { get; private set; }
+
+    public SimulatedPod? Leader => Platform.FindLeader();
+
+    /// <summary>Gets the pods that can vote, as the last leader knew them.</summary>
+    public SimulatedPod[] Voters => [.. Platform.Pods.Where(pod => pod.Runs && _voters.Contains(pod.Node.Life.Consensus?.RaftId ?? 0))];
+
+    public StoreView State => Leader!.Node.Manager!.Writer.Committed;
+
+    /// <summary>Reports something that the platform has not planned.</summary>
+    public void OnFault()
+    {
+        _lastFault = Loop.Now;
+        _isPlanned = false;
+    }
+
+    /// <summary>Lets time pass, and checks the rules that hold at all times.</summary>
+    public void RunFor(TimeSpan time)
+    {
+        for (TimeSpan left = time; left > TimeSpan.Zero; left -= Turn)
+        {
+            Platform.Reconcile();
+            Loop.RunFor(left < Turn ? left : Turn);
+            Observe();
+        }
+    }
+
+    /// <summary>Runs until a condition is true, and returns the simulated time.</summary>
+    public TimeSpan Until(Func<bool> condition, string what)
+    {
+        DateTimeOffset start = Loop.Now;
+        while (!condition())
+        {
+            Require(Loop.Now - start < Limit, $"this does not happen: {what}");
+            RunFor(Turn);
+        }
+
+        return Loop.Now - start;
+    }
+
+    /// <summary>Ends all faults, and waits until all rules hold.</summary>
+    /// <exception cref="BrokenRuleException">A rule does not hold in time.</exception>
+    public void Settle()
+    {
+        Platform.Note("- all faults end");
+        Platform.StopFaults();
+        Shop.Close();
+        DateTimeOffset start = Loop.Now;
+        DateTimeOffset led = start;
+        while (FindProblem() is { } problem)
+        {
+            Require(Loop.Now - start < Limit, problem);
+            RunFor(Turn);
+
+            // A pause can outlast the other faults. The host then needs some time to find out what has happened.
+            bool isPaused = Platform.Pods.Exists(static pod => pod is { Runs: true, Works: false });
+            led = Leader is null && !isPaused ? led : Loop.Now;
+            if (Loop.Now - led > Patience)
+            {
+                Recover();
+                led = Loop.Now;
+            }
+        }
+
+        Platform.Note($"- settled after {(Loop.Now - start).TotalSeconds:0} s");
+        _wasAtRisk = false;
+        Require(
+            !_isPlanned || (Shop.LongestGap < MaxHandoverGap && Shop.FailedCalls == 0 && Platform.Overdue == 0),
+            $"without a fault, a key had no owner for {Shop.LongestGap}, {Shop.FailedCalls} calls failed, and {Platform.Overdue} pods did not stop"
+        );
+    }
+
+    private static void Require(bool holds, string problem)
+    {
+        if (!holds)
+        {
+            throw new BrokenRuleException(problem);
+        }
+    }
+
+    private void AddApplication(ISwarmBuilder node, SimulatedPod pod)
+    {
+        node.Services.AddSingleton(new Place(this, pod.Host, pod.Template.Version));
+        node.AddLeaderOnly<LeaderWork>("leader").AddReplicated<Worker>("web", Replicas, version: $"{pod.Template.Version}.0.0");
+        Shop.AddTo(node);
+    }
+
+    private void Observe()
+    {
+        // A paused manager can still believe that it is the leader.
+        if (Leader is { } leader && leader.Node.Manager!.Writer.LeadingTerm >= _term)
+        {
+            _term = leader.Node.Manager.Writer.LeadingTerm;
+            _voters = leader.Node.Life.Consensus!.Node.Members.Voters;
+        }
+
+        foreach (SimulatedPod pod in Platform.Pods.Where(static pod => pod.Runs))
+        {
+            if (pod.Started.IsFaulted && !pod.IsDeleted)
+            {
+                throw new BrokenRuleException($"the start of {pod.Name} has thrown: {pod.Started.Exception}");
+            }
+
+            SwarmNodeStatus status = pod.Node.Status;
+            Require(status.UnhandledError.Length == 0, status.UnhandledError);
+            _clusterId = _clusterId.Length == 0 ? status.ClusterId : _clusterId;
+            if (status.ClusterId.Length > 0 && status.ClusterId != _clusterId)
+            {
+                OnOtherCluster(pod, status.ClusterId);
+            }
+
+            _lastFault = pod.Works ? _lastFault : Loop.Now;
+        }
+
+        _lastFault = Platform.Network.Options.LossProbability > 0 ? Loop.Now : _lastFault;
+        SimulatedPod[] voters = Voters;
+        bool isHidden = !voters.Any(voter => Platform.Resolve().Contains(voter.Address));
+        if (isHidden || Loop.Now - _lastFault < Platform.Grace)
+        {
+            _wasAtRisk |= 2 * voters.Count(static pod => pod is { Works: true, IsDeleted: false }) <= _voters.Count;
+        }
+
+        // Hosts with volumes keep their votes, so they must not stop together.
+        _isPlanned &= !Platform.HasVolumes || !_hadReadyPod || 2 * voters.Count(static pod => pod.IsReady || pod.IsDeleted) > _voters.Count;
+        bool hasReadyPod = Platform.Pods.Exists(static pod => pod.IsReady);
+        _isPlanned &= hasReadyPod || !_hadReadyPod;
+        _hadReadyPod |= hasReadyPod;
+        Require(WasRecovered || Shop.Violation is null, Shop.Violation!);
+    }
+
+    // A new cluster is right only if nothing is left of the former one that the new hosts could find.
+    private void OnOtherCluster(SimulatedPod pod, string clusterId)
+    {
+        bool hasSurvivor = Platform.Pods.Exists(other => other.Runs && other.Node.Status.ClusterId == _clusterId);
+        Require(_wasAtRisk && !hasSurvivor && !Platform.HasVolumes, $"{pod.Name} belongs to a second cluster");
+        Platform.Note("- a new cluster replaces the lost one");
+        WasRecovered = true;
+        _clusterId = clusterId;
+        _term = 0;
+        _voters = [];
+    }
+
+    // Does what the health checks say.
+    private void Recover()
+    {
+        Require(_wasAtRisk, "the cluster has lost its leader, although a majority has lived until each handover had ended");
+        SimulatedPod[] pods = [.. Platform.Active.Where(static pod => pod.Runs)];
+        SimulatedPod? survivor = pods.FirstOrDefault(static pod =>
+            pod.Health.Description?.Contains("cluster recover", StringComparison.Ordinal) == true && pod.Node.Manager is not null
+        );
+        WasRecovered = true;
+        _term = 0;
+        if (survivor is not null)
+        {
+            Platform.Note($"- an operator recovers the cluster on {survivor.Name}");
+            _ = survivor.Host.Create("operator").RunAsync(() => survivor.Node.ForceNewClusterAsync());
+            return;
+        }
+
+        // New hosts that have lost their creator agree again by themselves.
+        if (pods.Any(static pod => pod.Health.Description?.Contains("creates the cluster", StringComparison.Ordinal) == true))
+        {
+            return;
+        }
+
+        foreach (SimulatedPod pod in pods)
+        {
+            string advice = pod.Health.Description ?? "";
+            bool explains =
+                advice.Contains(PeerMembership.IfAllManagersAreLost, StringComparison.Ordinal)
+                || advice.Contains("a new cluster needs", StringComparison.Ordinal);
+            Require(pod.Health.Status == HealthStatus.Unhealthy && explains, $"all managers are lost, but {pod.Name} says: {advice}");
+        }
+
+        Platform.Note("- an operator starts all hosts again");
+        Platform.Replicas = Math.Max(Platform.Replicas, Managers);
+        Array.ForEach(pods, Platform.Delete);
+    }
+
+    private string? FindProblem()
+    {
+        if (Leader?.Node.Manager is not { } leader)
+        {
+            return "there is no leader";
+        }
+
+        if (!Platform.IsRolledOut)
+        {
+            return $"the rollout does not end: {string.Join("; ", Platform.Pods.Select(static pod => $"{pod.Name} {(pod.Probe.IsCompleted ? pod.Probe.Result : "?")}"))}";
+        }
+
+        return FindWrongNodes(leader) ?? FindWrongWork(leader.Writer.Committed);
+    }
+
+    private string? FindWrongNodes(SwarmManager leader)
+    {
+        List<SimulatedPod> pods = Platform.Pods;
+        Node[] nodes = [.. leader.Writer.Committed.All<Node>()];
+        if (
+            pods.Find(pod => !nodes.Any(node => node.Id == pod.Node.NodeId && node.Status?.State == NodeStatus.Types.State.Ready)) is
+            { } missing
+        )
+        {
+            return $"{missing.Name} is not a ready node";
+        }
+
+        // A host with a volume can return, so its node stays for a day. A node that has never had a session stays for some minutes.
+        if (WaitsForRemovals && !Platform.HasVolumes && nodes.Count(static node => node.Description is not null) > pods.Count)
+        {
+            return $"former pods stay as nodes: {string.Join("; ", nodes.Select(static n => $"{n.Description?.Hostname} {n.Role} {n.Status}"))}";
+        }
+
+        if (Voters.Length < _voters.Count || _voters.Count < HandoverRules.GetTarget(Managers, pods.Count))
+        {
+            return $"{Voters.Length} of the managers run: {string.Join(", ", leader.ManagerStatuses.Members)}";
+        }
+
+        return pods.Count >= Managers && pods.Find(static pod => pod.Health.Status != HealthStatus.Healthy) is { } sick
+            ? $"{sick.Name} is not healthy: {sick.Health.Description}"
+            : null;
+    }
+
+    private string? FindWrongWork(StoreView state)
+    {
+        _workers.RemoveAll(static worker => worker.Host.Crashed);
+        if (_workers.Count != Replicas || _workers.Exists(worker => worker.Version != Platform.Template.Version))
+        {
+            // With volumes, a host of a newer version can return. So only an operator can bring its work back to the older version.
+            bool isRolledBack =
+                Platform.HasVolumes
+                && state.GetByName<Service>("web")?.Spec.Annotations.Labels[ServiceDeclaration.Label][0] > '0' + Platform.Template.Version;
+            if (!isRolledBack)
+            {
+                return $"{_workers.Count} replicas run: {string.Join("; ", state.All<ClusterTask>().Where(static t => t.DesiredState <= TaskState.Running).Select(static t => t.Status))}";
+            }
+        }
+
+        if (_leaders.Count(static work => !work.Host.Crashed) != 1)
+        {
+            return "the leader-only work does not run once";
+        }
+
+        // A recovery can lose the last changes.
+        return WasRecovered ? null : Shop.FindProblem(state);
+    }
+
+    private sealed record Place(RolloutRules World, SimulatedHost Host, int Version);
+
+    private sealed class Worker(Place place) : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken)
+        {
+            place.World._workers.Add((place.Host, place.Version));
+            return Task.CompletedTask;
+        }
+
+        public Task StopAsync(CancellationToken cancellationToken)
+        {
+            place.World._workers.Remove((place.Host, place.Version));
+            return Task.CompletedTask;
+        }
+    }
+
+    private sealed class LeaderWork(Place place, LeaderContext term) : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken)
+        {
+            place.World._leaders.Add((place.Host, term.FencingToken));
+            return Task.CompletedTask;
+        }
+
+        public Task StopAsync(CancellationToken cancellationToken)
+        {
+            place.World._leaders.Remove((place.Host, term.FencingToken));
+            return Task.CompletedTask;
+        }
+    }
+}
