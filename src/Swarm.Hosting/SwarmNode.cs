@@ -7,7 +7,6 @@ using Swarm.Core;
 using Swarm.Hosting.Internal;
 using Swarm.Hosting.Life;
 using Swarm.Manager;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting;

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Microsoft.Extensions.Options;
-using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Manager.Internal;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Hosting;

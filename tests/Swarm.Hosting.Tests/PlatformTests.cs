@@ -5,7 +5,6 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
 

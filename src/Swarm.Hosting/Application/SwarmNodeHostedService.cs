@@ -2,9 +2,6 @@
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
-using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.Hosting;
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -12,9 +12,8 @@ namespace Swarm.Hosting;
 /// Renews the lease of this host, receives its claims, and runs them, as <see cref="LeaseMachine"/> and <see cref="ClaimRunsMachine"/> decide. It
 /// also decides the order of the steps of a stop. <see cref="ClaimHostFeature"/> starts and stops it. Members belong to <see cref="Mailbox"/>, unless they are marked as thread-safe.
 /// </summary>
-#pragma warning disable CA1001 // Work can use the tokens after the end of the host. Their sources have no timers.
+[SuppressMessage("Design", "CA1001", Justification = "Work can use the tokens after the end of the host. Their sources have no timers.")]
 internal sealed partial class ClaimRunner
-#pragma warning restore CA1001
 {
     // A host that stops must not wait long for a cluster that has stopped, too. Its lease then ends by itself.
     private const int MaxFailuresAtShutdown = 3;

@@ -3,7 +3,6 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
-using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
-using Swarm.Api;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting;
 

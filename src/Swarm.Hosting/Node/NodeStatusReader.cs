@@ -3,7 +3,6 @@ using System.Collections.Immutable;
 using Swarm.Api;
 using Swarm.Hosting.Life;
 using Swarm.Manager;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting;

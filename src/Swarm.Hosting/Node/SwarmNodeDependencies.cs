@@ -8,7 +8,6 @@ using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Runtime;
-using Swarm.Store;
 
 namespace Swarm.Hosting.Internal;
 

@@ -2,7 +2,6 @@
 using System.Text.Json;
 using Google.Protobuf;
 using Swarm.Api.Ext;
-using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;

@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.DataProtection.KeyManagement.Internal;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;

@@ -2,7 +2,6 @@
 using System.ComponentModel;
 using System.Net;
 using Swarm.Core;
-using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting.Internal;

@@ -111,25 +111,4 @@ public sealed class SecurityTextTests
         Assert.Equal((user, password, token), (decoded.Username, decoded.Password, decoded.RegistryToken));
         Assert.Equal(decoded, RegistryCredentials.Decode(decoded.Encode()));
     }
-
-    [Fact]
-    public void NodeResources_OfAllForms_AreParsed()
-    {
-        IReadOnlyList<GenericResource> resources = NodeResourceText.Parse([
-            "fuse=/dev/fuse, license=3",
-            "gpu=nvidia.com/gpu=0,gpu=nvidia.com/gpu=1",
-        ]);
-
-        Assert.Equal(
-            ["fuse=/dev/fuse", "gpu=nvidia.com/gpu=0", "gpu=nvidia.com/gpu=1"],
-            resources.Select(static r => r.NamedResourceSpec).OfType<NamedGenericResource>().Select(static r => $"{r.Kind}={r.Value}")
-        );
-        Assert.Equal(("license", 3L), (resources[1].DiscreteResourceSpec.Kind, resources[1].DiscreteResourceSpec.Value));
-    }
-
-    [Theory]
-    [InlineData("gpu=GPU-1,gpu=GPU-1")]
-    [InlineData("gpu=1,gpu=2")]
-    public void NodeResources_WithRepeatedValues_AreRejected(string text) =>
-        Assert.Equal(TextRules.NodeResourceMixed.Id, Assert.Throws<SwarmException>(() => NodeResourceText.Parse([text])).Reason);
 }

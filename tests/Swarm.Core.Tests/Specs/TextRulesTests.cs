@@ -46,8 +46,6 @@ public sealed class TextRulesTests
         [TextRules.Ulimit.Id] = static () => TaskText.ParseUlimit("nofile=1:2:3"),
         [TextRules.Host.Id] = static () => TaskText.ParseHost("database"),
         [TextRules.GenericResource.Id] = static () => TaskText.ParseGenericResource("gpu=many"),
-        [TextRules.NodeResource.Id] = static () => NodeResourceText.Parse(["gpu"]),
-        [TextRules.NodeResourceMixed.Id] = static () => NodeResourceText.Parse(["gpu=2,gpu=GPU-1"]),
         [TextRules.RegistryCredentials.Id] = static () => RegistryCredentials.Decode("x"),
         [TextRules.SecurityOption.Id] = static () => SecurityText.Apply(new Api.ContainerSpec(), "privileged"),
         [TextRules.SeccompProfile.Id] = static () => SecurityText.Apply(new Api.ContainerSpec(), "seccomp={"),

@@ -11,7 +11,6 @@ using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;

@@ -2,7 +2,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
-using Swarm.Hosting.Tests.Hosts;
 using Swarm.Manager;
 using Swarm.Runtime;
 

@@ -4,7 +4,6 @@ using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
-using Swarm.Hosting.Tests.Hosts;
 
 namespace Swarm.Hosting.Tests.Claims;
 

@@ -9,7 +9,7 @@ namespace Swarm.Hosting.Tests.Claims;
 /// <summary>Runs leader-only work without dependency injection.</summary>
 internal static class LeaderOnlyRunner
 {
-    public static void Start(
+    public static ClaimRunner Start(
         string[] names,
         Func<int, IRpcConnection> connect,
         Func<LeaderContext, CancellationToken, Task> run,
@@ -26,6 +26,8 @@ internal static class LeaderOnlyRunner
 
         string id = string.Concat(hostId.Where(char.IsAsciiLetterOrDigit));
         var connection = new ClaimConnection(connect, static _ => false);
-        new ClaimRunner([.. names.Select(Create)], connection, mailboxes, id, times ?? LeaseTimes.Default, logger).Start([]);
+        var runner = new ClaimRunner([.. names.Select(Create)], connection, mailboxes, id, times ?? LeaseTimes.Default, logger);
+        runner.Start([]);
+        return runner;
     }
 }

@@ -8,7 +8,6 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
-using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Claims;
 

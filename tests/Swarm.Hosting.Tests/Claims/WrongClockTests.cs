@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Swarm.Hosting.Tests.Hosts;
 
 namespace Swarm.Hosting.Tests.Claims;
 

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Tests.Hosts;
 using Swarm.Manager;
 
 namespace Swarm.Hosting.Tests.Claims;

@@ -5,7 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Hosting.Tests.Hosts;
 using Swarm.Manager;
 using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 

@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Hosting.Tests.Hosts;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Claims;

@@ -2,7 +2,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Hosting.Tests.Hosts;
 using Swarm.Manager;
 using Swarm.Runtime;
 using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;

@@ -216,7 +216,7 @@ public sealed class WaitingJobTests : IDisposable
     private IEnumerable<JobWaitReason> ListReasons() =>
         _world
             .Call(0, static c => c.Queues.GetQueue<Mail>().ListAsync(new() { State = JobState.Waiting }))
-            .Select(static request => request.WaitReason);
+            .Select(static job => job.WaitReason);
 
     private sealed record Letter;
 

@@ -6,7 +6,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Tests.Hosts;
 using Swarm.Manager;
 using Swarm.Runtime;
 using Swarm.Store;

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Hosting;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting.Tests.Work;
-using Swarm.Manager.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Claims;

@@ -4,7 +4,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
 using Swarm.Hosting.Tests.Claims;
-using Swarm.Hosting.Tests.Hosts;
 
 namespace Swarm.Hosting.Tests.Load;
 
@@ -85,6 +84,24 @@ public sealed class BusyHostTests : IDisposable
     }
 
     [Fact]
+    public void LeaderIsKilledWhileAllPoolsAreBlocked_TheNextLeaderReportsItAsMissingAtOnce()
+    {
+        Start(hosts: 3, keys: 0);
+        SimulatedMachine former = _world.Leader;
+        _world.Machines.ForEach(static host => host.Host.Load.BlockPool(Minute));
+
+        _world.Kill(former);
+        _world.Until(() =>
+            _world.Machines.Exists(host =>
+                !host.IsOff
+                && host.Node.Manager!.ManagerStatuses.Members.Any(member => member.IsLeader && member.NodeId == host.Node.NodeId)
+            )
+        );
+
+        Assert.Equal([former.Endpoint], _world.Leader.Node.Status.MissingManagers);
+    }
+
+    [Fact]
     public void HostIsNotWell_TakesNoNewWork_UntilItIsWellAgain()
     {
         Start(hosts: 3, keys: 0);
@@ -161,7 +178,7 @@ public sealed class BusyHostTests : IDisposable
     }
 
     [Fact]
-    public void ListenerOfMetricsThrows_TheRequestRunsOnce()
+    public void ListenerOfMetricsThrows_TheJobRunsOnce()
     {
         int thread = Environment.CurrentManagedThreadId;
         using var listener = new MeterListener

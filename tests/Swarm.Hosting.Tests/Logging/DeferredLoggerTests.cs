@@ -2,7 +2,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
-using Swarm.Hosting.Tests.Life;
 
 namespace Swarm.Hosting.Tests.Load;
 

@@ -12,7 +12,6 @@ namespace Swarm.Hosting.Tests.Work;
 internal sealed class WorkHost
 {
     private readonly string _directory;
-    private readonly LogRecorder _log = new();
 
     public WorkHost(string directory) => _directory = directory;
 
@@ -25,8 +24,10 @@ internal sealed class WorkHost
     /// <summary>Gets the node of the running program.</summary>
     public SwarmNode Node { get; private set; } = null!;
 
+    public LogRecorder Log { get; } = new();
+
     /// <summary>Gets the log lines of the level Information and above.</summary>
-    public ConcurrentQueue<string> Lines => _log.Lines;
+    public ConcurrentQueue<string> Lines => Log.Lines;
 
     /// <summary>Gets the texts that the work reported.</summary>
     public BlockingCollection<string> Reports { get; } = [];
@@ -37,7 +38,7 @@ internal sealed class WorkHost
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(
             new HostApplicationBuilderSettings { EnvironmentName = Environment }
         );
-        builder.Logging.ClearProviders().AddProvider(_log);
+        builder.Logging.ClearProviders().AddProvider(Log);
         builder.Services.AddSingleton(Reports);
         add(
             builder

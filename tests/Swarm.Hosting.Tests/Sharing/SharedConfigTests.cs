@@ -7,7 +7,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Options;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Testing;
 

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api.Objects;
 using Swarm.Hosting.Internal;
-using Swarm.Hosting.Tests.Life;
 using Swarm.Runtime;
 using Swarm.Testing;
 

@@ -101,6 +101,36 @@ public sealed class ThesisTests
         Assert.Equal(ProposalResult.Accepted, subject.Node.ProposeConfChange(new ConfChange(ConfChangeType.AddNode, 4)));
     }
 
+    // Otherwise all members could use the former members after a power failure, and need the vote of one that is off.
+    [Theory]
+    [InlineData(EntryType.ConfChange, true)]
+    [InlineData(EntryType.Normal, false)]
+    public void T41_CommitIndex_MustBeDurable_OnlyForAChangeOfMembers(EntryType type, bool mustSync)
+    {
+        var initial = new RaftInitialState
+        {
+            Snapshot = new SnapshotMetadata(0, 0, new ConfState([1, 2, 3])),
+            HardState = new HardState(1, 2, 0),
+            Entries = new LogEntry[] { new(1, 1, new ConfChange(ConfChangeType.RemoveNode, 3).Encode(), type) },
+        };
+        var node = new RawNode(new RaftOptions { Id = 1 }, initial);
+
+        node.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeat,
+                From = 2,
+                To = 1,
+                Term = 1,
+                Commit = 1,
+            }
+        );
+
+        Ready ready = node.TakeReady();
+        Assert.Equal(new HardState(1, 2, 1), ready.HardState);
+        Assert.Equal(mustSync, ready.MustSync);
+    }
+
     [Fact]
     public void T422_RemovedLeader_LeadsUntilThatIsApplied()
     {

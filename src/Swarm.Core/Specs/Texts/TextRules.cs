@@ -221,20 +221,6 @@ public static class TextRules
     /// <summary>The format of generic resources.</summary>
     public static readonly SpecRule GenericResource = new("text-generic-resource", InvalidArgument, "use KIND=COUNT, such as gpu=2");
 
-    /// <summary>The formats of the generic resources of a node. Arguments: the text.</summary>
-    public static readonly SpecRule NodeResource = new(
-        "text-node-resource",
-        InvalidArgument,
-        "'{0}' is not a resource of a node: use KIND=NAME or KIND=COUNT, such as gpu=GPU-1,gpu=GPU-2,license=3"
-    );
-
-    /// <summary>A node lists the names of a kind of resource, or its number. Arguments: the kind.</summary>
-    public static readonly SpecRule NodeResourceMixed = new(
-        "text-node-resource-mixed",
-        InvalidArgument,
-        "the node has several values for {0}: use one number, or a different name for each resource"
-    );
-
     /// <summary>The format of registry credentials.</summary>
     public static readonly SpecRule RegistryCredentials = new(
         "text-registry-credentials",

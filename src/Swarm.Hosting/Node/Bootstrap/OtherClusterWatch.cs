@@ -3,7 +3,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
-using Swarm.Store;
 
 namespace Swarm.Hosting;
 

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Agent;
-using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
 using Swarm.Manager;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting.Life;

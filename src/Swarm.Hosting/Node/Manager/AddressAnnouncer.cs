@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting;

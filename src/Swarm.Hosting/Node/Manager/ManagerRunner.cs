@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
-using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;

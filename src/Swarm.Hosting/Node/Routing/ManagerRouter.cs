@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Client;
 using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Manager;

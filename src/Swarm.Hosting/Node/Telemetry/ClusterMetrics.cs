@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
-using Swarm.Api;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Scheduler;

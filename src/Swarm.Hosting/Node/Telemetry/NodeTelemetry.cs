@@ -1,15 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using Swarm.Agent;
-using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
-using Swarm.Manager;
-using Swarm.Manager.Internal;
-using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 

@@ -4,8 +4,6 @@ using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Swarm.Core;
-using Swarm.Core.Internal;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 

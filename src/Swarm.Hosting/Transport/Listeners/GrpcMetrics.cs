@@ -7,7 +7,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 

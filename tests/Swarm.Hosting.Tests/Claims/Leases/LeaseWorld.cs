@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging.Abstractions;
-using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Rpc;
 using Swarm.Testing;

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Tests.Life;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Claims;
@@ -142,7 +140,7 @@ public sealed class ClaimProtocolTests
                 problem = world.Shop.FindProblem(world.Leader.Writer.Committed);
             }
 
-            effects["completed requests"] = world.Shop.Completed;
+            effects["completed jobs"] = world.Shop.Completed;
             return world.Shop.Violation ?? problem;
         }
     }

@@ -6,7 +6,6 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Tests.Life;
 using Swarm.Runtime;
 using Swarm.Testing;
 

@@ -2,6 +2,8 @@
 using System.Diagnostics;
 using System.Net;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting.Internal;
+using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -22,6 +24,7 @@ public sealed class PeersTests : IDisposable
     private readonly List<(int From, string To)> _calls = [];
     private readonly List<string?> _activitiesOfCalls = [];
     private bool _isDivided;
+    private Func<object, bool> _losesResponse = static _ => false;
 
     public void Dispose() => _world.Dispose();
 
@@ -204,6 +207,65 @@ public sealed class PeersTests : IDisposable
         });
 
     [Fact]
+    public void EphemeralWorker_OpensItsFirstSessionWithTheFirstSavedManager() =>
+        _world.Run(async () =>
+        {
+            var directory = MachineDirectory.Create();
+            SwarmNode before = Start(2, Peers(2), directory);
+            await OneClusterAsync(Start(1, Peers(2)), before);
+            await before.StopAsync();
+            string[] gone = [.. Enumerable.Range(1, 15).Select(static number => $"10.9.9.{number}:4242")];
+            directory.Identity.SaveManagers(["10.0.0.1:4242", .. gone]);
+
+            await HasSessionAsync(Start(2, Peers(2), directory, configure: Ephemeral));
+
+            Assert.DoesNotContain(_calls, call => gone.Contains(call.To));
+        });
+
+    // A recovery can lose the join of a node. No manager then knows that it was removed.
+    [Fact]
+    public void EphemeralWorker_ThatTheManagersDoNotKnow_JoinsAgain() =>
+        _world.Run(async () =>
+        {
+            SwarmNode first = Start(1, Peers(2));
+            SwarmNode worker = Start(2, Peers(2), configure: Ephemeral);
+            await HasSessionAsync(worker);
+            string lost = worker.NodeId;
+
+            await first.Manager!.Writer.SubmitAsync("lose", tx => tx.Remove<Node>(lost), TestContext.Current.CancellationToken);
+
+            await _world.WaitUntilAsync(() => worker.NodeId is { Length: > 0 } id && id != lost);
+        });
+
+    // The only manager that is left can be one that has not received the log.
+    [Fact]
+    public void EphemeralHost_FindsAManagerButCannotJoin_SaysWhatToDoIfAllManagersAreLost() =>
+        _world.Run(async () =>
+        {
+            _losesResponse = static request => request is GetRootCACertificateRequest;
+            Start(1, Peers(2));
+            SwarmNode second = Start(2, Peers(2), configure: Ephemeral);
+
+            await WaitsAsync(second, $"the connection was lost. {PeerMembership.IfAllManagersAreLost}");
+        });
+
+    [Fact]
+    public void Readiness_TheNodeClosesItsConnectionsDuringTheProbe_IsAProblemAndNoException() =>
+        _world.Run(async () =>
+        {
+            Start(1, Peers(2));
+            SwarmNode worker = Start(2, Peers(2), configure: Ephemeral);
+            await HasSessionAsync(worker);
+            var lifetime = new ApplicationLifetime(NullLogger<ApplicationLifetime>.Instance);
+            lifetime.NotifyStarted();
+            _losesResponse = static request => request is ListNodesRequest ? throw new ObjectDisposedException("connection") : false;
+
+            Task<string> probe = new NodeProbes(worker, lifetime).FindReadinessProblemAsync(TestContext.Current.CancellationToken);
+
+            Assert.StartsWith("the list of nodes cannot be read", await probe, StringComparison.Ordinal);
+        });
+
+    [Fact]
     public void Machine_RanAlone_GetsPeers_ThenANewSecretAndOneMoreMachine() =>
         _world.Run(async () =>
         {
@@ -248,6 +310,8 @@ public sealed class PeersTests : IDisposable
 
     private static string[] Peers(int count) => [.. Enumerable.Range(1, count).Select(static number => $"10.0.0.{number}")];
 
+    private static void Ephemeral(SwarmNodeOptions options) => options.Storage.IsEphemeral = true;
+
     private SwarmNode Start(
         int number,
         string[] peers,
@@ -257,7 +321,7 @@ public sealed class PeersTests : IDisposable
     )
     {
         var machine = new SimulatedMachine($"node-{number}", number) { Directory = directory ?? MachineDirectory.Create() };
-        machine.Transport = inner => new DividedTransport(inner, address =>
+        machine.Transport = inner => new DividedTransport(new LossyTransport(inner, request => _losesResponse(request)), address =>
         {
             _calls.Add((number, address));
             _activitiesOfCalls.Add(Activity.Current?.OperationName);
@@ -278,6 +342,8 @@ public sealed class PeersTests : IDisposable
     }
 
     private Task StartOf(SwarmNode node) => _started.Single(s => s.Node == node).Start;
+
+    private Task HasSessionAsync(SwarmNode node) => _world.WaitUntilAsync("the node has a session", () => node.Status.IsReady, node);
 
     private Task WaitsAsync(SwarmNode node, string words) =>
         _world.WaitUntilAsync(words, () => node.Status.StateReason.Contains(words, StringComparison.Ordinal), node);

@@ -2,7 +2,6 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 

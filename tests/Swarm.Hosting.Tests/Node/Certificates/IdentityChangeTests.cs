@@ -8,7 +8,6 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
 using Swarm.Rpc;
-using Swarm.Rpc.Internal;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests;
@@ -34,6 +33,50 @@ public sealed class IdentityChangeTests
             Assert.True(cluster.Loop.RunUntil(() => worker.Role == role, TimeSpan.FromMinutes(5)), $"not renewed as {role}");
             Assert.Equal(id, worker.NodeId);
         }
+    }
+
+    // The manager issues only certificates of a worker here, so the first promotion seems to be denied.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Promotion_IsUndoneAndRepeated_RenewsAgainAtOnce(bool isUndoneDuringTheRenewal)
+    {
+        using var world = new NodeWorld();
+        world.Run(async () =>
+        {
+            SimulatedMachine machine = world.AddMachine("a");
+            SwarmNode manager = await world.StartAsync(machine);
+            NodeContext worker = (await world.JoinAsync(world.AddMachine("b"), manager, machine, NodeRole.Worker)).Context;
+            int calls = 0;
+            var renewer = new CertificateRenewer(
+                worker.Enroller,
+                new NodeCredentialsSource(worker.Current),
+                new InMemoryNodeIdentityStore(),
+                _issuer,
+                worker.Mailbox,
+                new SeededRandom(1),
+                () =>
+                {
+                    calls++;
+                    return [machine.Endpoint];
+                },
+                NullLogger.Instance
+            );
+
+            await worker.Mailbox.RunAsync(async () =>
+            {
+                renewer.OnNodeChanged(new Node { Role = NodeRole.Manager });
+                await (isUndoneDuringTheRenewal ? Task.CompletedTask : renewer.StopAsync());
+                renewer.OnNodeChanged(new Node { Role = NodeRole.Worker });
+                await renewer.StopAsync();
+                calls = 0;
+
+                renewer.OnNodeChanged(new Node { Role = NodeRole.Manager });
+                await renewer.StopAsync();
+            });
+
+            Assert.NotEqual(0, calls);
+        });
     }
 
     [Fact]

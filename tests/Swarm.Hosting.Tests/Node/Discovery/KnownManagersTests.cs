@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent;
 using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Raft.Storage;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
@@ -16,8 +18,64 @@ public sealed class KnownManagersTests
         using var log = new LogRecorder();
         using ILoggerFactory loggers = LoggerFactory.Create(b => b.AddProvider(log));
         var discovery = new UnreliableDiscovery();
+        KnownManagers managers = Create(new SwarmNodeOptions(), discovery, loggers);
+
+        foreach (string? problem in new[] { "timeout", "timeout", "closed", null, "closed" })
+        {
+            discovery.Problem = problem;
+            Assert.Empty(await managers.FindAsync(isRequired: false, TestContext.Current.CancellationToken));
+        }
+
+        Assert.Equal(["timeout", "closed", "closed"], log.Lines.Select(static line => line.Split(": ")[^1]));
+    }
+
+    // In a rollout, all managers that a new node has found can leave before its first session.
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 0)]
+    public void EphemeralNode_LosesOneManager_SearchesAtOnceOnlyBeforeItsFirstSession(bool hadSession, int searches)
+    {
+        var discovery = new UnreliableDiscovery();
+        var options = new SwarmNodeOptions
+        {
+            Peers = ["shop"],
+            Secret = PeersTests.Secret,
+            Storage = { IsEphemeral = true },
+        };
+        KnownManagers managers = Create(options, discovery, NullLoggerFactory.Instance);
+        managers.Set(["10.0.0.1:4242", "10.0.0.2:4242", "10.0.0.3:4242"]);
+        if (hadSession)
+        {
+            managers.OnSessionOpened();
+        }
+
+        managers.OnSessionLost(TestContext.Current.CancellationToken);
+
+        Assert.Equal(searches, discovery.Calls);
+    }
+
+    [Fact]
+    public void Join_AManagerDoesNotRespond_SavesTheOthers_TheAcceptingOneFirst()
+    {
+        using var world = new NodeWorld();
+        world.Run(async () =>
+        {
+            SwarmNode manager = await world.StartAsync(world.AddMachine("a"));
+            SimulatedMachine machine = world.AddMachine("b");
+            NodeContext worker = world.Node(machine).Context;
+            var join = new JoinOptions { Token = JoinToken.Parse(NodeWorld.TokensOf(manager).Worker) };
+            string[] managers = ["10.9.9.8:4242", world.Machines[0].Endpoint, "10.9.9.9:4242"];
+
+            await worker.Mailbox.RunAsync(() => worker.JoinAsync(managers, join, TestContext.Current.CancellationToken));
+
+            Assert.Equal(managers[1..], machine.Directory.Identity.LoadManagers());
+        });
+    }
+
+    private static KnownManagers Create(SwarmNodeOptions options, IManagerDiscovery discovery, ILoggerFactory loggers)
+    {
         var context = new NodeContext(
-            new SwarmNodeOptions(),
+            options,
             new SwarmNodeDependencies
             {
                 Ids = TestIds.Create(),
@@ -30,29 +88,22 @@ public sealed class KnownManagersTests
                 Loggers = loggers,
             }
         );
-        var managers = new KnownManagers(
+        return new KnownManagers(
             context,
             new ManagerAddress(() => context.Addresses, context.Dependencies.Transport, context.Dependencies.Identity)
         );
-
-        foreach (string? problem in new[] { "timeout", "timeout", "closed", null, "closed" })
-        {
-            discovery.Problem = problem;
-            Assert.Empty(await managers.FindAsync(isRequired: false, TestContext.Current.CancellationToken));
-        }
-
-        Assert.Equal(["timeout", "closed", "closed"], log.Lines.Select(static line => line.Split(": ")[^1]));
     }
 
     private sealed class UnreliableDiscovery : IManagerDiscovery
     {
         public string? Problem { get; set; }
 
-        public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) =>
-            Problem switch
-            {
-                null => new([]),
-                var problem => throw new InvalidOperationException(problem),
-            };
+        public int Calls { get; private set; }
+
+        public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default)
+        {
+            Calls++;
+            return Problem is null ? new([]) : throw new InvalidOperationException(Problem);
+        }
     }
 }

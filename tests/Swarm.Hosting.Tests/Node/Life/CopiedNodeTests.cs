@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Hosting.Tests.Claims;
 
 namespace Swarm.Hosting.Tests.Life;
 
@@ -35,4 +37,24 @@ public sealed class CopiedNodeTests : IDisposable
                 original.Status.IsReady
                 && manager.Manager!.Writer.Committed.Get<Node>(original.NodeId)?.Status.State == NodeStatus.Types.State.Ready;
         });
+
+    [Fact]
+    public void CopyOfAManager_WhoseOriginalHasMoved_FindsItAtAKnownAddress_AndNeverVotes()
+    {
+        using ClaimWorld world = new ClaimWorld().Start();
+        SimulatedMachine original = world.Machines[2];
+        world.Kill(original);
+        var copy = new SimulatedMachine("copy", 4) { Directory = original.Directory.Copy() };
+        original.Address = IPAddress.Parse("10.0.1.3");
+        world.Start(original);
+        world.Await(original.Started);
+        copy.Directory.Identity.SaveManagers([.. world.Machines.Select(static host => host.Endpoint)]);
+        world.Machines.Add(copy);
+
+        world.Start(copy);
+        world.Until(() => copy.Node.Manager is not null || copy.Node.Status.State == SwarmNodeState.Failed);
+
+        Assert.Null(copy.Node.Manager);
+        Assert.Contains("this state directory is a copy", copy.Node.Status.StateReason, StringComparison.Ordinal);
+    }
 }

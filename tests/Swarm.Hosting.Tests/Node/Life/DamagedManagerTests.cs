@@ -4,7 +4,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Hosting.Tests.Claims;
-using Swarm.Hosting.Tests.Hosts;
 using Swarm.Manager;
 using Swarm.Raft.Storage;
 

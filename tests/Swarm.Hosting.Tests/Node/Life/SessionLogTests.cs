@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api;
+
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests what a node logs about its session with a manager.</summary>
@@ -23,6 +26,24 @@ public sealed class SessionLogTests
             Assert.All(warnings, static l => Assert.EndsWith("(the node tries again automatically)", l, StringComparison.Ordinal));
 
             int Attempts() => world.Logged("Warning: no session with a manager");
+        });
+    }
+
+    // A removed manager of SwarmKit returns the rejection that was meant for itself.
+    [Fact]
+    public void Manager_SaysThatAnotherNodeWasRemoved_TheWorkerTriesAgain()
+    {
+        using var world = new NodeWorld();
+        world.Run(async () =>
+        {
+            var rejection = new RpcException(new Status(StatusCode.PermissionDenied, "node other was removed from swarm"));
+            SwarmNode manager = await world.StartAsync(world.AddMachine("manager"));
+            SimulatedMachine worker = world.AddMachine("worker");
+            worker.Transport = inner => new LossyTransport(inner, request => request is HeartbeatRequest ? throw rejection : false);
+
+            await world.StartAsync(worker, NodeWorld.WorkerOf(manager));
+
+            await world.WaitForLineAsync("node other was removed from swarm (the node tries again automatically)");
         });
     }
 }

@@ -39,6 +39,22 @@ public sealed class SeveralClustersTests : IDisposable
         });
 
     [Fact]
+    public void Worker_JoinsAgain_UsesNoConnectionWithItsFormerIdentity() =>
+        _world.Run(async () =>
+        {
+            SimulatedMachine machine = _world.AddMachine("a");
+            SwarmNode a = await _world.StartAsync(machine);
+            SwarmNode b = await _world.JoinAsync(_world.AddMachine("b"), a, machine, NodeRole.Worker);
+            await using IRpcConnection connection = b.Life.Router.Connect(failures: 0, isVital: false);
+            Assert.False(b.Life.Router.IsOutdated(connection));
+
+            await b.LeaveAsync(cancellationToken: Cancellation);
+            await b.JoinAsync(machine.Endpoint, Token(a, NodeRole.Worker), Cancellation);
+
+            Assert.True(b.Life.Router.IsOutdated(connection));
+        });
+
+    [Fact]
     public void NodeWithoutACluster_WaitsForCalls_AndCreatesOneClusterAfterAnother() =>
         _world.Run(async () =>
         {

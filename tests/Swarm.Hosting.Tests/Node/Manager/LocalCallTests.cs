@@ -4,7 +4,6 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 

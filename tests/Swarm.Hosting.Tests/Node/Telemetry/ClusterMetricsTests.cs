@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
 using Swarm.Api;
-using Swarm.Core;
-using Swarm.Hosting.Internal;
-using Swarm.Hosting.Tests.Life;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;

@@ -9,7 +9,6 @@ using Microsoft.Extensions.Hosting;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
 using Swarm.Hosting.Tests.Claims;
 using Swarm.Rpc;

@@ -2,9 +2,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Hosting.Tests.Claims;
-using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Hosts;
 

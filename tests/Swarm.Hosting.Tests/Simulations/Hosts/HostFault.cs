@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Hosting.Tests.Hosts;
@@ -60,10 +59,10 @@ internal enum HostFaultKind
     /// <summary>All hosts lose their leases, and have little CPU for the start of many keys. Nobody loses a second lease.</summary>
     OutageWithLittleCpu,
 
-    /// <summary>A request ends each process that runs it. It fails, and the quorum returns. With volumes, the next faults happen meanwhile.</summary>
+    /// <summary>A job ends each process that runs it. It fails, and the quorum returns. With volumes, the next faults happen meanwhile.</summary>
     PoisonJob,
 
-    /// <summary>The network fails or all hosts pause, while a long request runs. It does not start again.</summary>
+    /// <summary>The network fails or all hosts pause, while a long job runs. It does not start again.</summary>
     OutageBesideLongJob,
 
     /// <summary>One job fills its queue. The callers get an error, the hosts warn, and the other work continues.</summary>

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Tests.Life;
 
 namespace Swarm.Hosting.Tests.Hosts;
 

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
-using Swarm.Rpc.Internal;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Hosts;

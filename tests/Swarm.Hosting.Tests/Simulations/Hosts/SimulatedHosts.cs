@@ -1,18 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.Metrics;
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Internal;
-using Swarm.Hosting.Tests.Life;
 using Swarm.Manager;
 using Swarm.Raft;
-using Swarm.Raft.Storage;
-using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 using Swarm.Store;
 using Swarm.Testing;

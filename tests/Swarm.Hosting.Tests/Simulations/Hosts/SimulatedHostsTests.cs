@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Hosting.Tests.Life;
-
 namespace Swarm.Hosting.Tests.Hosts;
 
 /// <summary>Runs complete applications through faults. <c>eng/simulate.sh hosts</c> runs any number of seeds, and can repeat one.</summary>
@@ -117,11 +115,11 @@ public sealed class SimulatedHostsTests
         Run(ThreeHosts, line, new HostFault(Enum.Parse<HostFaultKind>(kind), 0));
 
     [Fact]
-    public void RequestEndsItsProcess_OnHostsWithoutVolumes_ItFails_AndTheClusterStays() =>
+    public void JobEndsItsProcess_OnHostsWithoutVolumes_ItFails_AndTheClusterStays() =>
         Run(ThreeHostsWithoutVolumes, "3 processes have died", new HostFault(HostFaultKind.PoisonJob, 0, Length: TimeSpan.FromSeconds(2)));
 
     [Fact]
-    public void NewClusterWithoutVolumes_RunsNoRequestBeforeItCanLoseAHost()
+    public void NewClusterWithoutVolumes_RunsNoJobBeforeItCanLoseAHost()
     {
         using var hosts = new SimulatedHosts(ThreeHostsWithoutVolumes, keepsLogs: false);
         hosts.StartMachines();

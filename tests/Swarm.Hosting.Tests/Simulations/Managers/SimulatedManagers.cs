@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.DependencyInjection;
-using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
-using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Raft;
-using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 using Swarm.Testing;
 

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Manager;
-using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Store;
 

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Hosting;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Hosting.Tests.Claims;
-using Swarm.Hosting.Tests.Hosts;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Runtime;

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Hosting.Tests.Life;
-
 namespace Swarm.Hosting.Tests.Rollouts;
 
 /// <summary><c>eng/simulate.sh rollouts</c> runs any number of seeds, and can repeat one.</summary>

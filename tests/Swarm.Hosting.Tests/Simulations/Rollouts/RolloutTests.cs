@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api.Objects;
-using Swarm.Hosting.Tests.Hosts;
 
 namespace Swarm.Hosting.Tests.Rollouts;
 
@@ -132,6 +131,26 @@ public sealed class RolloutTests : IDisposable
         _world.Until(() => Platform.Pods.Count(pod => pod.IsReady && pod.Template != first) == 2, "two pods are new");
 
         Change(() => Platform.Template = first);
+    }
+
+    // A former leader can follow a rollback just before the platform rolls forward again.
+    [Fact]
+    public void Service_HasAnOlderVersionThanAllPods_GetsTheirVersionAgain()
+    {
+        Start(replicas: 3);
+        string older = GetVersion();
+        Change(() => Platform.Template = new PodTemplate(Revision: 2, Version: 2));
+        SimulatedPod leader = _world.Leader!;
+
+        _world.Loop.Run(
+            leader.Host.Create("caller"),
+            () => leader.Node.Client.Services.EditAsync("web", spec => spec.Annotations.Labels[ServiceDeclaration.Label] = older),
+            Platform.Grace
+        );
+
+        _world.Until(() => GetVersion() != older, "the service has the version of the pods");
+
+        string GetVersion() => _world.State.GetByName<Service>("web")!.Spec.Annotations.Labels[ServiceDeclaration.Label];
     }
 
     [Theory]

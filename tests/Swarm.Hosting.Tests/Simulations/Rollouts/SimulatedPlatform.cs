@@ -2,18 +2,9 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging.Abstractions;
-using Swarm.Core;
-using Swarm.Core.Internal;
-using Swarm.Hosting.Internal;
-using Swarm.Hosting.Tests.Hosts;
-using Swarm.Hosting.Tests.Life;
 using Swarm.Manager;
 using Swarm.Raft;
-using Swarm.Raft.Storage;
-using Swarm.Rpc.Internal;
 using Swarm.Runtime;
-using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Rollouts;
 

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Swarm.Hosting.Internal;
-using Swarm.Hosting.Tests.Hosts;
-using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Rollouts;
 

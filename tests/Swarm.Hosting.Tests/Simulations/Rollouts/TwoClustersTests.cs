@@ -4,7 +4,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Runtime;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Rollouts;
@@ -39,7 +38,7 @@ public sealed class TwoClustersTests
         );
         SwarmException rejected = Assert.Throws<SwarmException>(() => world.Enqueue(Younger, "rejected"));
         Assert.StartsWith("this cluster has stopped its work", rejected.Message, StringComparison.Ordinal);
-        world.AssertKeptRequests();
+        world.AssertKeptJobs();
     }
 
     [Fact]
@@ -152,7 +151,7 @@ public sealed class TwoClustersTests
         world.RunFor(120);
 
         world.Until(() => world.OnlyWorks(winner));
-        world.AssertKeptRequests();
+        world.AssertKeptJobs();
     }
 
     private sealed record Note;
@@ -282,7 +281,7 @@ public sealed class TwoClustersTests
             Call(pod, () => pod.Node.Client.Clusters.PreferAsync());
         }
 
-        public void AssertKeptRequests() =>
+        public void AssertKeptJobs() =>
             Assert.All([Older, Younger], numbers =>
                 Assert.NotNull(
                     Manager.ClaimRecords.FindClaim(

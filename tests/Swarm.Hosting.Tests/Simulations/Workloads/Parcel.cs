@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Hosting.Tests.Hosts;
-
 namespace Swarm.Hosting.Tests.Claims;
 
 /// <summary>The job of a second queue in a <see cref="ClaimWorld"/>. It runs like a mail, and is in the list of mails.</summary>

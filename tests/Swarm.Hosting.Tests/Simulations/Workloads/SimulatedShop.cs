@@ -5,7 +5,6 @@ using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Hosting.Tests.Hosts;
 using Swarm.Manager;
 using Swarm.Runtime;
 using Swarm.Store;

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 

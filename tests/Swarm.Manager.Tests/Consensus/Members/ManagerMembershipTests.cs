@@ -44,6 +44,25 @@ public sealed class ManagerMembershipTests
     }
 
     [Fact]
+    public void Join_TheLastNewManagerHasNotStartedYet_TheNextOneCannotVoteEither()
+    {
+        var group = new ReplicatedStores(18, 1);
+        ReplicatedStores.Member leader = group.Elect();
+        group.AddNodes(leader);
+        group.Start(2, []);
+        group.Start(3, []);
+        _ = group
+            .MembershipClient(2, 1)
+            .JoinAsync(new JoinRequest { Addr = "host2:4242" }, cancellationToken: TestContext.Current.CancellationToken);
+        group.Until(() => leader.Table.All.Count == 2);
+        group.Crash(2);
+
+        ulong id = group.Get(async () => await group.MembershipClient(3, 1).JoinAsync(new JoinRequest { Addr = "host3:4242" })).RaftId;
+
+        Assert.Contains(id, leader.Node.Members.Learners);
+    }
+
+    [Fact]
     public void Join_NewManagerRuns_CanVote()
     {
         var group = new ReplicatedStores(15, 1);

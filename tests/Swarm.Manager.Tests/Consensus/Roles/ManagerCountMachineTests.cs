@@ -222,6 +222,18 @@ public sealed class ManagerCountMachineTests
         Assert.Equal("a b d", world.Voters);
     }
 
+    // A recovery can leave only a member whose demotion had begun.
+    [Fact]
+    public void OnlyMember_IsBeingDemoted_TheDemotionIsCancelled()
+    {
+        var world = KeeperWorld.Create(3, "a", "bc");
+        world.SetRole("a", NodeRole.Worker);
+
+        world.Run(Minute);
+
+        Assert.Equal(["CancelDemotion a", "Promote b", "Promote c"], world.Changes);
+    }
+
     [Fact]
     public void Promotion_ThatDoesNotComplete_IsCancelled_AndAnotherNodeIsPromoted()
     {

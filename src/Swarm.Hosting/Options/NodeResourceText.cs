@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
+using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Hosting;
 
 /// <summary>
 /// Parses the generic resources of a node. SwarmKit's <c>--generic-node-resources</c> has the same format. Thread-safe.
@@ -15,14 +16,25 @@ namespace Swarm.Core.Internal;
 /// are separated by <c>+</c>. The name can also be a device of the Container Device Interface, such as
 /// <c>gpu=nvidia.com/gpu=0</c>, or the UUID of a GPU of NVIDIA.</para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class NodeResourceText
+internal static class NodeResourceText
 {
+    public static readonly SpecRule Format = new(
+        "text-node-resource",
+        SwarmErrorCode.InvalidArgument,
+        "'{0}' is not a resource of a node: use KIND=NAME or KIND=COUNT, such as gpu=GPU-1,gpu=GPU-2,license=3"
+    );
+
+    public static readonly SpecRule Mixed = new(
+        "text-node-resource-mixed",
+        SwarmErrorCode.InvalidArgument,
+        "the node has several values for {0}: use one number, or a different name for each resource"
+    );
+
     /// <summary>Parses the resources of a node.</summary>
     /// <param name="texts">Texts with one or more resources, separated by commas.</param>
     /// <returns>The resources, in the order of the texts.</returns>
     /// <exception cref="SwarmException">
-    /// <see cref="TextRules.NodeResource"/> or <see cref="TextRules.NodeResourceMixed"/>: a text has another format.
+    /// <see cref="Format"/> or <see cref="Mixed"/>: a text has another format.
     /// </exception>
     public static IReadOnlyList<GenericResource> Parse(IEnumerable<string> texts)
     {
@@ -40,7 +52,7 @@ public static class NodeResourceText
         foreach (var kind in resourcesByKind)
         {
             int names = kind.Select(static r => r.NamedResourceSpec?.Value).OfType<string>().Distinct(StringComparer.Ordinal).Count();
-            TextRules.NodeResourceMixed.Require(names == kind.Count() || (names == 0 && kind.Count() == 1), kind.Key);
+            Mixed.Require(names == kind.Count() || (names == 0 && kind.Count() == 1), kind.Key);
         }
 
         return resources;
@@ -51,7 +63,7 @@ public static class NodeResourceText
         int equals = text.IndexOf('=', StringComparison.Ordinal);
         string kind = equals < 0 ? "" : text[..equals].Trim();
         string value = text[(equals + 1)..].Trim();
-        TextRules.NodeResource.Require(kind.Length > 0 && value.Length > 0, text);
+        Format.Require(kind.Length > 0 && value.Length > 0, text);
         if (!long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long count))
         {
             return new GenericResource
@@ -60,7 +72,7 @@ public static class NodeResourceText
             };
         }
 
-        TextRules.NodeResource.Require(count >= 0, text);
+        Format.Require(count >= 0, text);
         return TaskText.ToResource(kind, count);
     }
 }

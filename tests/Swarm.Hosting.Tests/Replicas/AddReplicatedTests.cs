@@ -14,12 +14,12 @@ using Swarm.Runtime;
 namespace Swarm.Hosting.Tests.Work;
 
 /// <summary>Tests background services that run as tasks of the cluster, and what a new version of the program does.</summary>
-public sealed class AddWorkTests : IDisposable
+public sealed class AddReplicatedTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
     private readonly WorkHost _host;
 
-    public AddWorkTests() => _host = new WorkHost(_temporary.At("state"));
+    public AddReplicatedTests() => _host = new WorkHost(_temporary.At("state"));
 
     public void Dispose() => _temporary.Dispose();
 
