@@ -32,7 +32,7 @@ public static class SwarmTelemetry
     public const string RpcServer = "Swarm.Rpc.Server";
 
     /// <summary>The metrics of the gateway.</summary>
-    public const string Gateway = "Swarm.Yarp";
+    public const string Gateway = "Swarm.Gateway";
 
     /// <summary>The metrics of overlay networks and DNS servers.</summary>
     public const string Networking = "Swarm.Networking";
