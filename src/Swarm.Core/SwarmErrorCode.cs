@@ -34,7 +34,7 @@ public enum SwarmErrorCode
     /// <summary>The server cannot respond now. Try again later. gRPC: Unavailable.</summary>
     Unavailable,
 
-    /// <summary>A stream or session has ended. Open a new one. gRPC: Aborted.</summary>
+    /// <summary>A stream or a session has ended, so open a new one. Or an awaited job was cancelled. gRPC: Aborted.</summary>
     Aborted,
 
     /// <summary>This manager is not the leader. The request had no effect. gRPC: Unavailable.</summary>

@@ -112,6 +112,17 @@ public static class SwarmServiceCollectionExtensions
     public static ISwarmBuilder AddSwarmNode(this IServiceCollection services, IConfiguration configuration)
     {
         ArgumentNullException.ThrowIfNull(configuration);
+        services
+            .AddOptions<SwarmNodeOptions>()
+            .Configure<IServiceProvider>(
+                (_, provider) =>
+                {
+                    if (configuration is IConfigurationSection section && provider.GetService<IConfiguration>() is { } root)
+                    {
+                        NodeConfiguration.CheckUnderscores(root, section);
+                    }
+                }
+            );
         return services.AddSwarmNode(options => NodeConfiguration.Read(configuration, options));
     }
 

@@ -57,10 +57,7 @@ public class WorkOperations
                     Failed = status.Failed,
                     IsPaused = status.IsPaused,
                     Schedule = status.Schedule,
-                    Problem = string.Join(
-                        "; ",
-                        response.Problems.Where(p => p.Work == status.Work).Select(static p => ForeignText.Clean(p.Message))
-                    ),
+                    Problem = DescribeProblems(response, status),
                 }
             );
         }
@@ -86,7 +83,7 @@ public class WorkOperations
         WorkSummary[] named = [.. all.Where(w => w.Name == wanted)];
         if (named.Length == 0)
         {
-            throw new SwarmException(SwarmErrorCode.NotFound, $"the work '{work}' does not exist. 'swarmctl work ls' lists all work");
+            throw new SwarmException(SwarmErrorCode.NotFound, $"the work '{work}' does not exist. 'swarmctl work ls' lists all work, and 'swarmctl service ls' lists replicated work");
         }
 
         if (named.Length > 1)
@@ -150,15 +147,10 @@ public class WorkOperations
             );
         }
 
-        var request = new Claim
-        {
-            Work = found.Id,
-            Key = SystemIdGenerator.Instance.NewId(),
-            Group = ClaimIds.ScheduleGroup,
-            KeepMs = TimeSpan.MillisecondsPerHour,
-        };
-        await ExecuteAsync(Action.Add, request, cancellationToken);
-        return request.Key;
+        var job = new Claim { Key = SystemIdGenerator.Instance.NewId() };
+        var command = new ClaimCommand { Action = Action.TriggerSchedule, ScheduleId = found.Name, Claim = job };
+        RequireSuccess((await WriteAsync(new ClaimCommands { Commands = { command } }, cancellationToken)).Results[0]);
+        return job.Key;
     }
 
     /// <summary>Starts a failed or cancelled job again, or ends the delay of a job or key. A running one does not change.</summary>
@@ -277,6 +269,19 @@ public class WorkOperations
     /// <exception cref="SwarmException">FailedPrecondition: a running host has the work. PermissionDenied: the caller is a worker.</exception>
     public virtual Task RemoveAsync(string work, CancellationToken cancellationToken = default) =>
         ChangeWorkAsync(Action.RemoveWork, work, cancellationToken);
+
+    private static string DescribeProblems(ListWorkResponse response, WorkStatus work)
+    {
+        List<string> problems = [.. response.Problems.Where(p => p.Work == work.Work).Select(static p => p.Message)];
+
+        // The schedule of the code has its problem in its own status.
+        if (work is { ScheduleProblem.Length: > 0, Schedule: not { Problem.Length: > 0 } })
+        {
+            problems.Add(work.ScheduleProblem);
+        }
+
+        return ForeignText.Clean(string.Join("; ", problems));
+    }
 
     private static void RequireSuccess(ClaimResult result)
     {
@@ -398,6 +403,9 @@ public class WorkOperations
             request.Commands.Add(new ClaimCommand { Action = action, Claim = claim });
         }
 
-        return ApiCalls.CallAsync(_calls.Claims.WriteAsync(request, cancellationToken: cancellationToken), Unimplemented);
+        return WriteAsync(request, cancellationToken);
     }
+
+    private Task<ClaimResults> WriteAsync(ClaimCommands request, CancellationToken cancellationToken) =>
+        ApiCalls.CallAsync(_calls.Claims.WriteAsync(request, cancellationToken: cancellationToken), Unimplemented);
 }

@@ -21,18 +21,13 @@ public static class ScheduleRecords
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Kind = "swarm.ext.v1.schedule";
 
-    /// <summary>The number of missed times from which they are no longer counted.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const int MaxCount = 10_000;
-
     /// <summary>Describes an entry of the history in words.</summary>
     /// <param name="entry">The entry.</param>
     /// <returns>A text without the last full stop. Example: "2027-01-10 03:30 UTC: ran (run 4)".</returns>
     public static string Describe(PlannedRun entry)
     {
         ArgumentNullException.ThrowIfNull(entry);
-        string count = entry.Count >= MaxCount ? $"at least {entry.Count}" : $"{entry.Count}";
+        string count = entry.HasMore ? $"at least {entry.Count}" : $"{entry.Count}";
         string times =
             entry.Count > 1
                 ? $"{count} times from {Format(entry.Times?.First)} to {Format(entry.Times?.Last)}"
@@ -78,5 +73,7 @@ public static class ScheduleRecords
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string Format(Timestamp? time) =>
-        time.ToTime()?.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture) ?? "an unknown time";
+        time.ToTime() is { } known
+            ? known.ToString(known.Second == 0 ? "yyyy-MM-dd HH:mm 'UTC'" : "yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture)
+            : "an unknown time";
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Globalization;
 using Swarm.Api.Ext;
 
 namespace Swarm.Core.Internal;
@@ -15,10 +14,8 @@ public static class ClaimIds
     /// <summary>The id of the work that contains all locks.</summary>
     public const string Locks = "lock/";
 
-    /// <summary>The group of all jobs of a queue with a schedule. So its runs never overlap.</summary>
-    public const string ScheduleGroup = "schedule";
-
-    private const string PlannedTimeFormat = "yyyy-MM-dd'T'HH:mm'Z'";
+    /// <summary>The ending of the id of the queue that handles the failures of another one.</summary>
+    public const string FailureSuffix = ".failed";
 
     // In the order of WorkKind.
     private static readonly string[] Prefixes = ["queue/", "key/", "leader/", Locks];
@@ -31,22 +28,6 @@ public static class ClaimIds
 
     /// <summary>Gets the id of a claim.</summary>
     public static string Of(Claim claim) => Of(claim.Work, claim.Key);
-
-    /// <summary>Gets the key of the job for a planned time.</summary>
-    public static string FormatPlannedTime(DateTimeOffset time) =>
-        time.UtcDateTime.ToString(PlannedTimeFormat, CultureInfo.InvariantCulture);
-
-    /// <summary>Gets the planned time from the key of a job. Null if it is another key.</summary>
-    public static DateTimeOffset? ParsePlannedTime(string key) =>
-        DateTimeOffset.TryParseExact(
-            key,
-            PlannedTimeFormat,
-            CultureInfo.InvariantCulture,
-            DateTimeStyles.AssumeUniversal,
-            out DateTimeOffset time
-        )
-            ? time
-            : null;
 
     /// <summary>Gets the kind of work from its id. Null if the id is not valid.</summary>
     public static WorkKind? GetKind(string work)

@@ -14,7 +14,22 @@ public static class ClaimLimits
     public const int MaxKeyLength = 256;
 
     /// <summary>The bytes in the argument of a job.</summary>
-    public const int MaxArgumentBytes = 32 * 1024;
+    public const int MaxArgumentBytes = 256 * 1024;
+
+    /// <summary>The bytes in the headers of a job.</summary>
+    public const int MaxHeaderBytes = 4 * 1024;
+
+    /// <summary>The characters in the id of a schedule. The ids of its jobs also contain a time.</summary>
+    public const int MaxScheduleIdLength = 200;
+
+    /// <summary>The schedules of one queue.</summary>
+    public const int MaxSchedules = 1_000_000;
+
+    /// <summary>The missed times that a schedule can run later.</summary>
+    public const int MaxMissedTimes = 1_000;
+
+    /// <summary>The jobs of a schedule that allows overlaps, at the same time.</summary>
+    public const int MaxOverlappingRuns = 10;
 
     /// <summary>The bytes in a checkpoint or a result.</summary>
     public const int MaxResultBytes = 4 * 1024;
@@ -66,4 +81,10 @@ public static class ClaimLimits
 
     /// <summary>The longest delay of a job, and the longest time for which it stays after its end.</summary>
     public static readonly TimeSpan MaxDelay = TimeSpan.FromDays(366);
+
+    /// <summary>The latest time at which a job can run.</summary>
+    public static readonly DateTimeOffset MaxRunAt = new(2200, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    /// <summary>The time after its last new job at which a batch that was never closed fails.</summary>
+    public static readonly TimeSpan MaxOpenBatchTime = TimeSpan.FromHours(1);
 }

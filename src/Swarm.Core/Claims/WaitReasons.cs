@@ -23,6 +23,9 @@ public static class WaitReasons
             WaitReason.Quorum => "a cluster that can lose a manager, because it may have ended its last host",
             WaitReason.OtherSuspect => "the end of other suspects, because it may have ended its last host",
             WaitReason.LostHosts => "the return or removal of its three lost hosts, or for a retry",
+            WaitReason.Limit => "room in the limits of its queue or its partition (Limits)",
+            WaitReason.Predecessor => "the success of the job that it follows",
+            WaitReason.Batch => "the end of its batch",
             _ => "",
         };
 }

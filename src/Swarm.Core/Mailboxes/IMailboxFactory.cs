@@ -45,4 +45,10 @@ public interface IMailboxFactory
     /// <param name="code">The code.</param>
     /// <returns>Completes when the code has ended. It has its exception.</returns>
     Task RunApplicationCodeAsync(string name, Func<Task> code) => Create(name).RunAsync(code);
+
+    /// <summary>Runs code of the application that blocks for a long time. It does not use a thread of the pool before its first wait.</summary>
+    /// <param name="name">The name of the work, for diagnostics.</param>
+    /// <param name="code">The code.</param>
+    /// <returns>Completes when the code has ended. It has its exception.</returns>
+    Task RunBlockingCodeAsync(string name, Func<Task> code) => RunApplicationCodeAsync(name, code);
 }

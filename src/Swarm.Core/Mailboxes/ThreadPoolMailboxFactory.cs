@@ -38,6 +38,10 @@ public sealed class ThreadPoolMailboxFactory : IMailboxFactory
     /// <inheritdoc/>
 #pragma warning disable RS0030 // In a mailbox, code that blocks on its own tasks would never end.
     public Task RunApplicationCodeAsync(string name, Func<Task> code) => Task.Run(code);
+
+    /// <inheritdoc/>
+    public Task RunBlockingCodeAsync(string name, Func<Task> code) =>
+        Task.Factory.StartNew(code, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.DenyChildAttach, TaskScheduler.Default).Unwrap();
 #pragma warning restore RS0030
 
     /// <inheritdoc/>

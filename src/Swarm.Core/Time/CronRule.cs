@@ -2,6 +2,7 @@
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Cronos;
+using Swarm.Core.Internal;
 using TimeZoneConverter;
 
 namespace Swarm.Core;
@@ -15,6 +16,7 @@ public sealed class CronRule
     private const int MaxExpressionLength = 500;
 
     private const string EverySecond = "@every_second";
+    private const string Every = "@every ";
 
     // A time is planned if one of the expressions has it.
     private readonly CronExpression[] _times;
@@ -42,6 +44,8 @@ public sealed class CronRule
     /// <summary>Gets how much too late a run can start. Default: 5 minutes.</summary>
     public TimeSpan Deadline { get; private init; } = DefaultDeadline;
 
+    private (DateTimeOffset Start, TimeSpan Length)? Interval { get; init; }
+
     /// <summary>Creates a rule with the default overlap and deadline.</summary>
     /// <param name="expression">The minute, hour, day of the month, month and day of the week, or a macro such as <c>@daily</c>.</param>
     /// <param name="timeZoneName">The name of the time zone, such as <c>Europe/Vienna</c> or <c>UTC</c>.</param>
@@ -60,31 +64,59 @@ public sealed class CronRule
     {
         ArgumentNullException.ThrowIfNull(expression);
         rule = null;
-        if (TryParse(expression) is not { } times)
+
+        // The start of a task takes about as long as a second. Somebody who writes a sixth field usually means another schedule.
+        bool hasSixFields = SplitFields(expression).Length == 6;
+        if (hasSixFields || expression.Contains(EverySecond, StringComparison.OrdinalIgnoreCase) || TryParse(expression) is not { } times)
         {
-            string problem =
-                SplitFields(expression).Length == 6 ? "has six fields, but a cron expression has five" : "is not a cron expression";
+            string problem = hasSixFields ? "has six fields, but a cron expression has five" : "is not a cron expression";
             error = $"\"{expression}\" {problem}: use minute, hour, day, month and weekday, such as \"30 3 * * *\", or @daily";
             return false;
         }
 
-        zone ??= FindZone(timeZoneName);
-        if (zone is null)
+        return TryCreate(expression, times, timeZoneName, zone, out rule, out error);
+    }
+
+    /// <summary>Creates the rule of a schedule of jobs. It can also have a first field for the second, or be an interval such as "@every 90s".</summary>
+    /// <param name="expression">The cron expression or the interval.</param>
+    /// <param name="timeZoneName">The name of the time zone.</param>
+    /// <param name="start">The time from which an interval counts.</param>
+    /// <param name="rule">The rule.</param>
+    /// <param name="error">Why the expression or the time zone is not valid.</param>
+    /// <param name="zone">The time zone to use instead of the one with this name.</param>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool TryCreateForJobs(
+        string expression,
+        string timeZoneName,
+        DateTimeOffset start,
+        [NotNullWhen(true)] out CronRule? rule,
+        [NotNullWhen(false)] out string? error,
+        TimeZoneInfo? zone = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(expression);
+        rule = null;
+        if (expression.StartsWith(Every, StringComparison.OrdinalIgnoreCase))
         {
-            string advice = OperatingSystem.IsLinux() ? ", and install the package tzdata" : "";
-            error = $"the time zone \"{timeZoneName}\" is unknown on this machine: use a name such as Europe/Vienna{advice}";
+            return TryCreateInterval(expression, timeZoneName, start, zone, out rule, out error);
+        }
+
+        if (SplitFields(expression) is [_, _, _, "?", _, [>= '0' and <= '9', ..]])
+        {
+            error = $"\"{expression}\" has a number for the weekday, but Quartz and cron count the days differently: use a name, such as MON";
             return false;
         }
 
-        if (Array.TrueForAll(times, static t => t.GetNextOccurrence(DateTimeOffset.UnixEpoch, TimeZoneInfo.Utc) is null))
+        if (TryParse(expression) is not { } times)
         {
-            error = $"the cron expression \"{expression}\" has no matching day: change its day or its month";
+            error =
+                $"\"{expression}\" is not a cron expression: use minute, hour, day, month and weekday, such as \"30 3 * * *\". "
+                + "A sixth field is the second, and comes first. For an interval, use \"@every 90s\"";
             return false;
         }
 
-        rule = new CronRule(expression, times, zone, timeZoneName);
-        error = null;
-        return true;
+        return TryCreate(expression, times, timeZoneName, zone, out rule, out error);
     }
 
     /// <summary>Formats an expression and a time zone: "30 3 * * * (Europe/Vienna)". The leader stores this form to notice a new rule.</summary>
@@ -95,8 +127,17 @@ public sealed class CronRule
     /// <summary>Gets the next planned time.</summary>
     /// <param name="after">The result is later than this time.</param>
     /// <returns>The time in UTC. Null if there is none.</returns>
-    public DateTimeOffset? GetNext(DateTimeOffset after) =>
-        _times.Min(times => times.GetNextOccurrence(after, TimeZone)?.ToUniversalTime());
+    public DateTimeOffset? GetNext(DateTimeOffset after)
+    {
+        if (Interval is not var (start, length))
+        {
+            return _times.Min(times => times.GetNextOccurrence(after, TimeZone)?.ToUniversalTime());
+        }
+
+        // The clock can have been set back to a time before the start.
+        long sinceLast = (((after - start).Ticks % length.Ticks) + length.Ticks) % length.Ticks;
+        return after.ToUniversalTime().AddTicks(length.Ticks - sinceLast);
+    }
 
     // Only the managers calculate times. So a client accepts each existing zone, even if its own machine has no rules for it.
     internal static TimeZoneInfo? FindSubstitute(string timeZoneName) =>
@@ -104,6 +145,66 @@ public sealed class CronRule
 
     internal CronRule With(CronOverlap overlap, TimeSpan deadline) =>
         new(Expression, _times, TimeZone, TimeZoneName) { Overlap = overlap, Deadline = deadline };
+
+    private static bool TryCreate(
+        string expression,
+        CronExpression[] times,
+        string timeZoneName,
+        TimeZoneInfo? zone,
+        [NotNullWhen(true)] out CronRule? rule,
+        [NotNullWhen(false)] out string? error
+    )
+    {
+        rule = null;
+        zone ??= FindZone(timeZoneName);
+        if (zone is null)
+        {
+            string advice = OperatingSystem.IsLinux() ? ", and install the package tzdata" : "";
+            error = $"the time zone \"{timeZoneName}\" is unknown on this machine: use a name such as Europe/Vienna{advice}";
+            return false;
+        }
+
+        if (times.Length > 0 && Array.TrueForAll(times, static t => t.GetNextOccurrence(DateTimeOffset.UnixEpoch, TimeZoneInfo.Utc) is null))
+        {
+            error = $"the cron expression \"{expression}\" has no matching day: change its day or its month";
+            return false;
+        }
+
+        rule = new CronRule(expression, times, zone, timeZoneName);
+        error = null;
+        return true;
+    }
+
+    private static bool TryCreateInterval(
+        string expression,
+        string timeZoneName,
+        DateTimeOffset start,
+        TimeZoneInfo? zone,
+        [NotNullWhen(true)] out CronRule? rule,
+        [NotNullWhen(false)] out string? error
+    )
+    {
+        rule = null;
+        if (
+            !GoDuration.TryParse(expression[Every.Length..].Trim(), out TimeSpan length)
+            || length <= TimeSpan.Zero
+            || length > ClaimLimits.MaxDelay
+            || length.Ticks % TimeSpan.TicksPerSecond != 0
+        )
+        {
+            error = $"\"{expression}\" is not an interval: use whole seconds up to 366 days, such as \"@every 90s\" or \"@every 1h30m\"";
+            return false;
+        }
+
+        if (!TryCreate(expression, [], timeZoneName, zone, out CronRule? empty, out error))
+        {
+            return false;
+        }
+
+        DateTimeOffset wholeSecond = DateTimeOffset.FromUnixTimeSeconds(start.ToUnixTimeSeconds());
+        rule = new CronRule(expression, [], empty.TimeZone, timeZoneName) { Interval = (wholeSecond, length) };
+        return true;
+    }
 
     private static string[] SplitFields(string expression) => expression.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
 
@@ -115,20 +216,15 @@ public sealed class CronRule
             return null;
         }
 
-        // The start of a task takes about as long as a second. Somebody who writes a sixth field usually means another schedule.
-        if (expression.Contains(EverySecond, StringComparison.OrdinalIgnoreCase))
-        {
-            return null;
-        }
-
         try
         {
             // The library needs both the day and the weekday. In a crontab, one of them is enough: see crontab(5).
-            string[] parts = SplitFields(expression)
-                is [var minute, var hour, [not ('*' or '?'), ..] day, var month, [not ('*' or '?'), ..] weekday]
-                ? [$"{minute} {hour} {day} {month} *", $"{minute} {hour} * {month} {weekday}"]
+            string[] fields = SplitFields(expression);
+            string[] parts = fields is [.. var time, [not ('*' or '?'), ..] day, var month, [not ('*' or '?'), ..] weekday]
+                ? [$"{string.Join(' ', time)} {day} {month} *", $"{string.Join(' ', time)} * {month} {weekday}"]
                 : [expression];
-            return Array.ConvertAll(parts, static part => CronExpression.Parse(part, CronFormat.Standard));
+            CronFormat format = fields.Length == 6 ? CronFormat.IncludeSeconds : CronFormat.Standard;
+            return Array.ConvertAll(parts, part => CronExpression.Parse(part, format));
         }
         catch (Exception)
         {

@@ -34,12 +34,16 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
 
     public bool IsEmpty => _waiting.Count == 0;
 
-    public static SwarmException Stopped() => new(SwarmErrorCode.Unavailable, "the host has stopped. Repeat the call on another host");
+    public static SwarmException Stopped() =>
+        new(SwarmErrorCode.Unavailable, "the host has stopped. Repeat the call on another host") { Reason = ClaimReasons.HostStopped };
+
+    public static SwarmException ToError(ClaimResult result) =>
+        new(RpcErrors.ToErrorCode((StatusCode)result.Code), result.Error) { Reason = result.Reason.Length == 0 ? null : result.Reason };
 
     /// <summary>Adds a command of a caller.</summary>
     /// <param name="command">The command.</param>
     /// <param name="response">Receives the result. If the caller cancels it, the command is not sent again.</param>
-    public void Add(ClaimCommand command, TaskCompletionSource<Claim?> response)
+    public void Add(ClaimCommand command, TaskCompletionSource<ClaimResult> response)
     {
         if (_waiting.Count >= MaxWaiting)
         {
@@ -52,7 +56,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     }
 
     /// <summary>Adds a command that is sent until the leader responds. The claims of the host limit their number.</summary>
-    public void Report(ClaimCommand command, TaskCompletionSource<Claim?>? response = null) =>
+    public void Report(ClaimCommand command, TaskCompletionSource<ClaimResult>? response = null) =>
         Add(new Pending(command, response, Added: 0, IsReport: true));
 
     public void Close() => _isClosed = true;
@@ -61,11 +65,11 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     {
         if (result.Code == 0 || pending.IsReport)
         {
-            pending.Response?.TrySetResult(result.Claim);
+            pending.Response?.TrySetResult(result);
         }
         else
         {
-            pending.Response?.TrySetException(new SwarmException(RpcErrors.ToErrorCode((StatusCode)result.Code), result.Error));
+            pending.Response?.TrySetException(ToError(result));
         }
     }
 
@@ -184,7 +188,9 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
             return;
         }
 
-        const string Advice = "If the call changes something, this may or may not be stored. Repeat the call with the same id or key";
+        const string Advice =
+            "If the call changes something, this may or may not be stored. Repeat the call with the same id or key. "
+            + "A job without an id can then run twice";
         IEnumerable<Pending> expired = _waiting.Where(pending =>
             !pending.IsReport && mailbox.Time.GetElapsedTime(pending.Added) >= ManagerRouter.MaxOutage
         );
@@ -194,5 +200,5 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         }
     }
 
-    private readonly record struct Pending(ClaimCommand Command, TaskCompletionSource<Claim?>? Response, long Added, bool IsReport);
+    private readonly record struct Pending(ClaimCommand Command, TaskCompletionSource<ClaimResult>? Response, long Added, bool IsReport);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime;
@@ -49,6 +50,17 @@ internal static class ClaimRegistration
         }
 
         return added.Id;
+    }
+
+    /// <exception cref="InvalidOperationException">The application has also added the type with <c>AddHostedService</c>.</exception>
+    public static void RequireNoHostedService<T>(IServiceCollection services, string method)
+    {
+        if (services.Any(static s => s.ServiceType == typeof(IHostedService) && !s.IsKeyedService && s.ImplementationType == typeof(T)))
+        {
+            throw new InvalidOperationException(
+                $"{typeof(T).Name} was added with {method} and with AddHostedService, so it would also run on each host. Remove AddHostedService."
+            );
+        }
     }
 
     private sealed record Registration(string Id, WorkKind Kind, Type? Type)

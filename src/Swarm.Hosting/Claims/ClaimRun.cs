@@ -73,7 +73,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     public bool IsConfirmed { get; set; }
 
     /// <summary>Gets or sets the receiver of the response to the last report. Null if nobody waits for it.</summary>
-    public TaskCompletionSource<Claim?>? Reported { get; set; }
+    public TaskCompletionSource<ClaimResult>? Reported { get; set; }
 
     /// <summary>Notes that the claim no longer belongs to this run.</summary>
     public void SetGone() => _isGone = true;

@@ -55,10 +55,14 @@ internal sealed partial class ClaimRunner
     /// <summary>Sends a command of the application. Thread-safe.</summary>
     /// <returns>The claim, for the action GET.</returns>
     /// <exception cref="SwarmException">The leader has rejected the command, or did not respond.</exception>
-    public async Task<Claim?> CallAsync(ClaimCommand command, CancellationToken cancellationToken)
+    public async Task<Claim?> CallAsync(ClaimCommand command, CancellationToken cancellationToken) =>
+        (await SendAsync(command, cancellationToken)).Claim;
+
+    /// <summary>Does the same, and returns the whole result. After the start, commands are sent in the order of the calls.</summary>
+    public async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
     {
         await WaitForStartAsync(cancellationToken);
-        var response = new TaskCompletionSource<Claim?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var response = new TaskCompletionSource<ClaimResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         using CancellationTokenRegistration cancellation = cancellationToken.Register(() => response.TrySetCanceled(cancellationToken));
         Mailbox.Post(() => _calls.Add(command, response));
         return await response.Task;
@@ -75,10 +79,10 @@ internal sealed partial class ClaimRunner
             cancellationToken
         );
 
-    /// <summary>Waits until a claim neither waits nor runs. The leader tells this host when to read it again. Thread-safe.</summary>
+    /// <summary>Waits until a claim neither waits nor runs, or the caller has seen enough. The leader tells this host when to read it again. Thread-safe.</summary>
     /// <returns>The claim. Null if it does not exist.</returns>
     /// <exception cref="SwarmException">No leader has responded.</exception>
-    public async Task<Claim?> WaitForEndAsync(string work, string key, CancellationToken cancellationToken)
+    public async Task<Claim?> WaitForEndAsync(string work, string key, Func<Claim, bool> isEnough, CancellationToken cancellationToken)
     {
         ClaimRun? caller = ClaimRun.Current;
         long started = ApplicationTime.GetTimestamp();
@@ -89,7 +93,7 @@ internal sealed partial class ClaimRunner
             {
                 using ClaimWatchers.Watcher watcher = _watchers.Add(ClaimIds.Of(work, key));
                 Claim? claim = await CallAsync(ClaimAction.Watch, work, key, cancellationToken);
-                if (claim is not { State: Claim.Types.State.Waiting or Claim.Types.State.Running })
+                if (claim is not { State: Claim.Types.State.Waiting or Claim.Types.State.Running } || isEnough(claim))
                 {
                     return claim;
                 }
@@ -120,6 +124,24 @@ internal sealed partial class ClaimRunner
         await WaitForStartAsync(cancellationToken);
         return await Mailbox.RunAsync(() => RetryAsync(route => ReadListAsync(route, request, cancellationToken), cancellationToken));
     }
+
+    /// <summary>Lists schedules. Thread-safe.</summary>
+    /// <exception cref="SwarmException">No leader has responded.</exception>
+    public async Task<ListSchedulesResponse> ListAsync(ListSchedulesRequest request, CancellationToken cancellationToken)
+    {
+        await WaitForStartAsync(cancellationToken);
+        return await Mailbox.RunAsync(() => RetryAsync(ReadAsync, cancellationToken));
+
+        async Task<ListSchedulesResponse> ReadAsync(ClaimRoute route)
+        {
+            using var end = CancellationTokenSource.CreateLinkedTokenSource(route.Closing, cancellationToken);
+            using AsyncUnaryCall<ListSchedulesResponse> call = route.Client.ListSchedulesAsync(request, cancellationToken: end.Token);
+            return await call;
+        }
+    }
+
+    /// <summary>Sends a command whose result nobody needs. It is repeated until the leader responds. Thread-safe.</summary>
+    public void Report(ClaimCommand command) => Mailbox.Post(() => Reports.Report(command));
 
     private static async Task<List<Claim>> ReadListAsync(ClaimRoute route, ListClaimsRequest request, CancellationToken cancellationToken)
     {

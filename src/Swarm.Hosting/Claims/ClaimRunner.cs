@@ -199,6 +199,9 @@ internal sealed partial class ClaimRunner
             return run.IsHeld ? code() : Task.FromException(new ClaimLostException());
         });
 
+    /// <summary>Runs code of the application on a thread of its own, until its first wait. Thread-safe.</summary>
+    public Task RunBlockingCodeAsync(ClaimRun run, Func<Task> code) => _mailboxes.RunBlockingCodeAsync(run.Claim.Work, code);
+
     /// <summary>Reads or logs an exception outside of this mailbox, because its members are code of the application.</summary>
     public async Task<ClaimCommand> ReportFailureAsync(ClaimRun run, Func<ClaimCommand> createReport)
     {

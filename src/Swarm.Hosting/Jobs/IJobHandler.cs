@@ -10,5 +10,6 @@ public interface IJobHandler<in TJob>
     /// <param name="attempt">The id of the job and the fencing token. Also receives the result.</param>
     /// <param name="cancellationToken">Cancelled after a timeout, a cancellation, the loss of the lease, or the stop of the host.</param>
     /// <returns>A task. If it completes, the job has succeeded, also after a cancellation. Throw an exception if the work is not done.</returns>
+    /// <remarks>A <see cref="PermanentJobException"/> prevents retries. A <see cref="JobDeferredException"/> runs the job again, without a failure.</remarks>
     Task HandleAsync(TJob job, JobAttempt attempt, CancellationToken cancellationToken);
 }

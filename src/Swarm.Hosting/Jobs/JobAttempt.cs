@@ -1,9 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.ObjectModel;
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+using System.Text.Json.Serialization.Metadata;
+using Google.Protobuf;
+using Swarm.Api.Ext;
+using Swarm.Core.Internal;
+
 namespace Swarm.Hosting;
 
 /// <summary>One attempt of a job. The services in its scope can request this object, and a unit test can create it. Not thread-safe.</summary>
 public sealed class JobAttempt
 {
+    private ulong _lastCheckpoint;
+    private AttemptProgress? _progress;
+
     /// <summary>Gets the id of the job. It is the same in all attempts, so other systems can use it as an idempotency key.</summary>
     public string JobId { get; init; } = "";
 
@@ -16,7 +27,28 @@ public sealed class JobAttempt
     /// <summary>Gets the time for which a schedule has added this job, in UTC. Null for all other jobs.</summary>
     public DateTimeOffset? PlannedTime { get; init; }
 
-    /// <summary>Gets the result for callers that wait. Its text is empty until <see cref="SetResultText"/> is called.</summary>
+    /// <summary>Gets the id of the schedule that has added this job, also after a trigger. Null for all other jobs.</summary>
+    public string? ScheduleId { get; init; }
+
+    /// <summary>Gets the name of the queue, in lower case.</summary>
+    public string Queue { get; init; } = "";
+
+    /// <summary>Gets the partition. Null if the job has none.</summary>
+    public string? Partition { get; init; }
+
+    /// <summary>Gets the headers of the job.</summary>
+    public IReadOnlyDictionary<string, string> Headers { get; init; } = ReadOnlyDictionary<string, string>.Empty;
+
+    /// <summary>Gets the batch in which this job counts. Pass it as <see cref="EnqueueOptions.Batch"/> to add more jobs. Null if there is none.</summary>
+    public JobReference? Batch { get; init; }
+
+    /// <summary>Gets how the jobs have ended for which this job has waited. Null unless it was passed to <see cref="JobBatches.StartAsync"/>.</summary>
+    public JobBatchResult? BatchResult { get; init; }
+
+    /// <summary>Gets the last checkpoint that an earlier attempt has saved. Empty if there is none.</summary>
+    public string Checkpoint { get; init; } = "";
+
+    /// <summary>Gets the result for callers that wait. Its text is empty until the handler sets one.</summary>
     public JobResult Result { get; private set; } = JobResult.Empty;
 
     /// <summary>
@@ -26,13 +58,84 @@ public sealed class JobAttempt
     /// <remarks>Thread-safe. Always true for an object that a unit test has created.</remarks>
     public bool IsHeld => Run?.IsHeld ?? true;
 
-    internal ClaimRun? Run { get; init; }
+    internal (ClaimRun Run, ClaimRunner Runner)? Holder { get; init; }
+
+    internal ClaimRun? Run => Holder?.Run;
 
     /// <summary>Sets the result for callers that wait. It is stored if the handler returns.</summary>
-    /// <param name="text">At most 4,096 bytes. With a longer text, the job fails without retries, because they would repeat its work.</param>
+    /// <param name="text">At most 4,096 bytes.</param>
+    /// <exception cref="PermanentJobException">The text is too long. The job gets no retry, because that would repeat its work.</exception>
     public void SetResultText(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
+        if (Encoding.UTF8.GetByteCount(text) is > ClaimLimits.MaxResultBytes and var bytes)
+        {
+            throw new PermanentJobException(
+                $"The result has {bytes} bytes, but the limit is {ClaimLimits.MaxResultBytes}. Store larger data in your database."
+            );
+        }
+
         Result = new JobResult { Text = text };
     }
+
+    /// <summary>Sets the result as JSON. <see cref="JobResult.Read{T}()"/> reads it.</summary>
+    /// <typeparam name="T">The type of the result.</typeparam>
+    /// <param name="value">The result. Its JSON has at most 4,096 bytes.</param>
+    /// <exception cref="PermanentJobException">The result is too large.</exception>
+    [RequiresUnreferencedCode(JobJson.NeedsReflection)]
+    [RequiresDynamicCode(JobJson.NeedsReflection)]
+    public void SetResult<T>(T value) => SetResult(value, JobJson.Create<T>());
+
+    /// <summary>Sets the result with your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
+    /// <typeparam name="T">The type of the result.</typeparam>
+    /// <param name="value">The result. Its JSON has at most 4,096 bytes.</param>
+    /// <param name="json">Converts the result.</param>
+    /// <exception cref="PermanentJobException">The result is too large.</exception>
+    public void SetResult<T>(T value, JsonTypeInfo<T> json) => SetResultText(Encoding.UTF8.GetString(JobJson.Serialize(value, json).Span));
+
+    /// <summary>Stores a checkpoint for the next attempts. This also works after the stop request, while this attempt holds its job. Thread-safe.</summary>
+    /// <param name="checkpoint">A text of at most 4,096 bytes, such as the number of the last row.</param>
+    /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
+    /// <returns>Completes when a quorum has stored the change.</returns>
+    /// <exception cref="ArgumentException">The text is too long.</exception>
+    /// <exception cref="Core.SwarmException">FailedPrecondition: this attempt has lost its job. Unavailable: no leader has responded for 10 s.</exception>
+    public async Task SaveCheckpointAsync(string checkpoint, CancellationToken cancellationToken = default)
+    {
+        ByteString data = ClaimArguments.ToData(checkpoint);
+        if (Holder is var (run, runner))
+        {
+            ClaimCommand command = run.CreateReport(ClaimCommand.Types.Action.Checkpoint);
+            command.Claim.Data = data;
+            command.Claim.CheckpointNumber = Interlocked.Increment(ref _lastCheckpoint);
+            await runner.CallAsync(command, cancellationToken);
+        }
+    }
+
+    /// <summary>Reports how far this attempt is, for <see cref="JobInfo.Progress"/>. Call it as often as you like: it is sent once a second. Thread-safe.</summary>
+    /// <param name="fraction">From 0 to 1. Other numbers are limited to this range.</param>
+    /// <param name="text">What the job does now. It is cut after 256 characters. Default: no text.</param>
+    public void ReportProgress(double fraction, string? text = null)
+    {
+        if (Holder is var (run, runner))
+        {
+            LazyInitializer.EnsureInitialized(ref _progress, () => new AttemptProgress(run, runner)).Set(fraction, text ?? "");
+        }
+    }
+
+    internal static JobAttempt Of(Claim job, (ClaimRun, ClaimRunner)? holder) =>
+        new()
+        {
+            JobId = job.Key,
+            Queue = ClaimIds.GetName(job.Work),
+            Number = (int)job.Failures + 1,
+            FencingToken = job.FencingToken,
+            Holder = holder,
+            ScheduleId = job.Planned?.ScheduleId,
+            PlannedTime = job.Planned is { TimeMs: > 0 and var time } ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null,
+            Partition = job.Partition.Length == 0 ? null : job.Partition,
+            Headers = HeaderCodec.Read(job.Headers),
+            Batch = job.Batch.Length == 0 ? null : JobReference.Parse(job.Batch),
+            BatchResult = job.BatchCounts is null ? null : JobBatchResult.Of(job.BatchCounts),
+            Checkpoint = job.Checkpoint.ToStringUtf8(),
+        };
 }

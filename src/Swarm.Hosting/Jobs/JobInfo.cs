@@ -21,6 +21,9 @@ public sealed class JobInfo
     /// <summary>Gets why the last attempt has failed. Null if none has failed, or if the job has succeeded.</summary>
     public JobError? Error { get; init; }
 
+    /// <summary>Gets what its running attempt has reported last. Null if it does not run, has reported nothing, or the leader has just changed.</summary>
+    public JobProgress? Progress { get; init; }
+
     internal static JobInfo Of(Claim claim) =>
         new()
         {
@@ -28,9 +31,17 @@ public sealed class JobInfo
             State = (JobState)claim.State,
             WaitReason = (JobWaitReason)claim.WaitReason,
             Failures = (int)claim.Failures,
-            Error = claim.Error.Length == 0 ? null : ReadError(claim),
+            Error = claim.Error.Length == 0 ? null : JobError.Of(claim.Error, claim.ErrorType),
+            Progress = claim.Progress is { } progress ? new JobProgress { Fraction = progress.Fraction, Text = progress.Text } : null,
         };
+}
 
-    private static JobError ReadError(Claim claim) =>
-        new() { Message = claim.Error, ExceptionType = claim.ErrorType.Length == 0 ? null : claim.ErrorType };
+/// <summary>How far an attempt is, by <see cref="JobAttempt.ReportProgress"/>. Immutable.</summary>
+public sealed class JobProgress
+{
+    /// <summary>Gets a number from 0 to 1.</summary>
+    public double Fraction { get; init; }
+
+    /// <summary>Gets what the job does now. Empty if it has not said this.</summary>
+    public string Text { get; init; } = "";
 }

@@ -32,26 +32,43 @@ public class JobQueue
     /// <summary>Gets the name of the queue, in lower case.</summary>
     public virtual string Name => ClaimIds.GetName(_work);
 
-    /// <summary>Waits for the end of a job. It needs an <see cref="EnqueueOptions.Id"/> or a schedule, because other jobs are deleted at their end.</summary>
+    /// <summary>Waits for the end of a job. It needs an <see cref="EnqueueOptions.Id"/> or a trigger, because other jobs are deleted at their end.</summary>
     /// <param name="id">The id of the job.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>The result of its handler.</returns>
     /// <exception cref="JobFailedException">The job has failed.</exception>
-    /// <exception cref="SwarmException">Aborted: the job was cancelled. NotFound: it does not exist.</exception>
-    public virtual async Task<JobResult> WaitAsync(string id, CancellationToken cancellationToken = default)
+    /// <exception cref="SwarmException">Aborted: the job was cancelled. NotFound: it does not exist. InvalidArgument: it would not stay after its end.</exception>
+    public virtual Task<JobResult> WaitAsync(string id, CancellationToken cancellationToken = default) =>
+        WaitAsync(id, JobWaitUntil.End, cancellationToken);
+
+    /// <inheritdoc cref="WaitAsync(string, CancellationToken)"/>
+    /// <param name="id">The id of the job.</param>
+    /// <param name="until">Says when to give up.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    public virtual async Task<JobResult> WaitAsync(string id, JobWaitUntil until, CancellationToken cancellationToken = default)
     {
-        Claim? ended = await _runner.WaitForEndAsync(_work, ClaimArguments.CheckKey(id), cancellationToken);
-        return ended?.State switch
+        const string Advice = "To wait for a job, give it an EnqueueOptions.Id, or use EnqueueAndWaitAsync";
+        Claim? job = await _runner.WaitForEndAsync(_work, ClaimArguments.CheckKey(id), job => IsFleeting(job) || GivesUp(job), cancellationToken);
+        return job switch
         {
             null => throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"{ClaimIds.Describe(_work)} has no job '{id}'. Only a job with EnqueueOptions.Id stays after its end, "
-                    + "for JobQueueOptions.Retention. Set an id, or use EnqueueAndWaitAsync. A planned job exists from its time on"
-            ),
-            State.Succeeded => new JobResult { Text = ended.Data.ToStringUtf8() },
-            State.Failed => throw new JobFailedException($"{ClaimIds.Describe(ended)} has failed: {ended.Error}", JobInfo.Of(ended)),
-            _ => throw new SwarmException(SwarmErrorCode.Aborted, $"{ClaimIds.Describe(ended)} was cancelled"),
+                $"{ClaimIds.Describe(_work)} has no job '{id}'. It was never added, was deleted, or has ended and had no id or is older than "
+                    + $"JobQueueOptions.Retention. {Advice}"
+            )
+            {
+                Reason = ClaimReasons.ClaimNotFound,
+            },
+            { State: State.Succeeded } => new JobResult { Text = job.Data.ToStringUtf8() },
+            { State: State.Cancelled } => throw new SwarmException(SwarmErrorCode.Aborted, $"{ClaimIds.Describe(job)} was cancelled"),
+            { State: State.Failed } => throw new JobFailedException($"{ClaimIds.Describe(job)} has failed: {job.Error}", JobInfo.Of(job)),
+            _ when GivesUp(job) => throw new JobFailedException($"an attempt of {ClaimIds.Describe(job)} has failed: {job.Error}", JobInfo.Of(job)),
+            _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(job)} is deleted at its end. {Advice}"),
         };
+
+        bool GivesUp(Claim job) => until == JobWaitUntil.FirstFailure && job.Failures > 0;
+
+        static bool IsFleeting(Claim job) => job.KeepMs < TimeSpan.MillisecondsPerSecond;
     }
 
     /// <summary>Finds a job.</summary>
@@ -138,7 +155,7 @@ public class JobQueue
             );
     }
 
-    /// <summary>Pauses the queue on all hosts. Running jobs continue, and new jobs wait. A schedule skips its planned times.</summary>
+    /// <summary>Pauses the queue on all hosts. Running jobs continue, and new jobs wait. The schedule of <c>AddSchedule</c> skips its planned times.</summary>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
     public virtual Task PauseAsync(CancellationToken cancellationToken = default) =>

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Configuration;
 using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>Options for a queue. They are named options, with the name of the queue. Each host has its own. Not thread-safe.</summary>
+/// <summary>Options for a queue. Each host has its own, and reads them once. Not thread-safe.</summary>
+/// <remarks>They are named options, with the name of the queue in any case. Those without a name are the defaults of all queues.</remarks>
 public sealed class JobQueueOptions
 {
     /// <summary>Gets or sets how many jobs this host runs at the same time.</summary>
@@ -11,7 +13,14 @@ public sealed class JobQueueOptions
     public int Concurrency { get; set; } = 10;
 
     /// <summary>Gets how often and when a job runs again after a failed attempt.</summary>
-    public JobRetryOptions Retry { get; } = new();
+    public JobRetryOptions Retry { get; private set; } = new();
+
+    /// <summary>Gets how many jobs run and start in the whole cluster.</summary>
+    public JobLimitOptions Limits { get; private set; } = new();
+
+    /// <summary>Gets or sets whether each handler starts on a thread of its own. Set it for synchronous handlers, so that they do not starve the thread pool.</summary>
+    /// <value>Default: false. After its first real <c>await</c>, a handler continues on the thread pool.</value>
+    public bool UsesOwnThreads { get; set; }
 
     /// <summary>Gets or sets the time after which the token of an attempt is cancelled. A pause of the process does not count.</summary>
     /// <value>Default: null, which means no timeout. From 1 ms to 30 days.</value>
@@ -24,7 +33,7 @@ public sealed class JobQueueOptions
     /// </value>
     public TimeSpan ShutdownGrace { get; set; } = ClaimWork.DefaultShutdownGrace;
 
-    /// <summary>Gets or sets how long a job with an id stays after its success or cancellation. Meanwhile, this id is ignored.</summary>
+    /// <summary>Gets or sets how long a job with an id stays after its success or cancellation. See <see cref="EnqueueOptions.IfExists"/>.</summary>
     /// <value>Default: 1 hour. From 1 s to 366 days.</value>
     public TimeSpan Retention { get; set; } = TimeSpan.FromHours(1);
 
@@ -36,8 +45,35 @@ public sealed class JobQueueOptions
     /// <value>Default and maximum: 1,000,000. At least 1.</value>
     public int MaxJobs { get; set; } = ClaimLimits.MaxClaims;
 
+    /// <summary>Reads these options from a configuration.</summary>
+    /// <param name="section">
+    /// A section whose keys are the paths of the options, such as <c>Retry:MaxRetries</c>. A time has the form <c>90s</c> or <c>00:01:30</c>,
+    /// and a rate the form <c>5/1s</c>. The section can be missing.
+    /// </param>
+    /// <exception cref="Core.SwarmException">InvalidArgument: a key is unknown, or its value has the wrong form.</exception>
+    public void Read(IConfiguration section)
+    {
+        ArgumentNullException.ThrowIfNull(section);
+        JobQueueConfiguration.Reader.Read(section, this);
+    }
+
+    internal JobQueueOptions Copy()
+    {
+        var copy = (JobQueueOptions)MemberwiseClone();
+        copy.Retry = Retry.Copy();
+        copy.Limits = Limits.Copy();
+        return copy;
+    }
+
     internal void Validate(string queue)
     {
+        ClaimArguments.CheckOption(this, queue, Limits.Total ?? 1, 1, int.MaxValue, "Limits.Total");
+        ClaimArguments.CheckOption(this, queue, Limits.PerPartition ?? 1, 1, int.MaxValue, "Limits.PerPartition");
+        foreach (TimeSpan delay in Retry.Delays)
+        {
+            ClaimArguments.CheckOption(this, queue, delay, TimeSpan.Zero, ClaimLimits.MaxDelay, "Retry.Delays");
+        }
+
         ClaimArguments.CheckOption(this, queue, Concurrency, 0, ClaimLimits.MaxConcurrency);
         ClaimArguments.CheckOption(this, queue, Retry.MaxRetries, 0, int.MaxValue);
         ClaimArguments.CheckOption(this, queue, Retry.Delay, TimeSpan.Zero, ClaimLimits.MaxDelay);

@@ -7,7 +7,7 @@ public enum JobWaitReason
     /// <summary>It does not wait, or starts in a moment.</summary>
     None,
 
-    /// <summary>Its <see cref="EnqueueOptions.Delay"/> has not passed.</summary>
+    /// <summary>Its <see cref="EnqueueOptions.Delay"/> or <see cref="EnqueueOptions.RunAt"/> has not passed, or its handler has deferred it.</summary>
     Delay,
 
     /// <summary>An attempt has failed, and the next one is not due.</summary>
@@ -39,4 +39,13 @@ public enum JobWaitReason
 
     /// <summary>It has lost three hosts. It fails if all of them have died, but one has neither returned nor been removed.</summary>
     LostHosts,
+
+    /// <summary>Its queue or its partition has reached one of its <see cref="JobQueueOptions.Limits"/>.</summary>
+    Limit,
+
+    /// <summary>The job of <see cref="EnqueueOptions.After"/> has not succeeded.</summary>
+    Predecessor,
+
+    /// <summary>The batch that it has started is not closed, or has jobs that have not ended.</summary>
+    Batch,
 }

@@ -3,7 +3,6 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Options;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
@@ -33,7 +32,7 @@ public static class SwarmBuilderKeyExtensions
         where T : class, IHostedService
     {
         string id = builder.AddClaims(WorkKind.Keyed, name, typeof(T));
-        builder.Services.AddOptions<KeyedWorkOptions>(name).Configure(options => configure?.Invoke(options));
+        WorkOptions.Add(builder.Services, name, configure);
         ScopeValue<KeyContext>.AddTo(builder.Services, nameof(AddKeyedWork));
         builder.Services.TryAddSingleton<IKeyOwnerResolver, KeyOwnerResolver>();
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, KeyOwnerCheck>());
@@ -44,7 +43,8 @@ public static class SwarmBuilderKeyExtensions
         ));
         builder.Services.AddSingleton<ClaimWork>(services =>
         {
-            KeyedWorkOptions options = services.GetRequiredService<IOptionsMonitor<KeyedWorkOptions>>().Get(name);
+            ClaimRegistration.RequireNoHostedService<T>(builder.Services, nameof(AddKeyedWork));
+            KeyedWorkOptions options = WorkOptions.Create<KeyedWorkOptions>(services, name);
             options.Validate(name);
             return new KeyedWork(id, options, (run, runner) =>
                 KeyedWork.RunServiceAsync<T, KeyContext>(services, CreateKey(run, runner), run, runner)

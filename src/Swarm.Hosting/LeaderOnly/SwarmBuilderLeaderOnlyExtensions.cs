@@ -48,14 +48,13 @@ public static class SwarmBuilderLeaderOnlyExtensions
         string id = builder.AddClaims(WorkKind.LeaderOnly, name, type: null);
         var options = new KeyedWorkOptions { RestartDelay = SwarmDefaults.RestartDelay, MaxRestartDelay = SwarmDefaults.RestartDelay };
         ScopeValue<LeaderContext>.AddTo(builder.Services, nameof(AddLeaderOnly));
-        builder.Services.AddSingleton<ClaimWork>(services => new KeyedWork(id, options, (run, runner) =>
-            KeyedWork.RunServiceAsync<T, LeaderContext>(
-                services,
-                new LeaderContext(name, run.Claim.FencingToken) { Run = run },
-                run,
-                runner
-            )
-        ));
+        builder.Services.AddSingleton<ClaimWork>(services =>
+        {
+            ClaimRegistration.RequireNoHostedService<T>(builder.Services, nameof(AddLeaderOnly));
+            return new KeyedWork(id, options, (run, runner) =>
+                KeyedWork.RunServiceAsync<T, LeaderContext>(services, new LeaderContext(name, run.Claim.FencingToken) { Run = run }, run, runner)
+            );
+        });
         return builder;
     }
 }

@@ -81,7 +81,7 @@ internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : ICluster
         CancellationToken cancellationToken
     )
     {
-        var stored = new TaskCompletionSource<Claim?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var stored = new TaskCompletionSource<ClaimResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         using CancellationTokenRegistration onLoss = waiter.LeaseLost.Register(GiveUp);
         using CancellationTokenRegistration onCancellation = cancellationToken.Register(GiveUp);
         work.Waiters.Add(claim.Key, waiter);
@@ -132,7 +132,7 @@ internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : ICluster
         void GiveUp()
         {
             waiter.Result.TrySetResult(null);
-            stored.TrySetResult(null);
+            stored.TrySetResult(new ClaimResult());
         }
     }
 }

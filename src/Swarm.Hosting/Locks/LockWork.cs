@@ -42,12 +42,12 @@ internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Loc
 
         public TaskCompletionSource Disposed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public TaskCompletionSource<Claim?> Released { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<ClaimResult> Released { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public async ValueTask DisposeAsync()
         {
             Disposed.TrySetResult();
-            using (leaseLost.Register(() => Released.TrySetResult(null)))
+            using (leaseLost.Register(() => Released.TrySetResult(new ClaimResult())))
             {
                 await Released.Task;
             }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using static Swarm.Hosting.ConfigurationValues;
 
 namespace Swarm.Hosting;
 
@@ -64,58 +64,24 @@ internal static class NodeConfiguration
     public static IEnumerable<string> Keys => Setters.Keys;
 
     /// <exception cref="SwarmException">InvalidArgument: a key is unknown, or its value has the wrong form.</exception>
-    public static void Read(IConfiguration configuration, SwarmNodeOptions options) => Read(configuration, "", options);
+    public static void Read(IConfiguration configuration, SwarmNodeOptions options) =>
+        new ConfigurationReader<SwarmNodeOptions>(Setters).Read(configuration, options);
 
-    private static void Read(IConfiguration section, string prefix, SwarmNodeOptions options)
+    /// <summary>Rejects a variable such as <c>Swarm_Peers</c>. Otherwise each host would silently create its own cluster.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the name of a variable has only one underscore.</exception>
+    public static void CheckUnderscores(IConfiguration root, IConfigurationSection section)
     {
-        if (section is IConfigurationSection { Value.Length: > 0 } text)
+        if (root.GetSection($"{section.Path}_Peers") is { Value.Length: > 0 } wrong && !section.GetSection("Peers").Exists())
         {
-            throw Invalid(text, $"must be a section. Its keys are {ListNames(prefix)}");
-        }
-
-        foreach (IConfigurationSection key in section.GetChildren())
-        {
-            string path = prefix + key.Key;
-            if (Setters.TryGetValue(path, out Action<SwarmNodeOptions, IConfigurationSection>? set))
-            {
-                set(options, key);
-            }
-            else if (FindKeys($"{path}:").Any())
-            {
-                Read(key, $"{path}:", options);
-            }
-            else
-            {
-                string? elsewhere = Keys.FirstOrDefault(known => known.Split(':')[^1].Equals(key.Key, StringComparison.OrdinalIgnoreCase));
-                throw Invalid(key, $"is unknown. Use {elsewhere ?? ListNames(prefix)}");
-            }
+            throw Invalid(wrong, $"is not read. Write {section.Path}__Peers, with two underscores, and correct the other variables too");
         }
     }
-
-    private static IEnumerable<string> FindKeys(string prefix) =>
-        Keys.Where(key => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
-
-    private static string ListNames(string prefix) =>
-        string.Join(", ", FindKeys(prefix).Select(key => key[prefix.Length..].Split(':')[0]).Distinct());
-
-    private static string ReadText(IConfigurationSection key) =>
-        key.GetChildren().Any() ? throw Invalid(key, "must have one value, and no keys below it") : key.Value ?? "";
-
-    private static string[] ReadList(IConfigurationSection key) =>
-        [
-            .. ReadEntries(key)
-                .SelectMany(static text => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)),
-        ];
 
     // A variable that a deployment has not filled would give each host its own cluster.
     private static string[] ReadPeers(IConfigurationSection key) =>
         ReadList(key) is { Length: > 0 } peers
             ? peers
             : throw Invalid(key, "is empty. List the hosts with commas between them, or remove the key for a cluster with one node");
-
-    // A variable with a text replaces the list of a file.
-    private static IEnumerable<string> ReadEntries(IConfigurationSection key) =>
-        key.Value is { Length: > 0 } text ? [text] : key.GetChildren().Select(ReadText);
 
     private static void ReadLabels(SwarmNodeOptions options, IConfigurationSection labels)
     {
@@ -129,34 +95,4 @@ internal static class NodeConfiguration
             options.Placement.EngineLabels[label.Key] = ReadText(label);
         }
     }
-
-    private static bool ReadSwitch(IConfigurationSection key) =>
-        bool.TryParse(ReadText(key), out bool value) ? value : throw Invalid(key, "must be true or false");
-
-    private static int ReadNumber(IConfigurationSection key) =>
-        int.TryParse(ReadText(key), CultureInfo.InvariantCulture, out int value) ? value : throw Invalid(key, "must be a whole number");
-
-    private static long ReadLargeNumber(IConfigurationSection key) =>
-        long.TryParse(ReadText(key), CultureInfo.InvariantCulture, out long value) ? value : throw Invalid(key, "must be a whole number");
-
-    // .NET would read a number without a colon as days.
-    private static TimeSpan ReadTime(IConfigurationSection key)
-    {
-        string text = ReadText(key);
-        return
-            GoDuration.TryParse(text, out TimeSpan value)
-            || (text.Contains(':', StringComparison.Ordinal) && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out value))
-            ? value
-            : throw Invalid(key, "must be a time such as 90s or 00:01:30");
-    }
-
-    private static T ReadWord<T>(IConfigurationSection key)
-        where T : struct, Enum =>
-        Enum.TryParse(ReadText(key), ignoreCase: true, out T value) && Enum.IsDefined(value)
-            ? value
-            : throw Invalid(key, $"must be one of {string.Join(", ", Enum.GetNames<T>())}");
-
-    // The value can be a secret.
-    private static SwarmException Invalid(IConfigurationSection key, string problem) =>
-        new(SwarmErrorCode.InvalidArgument, $"the configuration key '{key.Path}' {problem}.");
 }

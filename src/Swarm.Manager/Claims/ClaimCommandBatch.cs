@@ -15,9 +15,8 @@ using Stop = Swarm.Api.Ext.Claim.Types.Stop;
 namespace Swarm.Manager;
 
 /// <summary>Executes the commands of one call. Each command checks everything before its first write, so it fails alone. Not thread-safe.</summary>
-internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity caller, ManagerStatusList managers)
+internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity caller, ManagerStatusList managers)
 {
-    private const int MaxTraceParentLength = 64;
     private const int MaxUnreadableBy = 64;
 
     // The size of the claim of a lock.
@@ -59,7 +58,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
     }
 
     private static ClaimResult ToResult(SwarmException error) =>
-        new() { Code = (int)RpcErrors.ToStatusCode(error.Code), Error = error.Message };
+        new() { Code = (int)RpcErrors.ToStatusCode(error.Code), Error = error.Message, Reason = error.Reason ?? "" };
 
     private static ClaimRules Validate(ClaimCommand command)
     {
@@ -68,8 +67,9 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         LabelValues.Require(sent.Key.Length == 0 || ClaimIds.IsValidKey(sent.Key), "the key is too long, or has a control character");
         LabelValues.Require(sent.Group.Length == 0 || ClaimIds.IsValidKey(sent.Group), "the group is too long, or has a control character");
         LabelValues.Require(IsValidDelay(sent.DelayMs) && IsValidDelay(sent.KeepMs), "a time is negative, or longer than a year");
-        int maxBytes = command.Action == Action.Add ? ClaimLimits.MaxArgumentBytes : ClaimLimits.MaxResultBytes;
+        int maxBytes = command.Action is Action.Add or Action.SetSchedule ? ClaimLimits.MaxArgumentBytes : ClaimLimits.MaxResultBytes;
         LabelValues.Require(sent.Data.Length <= maxBytes && sent.Error.Length <= ClaimLimits.MaxErrorLength, "the data is too large");
+        LabelValues.Require(sent.Progress is not { Text.Length: > ClaimLimits.MaxKeyLength }, "the text of the progress is too long");
         LabelValues.Require(sent.ErrorType.Length <= ClaimLimits.MaxKeyLength, "the type of the error is too long");
         return ClaimRules.Of(sent.Work);
     }
@@ -80,10 +80,15 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         new(SwarmErrorCode.FailedPrecondition, $"{ClaimIds.Describe(claim)} {problem}");
 
     private static Claim Require(Claim? stored, Claim sent) =>
-        stored ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{ClaimIds.Describe(sent)} does not exist");
+        stored ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{ClaimIds.Describe(sent)} does not exist") { Reason = ClaimReasons.ClaimNotFound };
 
     private ClaimResult Execute(ClaimCommand command)
     {
+        if (command.Action is >= Action.SetSchedule and <= Action.TriggerSchedule)
+        {
+            return ChangeSchedule(command);
+        }
+
         ClaimRules rules = Validate(command);
         Claim sent = command.Claim;
         Claim? stored = claims.Find(ClaimIds.Of(sent));
@@ -98,7 +103,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
                         : ClaimExplanation.AddTo(stored, FindWork(stored.Work), claims.Store.Now.ToDateTimeOffset()),
                 };
             case Action.Add:
-                return Add(command, stored, rules);
+                return rules.IsJob ? AddJob(command, stored) : Add(command, stored, rules);
             case Action.Cancel:
                 Cancel(sent, stored, rules);
                 break;
@@ -122,6 +127,15 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
                 break;
             case Action.Extend when rules.Has(command.Action):
                 Extend(sent, stored);
+                break;
+            case Action.Started when rules.Has(command.Action):
+                OnStarted(sent, stored);
+                break;
+            case Action.Progress when rules.Has(command.Action):
+                // ClaimService keeps it in memory.
+                break;
+            case Action.CloseBatch when rules.Has(command.Action):
+                claims.FindBatch(ClaimIds.Of(sent))?.IsClosed = true;
                 break;
             case Action.Returned or Action.Succeeded or Action.Failed or Action.Released or Action.Unreadable:
                 // A report can arrive twice, or after another host has got the claim.
@@ -157,7 +171,10 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         ?? throw new SwarmException(
             SwarmErrorCode.NotFound,
             $"no host has {ClaimIds.Describe(id)}. Check its name, and start a host with its code"
-        );
+        )
+        {
+            Reason = ClaimReasons.WorkNotFound,
+        };
 
     private WorkStatus GetWorkWithFreeKeys(string id, ClaimRules rules)
     {
@@ -206,15 +223,7 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
     private Claim CreateClaim(Claim sent, ClaimRules rules)
     {
         var claim = new Claim { Work = sent.Work, Key = sent.Key };
-        if (rules.IsJob)
-        {
-            claim.Group = sent.Group;
-            claim.Data = sent.Data;
-            claim.DelayMs = sent.DelayMs;
-            claim.KeepMs = sent.KeepMs;
-            claim.TraceParent = sent.TraceParent.Length <= MaxTraceParentLength ? sent.TraceParent : "";
-        }
-        else if (rules.IsHeldByCaller)
+        if (rules.IsHeldByCaller)
         {
             LabelValues.Require(sent.Group.Length > 0, "the name of the lock is empty");
             LabelValues.Require(
@@ -293,14 +302,9 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
             throw WrongState(stored, "belongs to another host. An operator can revoke a lock that is held");
         }
 
-        if (stored is { State: State.Waiting })
+        if (stored is not null)
         {
-            claims.End(stored, State.Cancelled);
-        }
-        else if (stored is { State: State.Running, Stop: not Stop.Cancel })
-        {
-            stored.Stop = Stop.Cancel;
-            claims.Write(stored);
+            claims.Cancel(stored);
         }
     }
 
@@ -308,12 +312,12 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
     {
         if (stored is { State: State.Running })
         {
-            throw WrongState(stored, "is running. Cancel it first");
+            throw WrongState(stored, stored.Stop == Stop.Cancel ? "was cancelled, but still runs. Delete it after its end" : "is running. Cancel it first");
         }
 
         if (stored is not null)
         {
-            claims.Remove(stored);
+            claims.Delete(stored);
         }
     }
 
@@ -338,10 +342,13 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
                 stored.LostLeaseIds.RemoveAt(0);
             }
 
+            stored.RunAtMs = 0;
             claims.Release(stored);
         }
         else if (stored.State != State.Running)
         {
+            claims.ReturnToBatch(stored);
+            stored.RunAtMs = 0;
             stored.Failures = 0;
             stored.Deaths = 0;
             stored.Error = "";
@@ -417,13 +424,27 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
             return;
         }
 
-        if (sent.Data.Length > stored.Data.Length && FindByteLimit(GetWork(sent.Work), ClaimRules.Of(sent.Work)) is { } limit)
+        ClaimRules rules = ClaimRules.Of(sent.Work);
+        int growth = sent.Data.Length - (rules.IsJob ? stored.Checkpoint : stored.Data).Length;
+        WorkStatus work = GetWork(sent.Work);
+
+        // The jobs of a full queue must be able to end.
+        bool mayGrow = rules.IsJob && !Space.IsOverfull(work.Bytes, claims.Counters.JobBytes);
+        if (growth > 0 && !mayGrow && FindByteLimit(work, rules) is { } limit)
         {
             throw limit;
         }
 
-        AddBytes(GetWork(sent.Work), sent.Data.Length - stored.Data.Length);
-        stored.Data = sent.Data;
+        AddBytes(work, growth);
+        if (rules.IsJob)
+        {
+            stored.Checkpoint = sent.Data;
+        }
+        else
+        {
+            stored.Data = sent.Data;
+        }
+
         stored.CheckpointNumber = sent.CheckpointNumber;
         claims.Write(stored);
     }
@@ -433,6 +454,15 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         if (IsLastHolder(stored, sent) && stored is { State: State.Running, IsLong: false })
         {
             stored.IsLong = true;
+            claims.Write(stored);
+        }
+    }
+
+    private void OnStarted(Claim sent, Claim? stored)
+    {
+        if (IsLastHolder(stored, sent) && stored.Permit is not null)
+        {
+            claims.UsePermit(stored);
             claims.Write(stored);
         }
     }
@@ -492,22 +522,31 @@ internal sealed class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity
         }
 
         Claim sent = command.Claim;
-        stored.FailedNodeId = command.Action is Action.Failed or Action.Unreadable ? stored.NodeId : "";
+        bool hasFailed = command.Action is Action.Failed or Action.Unreadable;
+        bool isOvertaken = hasFailed && stored.Planned is { RetryUntilMs: > 0 } planned && planned.RetryUntilMs <= claims.NowMs + sent.DelayMs;
+        stored.FailedNodeId = hasFailed ? stored.NodeId : "";
         stored.NodeId = "";
         stored.Failures = sent.Failures;
         SetError(stored, ForeignText.Clean(sent.Error), rules.IsJob ? ForeignText.Clean(sent.ErrorType) : "");
         if (rules.IsJob && command.Action == Action.Succeeded)
         {
             stored.Data = sent.Data;
+            stored.Headers = ByteString.Empty;
+            stored.Checkpoint = ByteString.Empty;
             claims.End(stored, State.Succeeded);
         }
-        else if (rules.IsJob && command.IsFinal && stored.Stop != Stop.Cancel)
+        else if (rules.IsJob && (command.IsFinal || isOvertaken) && stored.Stop != Stop.Cancel)
         {
-            stored.IsFailedByLeader = command.Action == Action.Unreadable;
+            stored.IsFailedByLeader = command.Action == Action.Unreadable || !command.IsFinal;
             claims.End(stored, State.Failed);
         }
         else
         {
+            if (hasFailed && stored is { Group.Length: > 0, FailingSinceMs: 0 })
+            {
+                stored.FailingSinceMs = claims.NowMs;
+            }
+
             claims.Release(stored, sent.DelayMs);
         }
     }

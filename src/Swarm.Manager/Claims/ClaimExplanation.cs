@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
 using State = Swarm.Api.Ext.Claim.Types.State;
@@ -24,6 +25,16 @@ internal static class ClaimExplanation
         return claim;
     }
 
+    /// <summary>Removes the data of the application from a copy of a stored claim. Lists do not contain it, so each reader may see them.</summary>
+    public static Claim RemoveData(Claim claim)
+    {
+        claim.Data = ByteString.Empty;
+        claim.Headers = ByteString.Empty;
+        claim.Checkpoint = ByteString.Empty;
+        claim.Next = null;
+        return claim;
+    }
+
     private static WaitReason FindWaitReason(Claim claim, WorkStatus work, DateTimeOffset now)
     {
         long suspicions = claim.Deaths + claim.LostLeaseIds.Count;
@@ -32,9 +43,19 @@ internal static class ClaimExplanation
             return WaitReason.LostHosts;
         }
 
+        if (claim.After.Length > 0 || claim.WaitsForBatch)
+        {
+            return claim.WaitsForBatch ? WaitReason.Batch : WaitReason.Predecessor;
+        }
+
         if (work.IsPaused)
         {
             return WaitReason.Paused;
+        }
+
+        if (claim.RunAtMs > now.ToUnixTimeMilliseconds())
+        {
+            return WaitReason.Delay;
         }
 
         if (claim.DelayMs > 0 && claim.SinceMs + claim.DelayMs > now.ToUnixTimeMilliseconds())
@@ -44,6 +65,6 @@ internal static class ClaimExplanation
 
         // If no claim of its kind lacks a host, only its group can hold it up.
         WaitReason shared = suspicions > 0 ? work.SuspectWaitReason : work.WaitReason;
-        return shared == WaitReason.None && claim.Group.Length > 0 ? WaitReason.Group : shared;
+        return shared == WaitReason.None && claim is { Group.Length: > 0, Failures: 0 } ? WaitReason.Group : shared;
     }
 }

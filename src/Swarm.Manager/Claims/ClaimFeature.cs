@@ -13,10 +13,10 @@ namespace Swarm.Manager;
 /// <summary>Exclusive work inside applications: keys, jobs, leader-only work and locks.</summary>
 internal sealed class ClaimFeature : ManagerFeature
 {
-    public override IReadOnlyList<string> ResourceKinds =>
-        [ClaimRecords.ClaimKind, ClaimRecords.WorkKind, ClaimRecords.LeaseKind, ClaimRecords.CountersKind];
+    public override IReadOnlyList<string> ResourceKinds => [.. BackupKinds, ClaimRecords.LeaseKind];
 
-    public override IReadOnlyList<string> BackupKinds => [ClaimRecords.ClaimKind, ClaimRecords.WorkKind, ClaimRecords.CountersKind];
+    public override IReadOnlyList<string> BackupKinds =>
+        [ClaimRecords.ClaimKind, ClaimRecords.WorkKind, ClaimRecords.CountersKind, ClaimRecords.ScheduleKind, ClaimRecords.BatchKind, ClaimRecords.RateUseKind];
 
     public override IReadOnlyList<Func<IController>> GetControllers(ServiceAdmission admission) =>
         [() => new ClaimController(admission.Managers)];
@@ -29,7 +29,9 @@ internal sealed class ClaimFeature : ManagerFeature
             return resource;
         }
 
-        if (!ClaimRules.Of(claim.Work).IsInBackups || claim.Stop == Stop.Cancel)
+        // Other jobs can still depend on the end of a cancelled one.
+        bool mustEnd = claim.Batch.Length > 0 || claim.HasFollowers || claim.Next is not null;
+        if (!ClaimRules.Of(claim.Work).IsInBackups || (claim.Stop == Stop.Cancel && !mustEnd))
         {
             return null;
         }
@@ -41,7 +43,8 @@ internal sealed class ClaimFeature : ManagerFeature
 
         claim.State = State.Waiting;
         claim.LeaseId = "";
-        claim.Stop = Stop.None;
+        claim.Stop = claim.Stop == Stop.Cancel ? Stop.Cancel : Stop.None;
+        claim.Permit = null;
         claim.IsLong = false;
         claim.LostLeaseIds.Clear();
         return resource.WithPayload(Payloads.Pack(claim));

@@ -12,13 +12,16 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Stores leases, work and claims as resources. Their ids follow from their content, so a command needs no index.</summary>
+/// <summary>Stores leases, work, claims and what belongs to jobs as resources. Their ids follow from their content, so a command needs no index.</summary>
 internal static class ClaimRecords
 {
     public const string ClaimKind = "swarm.ext.v1.claim";
     public const string WorkKind = ClaimIds.WorkResourceKind;
     public const string LeaseKind = "swarm.ext.v1.host-lease";
     public const string CountersKind = "swarm.ext.v1.claim-counters";
+    public const string ScheduleKind = "swarm.ext.v1.job-schedule";
+    public const string BatchKind = "swarm.ext.v1.job-batch";
+    public const string RateUseKind = "swarm.ext.v1.rate-use";
 
     private const string CountersId = "claims/counters";
 
@@ -30,6 +33,14 @@ internal static class ClaimRecords
     public static WorkStatus? ReadWork(Resource? resource) => Read(resource, WorkKind, WorkStatus.Parser);
 
     public static HostLease? ReadLease(Resource? resource) => Read(resource, LeaseKind, HostLease.Parser);
+
+    public static JobSchedule? ReadSchedule(Resource? resource) => Read(resource, ScheduleKind, JobSchedule.Parser);
+
+    public static JobBatch? ReadBatch(Resource? resource) => Read(resource, BatchKind, JobBatch.Parser);
+
+    public static RateUse? ReadRateUse(Resource? resource) => Read(resource, RateUseKind, RateUse.Parser);
+
+    public static JobSchedule? FindSchedule(IStoreReader state, string id) => ReadSchedule(state.Get<Resource>(GetScheduleId(id)));
 
     public static Claim? FindClaim(IStoreReader state, string id) => ReadClaim(state.Get<Resource>(id));
 
@@ -64,9 +75,19 @@ internal static class ClaimRecords
 
     public static void Write(IStoreTransaction tx, ClaimCounters counters) => Write(tx, CountersKind, CountersId, counters);
 
+    public static Resource Write(IStoreTransaction tx, JobSchedule schedule) => Write(tx, ScheduleKind, GetScheduleId(schedule.Id), schedule);
+
+    public static void Write(IStoreTransaction tx, JobBatch batch) => Write(tx, BatchKind, GetBatchId(batch.Job), batch);
+
+    public static void Write(IStoreTransaction tx, string id, RateUse use) => Write(tx, RateUseKind, id, use);
+
     public static void RemoveWork(IStoreTransaction tx, string work) => tx.Remove<Resource>(GetWorkId(work));
 
     public static void RemoveLease(IStoreTransaction tx, string leaseId) => tx.Remove<Resource>(GetLeaseId(leaseId));
+
+    public static string GetScheduleId(string scheduleId) => "schedule/" + scheduleId;
+
+    public static string GetBatchId(string job) => "batch/" + job;
 
     private static string GetWorkId(string work) => "work/" + work;
 

@@ -13,8 +13,24 @@ namespace Swarm.Manager;
 /// </summary>
 internal static class ClaimRestore
 {
-    /// <summary>The pause of a queue must exist before its jobs, and each job before the next one of its queue.</summary>
-    public static long GetOrder(Resource resource) => ClaimRecords.ReadClaim(resource)?.Position ?? 0;
+    /// <summary>
+    /// The pause of a queue must exist before its jobs, and each job before the next one of its queue. A follower and a batch must exist before
+    /// their jobs can end, and a schedule needs its jobs.
+    /// </summary>
+    public static long GetOrder(Resource resource)
+    {
+        if (ClaimRecords.ReadClaim(resource) is { } claim)
+        {
+            return claim.After.Length > 0 || claim.WaitsForBatch ? 1 : claim.Position;
+        }
+
+        return resource.Kind switch
+        {
+            ClaimRecords.BatchKind => 2,
+            ClaimRecords.ScheduleKind => long.MaxValue,
+            _ => 0,
+        };
+    }
 
     /// <inheritdoc cref="ManagerFeature.Merge"/>
     public static RestoreMerge Merge(Resource stored, Resource restored)
@@ -22,6 +38,11 @@ internal static class ClaimRestore
         if (ClaimRecords.ReadWork(stored) is { } work && ClaimRecords.ReadWork(restored) is { } restoredWork)
         {
             return Merge(work, restoredWork);
+        }
+
+        if (ClaimRecords.ReadSchedule(stored) is { } schedule && ClaimRecords.ReadSchedule(restored) is { } restoredSchedule)
+        {
+            return Merge(schedule, restoredSchedule);
         }
 
         return ClaimRecords.ReadClaim(stored) is { } claim && ClaimRecords.ReadClaim(restored) is { } restoredClaim
@@ -53,14 +74,22 @@ internal static class ClaimRestore
 
         WorkStatus merged = stored.Clone();
         merged.IsPaused |= restored.IsPaused;
-        if (stored.PlannedRuns == 0 && restored.PlannedRuns > 0)
-        {
-            merged.PlannedRuns = restored.PlannedRuns;
-            merged.Schedule = restored.Schedule;
-        }
-
+        merged.HandlesFailures |= restored.HandlesFailures;
         string? difference = stored.IsPaused && !restored.IsPaused ? $"{ClaimIds.Describe(stored.Work)} is paused" : null;
         return new RestoreMerge(merged.Equals(stored) ? null : tx => ClaimRecords.Write(tx, merged), difference);
+    }
+
+    // The hosts have already declared or set their schedules.
+    private static RestoreMerge Merge(JobSchedule stored, JobSchedule restored)
+    {
+        JobSchedule merged = stored.Runs == 0 ? ScheduledJobs.Change(restored, stored.Id, stored.Rule, stored.Job, stored.ChangedMs) : stored.Clone();
+        merged.IsDeclared = stored.IsDeclared;
+        merged.IsPaused = stored.IsPaused || restored.IsPaused;
+        bool isSame = stored.IsDeclared || (stored.Rule.Equals(restored.Rule) && stored.Job.Equals(restored.Job));
+        return new RestoreMerge(
+            merged.Equals(stored) ? null : tx => ClaimRecords.Write(tx, merged),
+            isSame ? null : $"the schedule '{stored.Id}' has another rule or another job"
+        );
     }
 
     private static RestoreMerge Merge(Claim stored, Claim restored)

@@ -15,7 +15,11 @@ internal sealed class ClaimRules
         Action.Pause,
         Action.Resume,
         Action.Extend,
-        Action.Watch
+        Action.Watch,
+        Action.Checkpoint,
+        Action.Started,
+        Action.Progress,
+        Action.CloseBatch
     )
     {
         IsJob = true,

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
@@ -9,6 +8,7 @@ using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
+using Action = Swarm.Api.Ext.ClaimCommand.Types.Action;
 
 namespace Swarm.Manager;
 
@@ -71,18 +71,9 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
             await SubmitAsync(Execute, context.CancellationToken);
             foreach ((ClaimCommand command, ClaimResult result) in request.Commands.Zip(results.Results))
             {
-                if (result.Claim is not { } read)
+                if (result.Code == 0)
                 {
-                    continue;
-                }
-
-                _streams.ExplainGroup(read);
-                if (
-                    command.Action == ClaimCommand.Types.Action.Watch
-                    && read.State is Claim.Types.State.Waiting or Claim.Types.State.Running
-                )
-                {
-                    _runner.Step(_ => _streams.Watch(caller.NodeId, ClaimIds.Of(read)));
+                    UpdateStreams(command, result.Claim, caller);
                 }
             }
         });
@@ -117,7 +108,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
                     context,
                     new ClaimResults
                     {
-                        Results = { results.Results.Select(static r => new ClaimResult { Code = r.Code, Error = r.Error }) },
+                        Results = { results.Results.Select(static r => new ClaimResult { Code = r.Code, Error = r.Error, HasReplaced = r.HasReplaced }) },
                     }
                 );
             }
@@ -143,6 +134,12 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
             Work = { ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved) },
             Problems = { WorkProblems.Find(state, _managers.Members) },
         };
+        foreach (WorkStatus work in response.Work.Where(static work => work.Schedules > 0))
+        {
+            JobSchedule? named = ClaimRecords.FindSchedule(state, ClaimIds.GetName(work.Work));
+            work.Schedule = named is { IsDeclared: true } ? named.Status : null;
+        }
+
         IEnumerable<HostLease> leases = ClaimRecords.GetAllLeases(state).Where(static lease => !lease.HasEnded && !lease.IsReplaced);
         foreach ((string work, int hosts) in leases.SelectMany(static lease => lease.Offers).CountBy(static offer => offer.Work))
         {
@@ -150,6 +147,21 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         }
 
         return response;
+    }
+
+    public override async Task<ListSchedulesResponse> ListSchedules(ListSchedulesRequest request, ServerCallContext context)
+    {
+        LabelValues.Require(request.Limit is > 0 and <= ClaimLimits.MaxBatch, $"the limit must be from 1 to {ClaimLimits.MaxBatch}");
+        using CallSlot slot = Enter($"list {context.GetCaller().NodeId}");
+        StoreView state = await _read(context.CancellationToken);
+        string after = ClaimRecords.GetScheduleId(request.After);
+        IEnumerable<JobSchedule> schedules = state
+            .ResourcesByKind(ClaimRecords.ScheduleKind, ClaimRecords.GetScheduleId(request.Prefix))
+            .SkipWhile(resource => string.CompareOrdinal(resource.Id, after) <= 0)
+            .Take((int)request.Limit)
+            .Select(ClaimRecords.ReadSchedule)
+            .OfType<JobSchedule>();
+        return new ListSchedulesResponse { Schedules = { schedules.Select(static s => s.WithJob(ClaimExplanation.RemoveData(s.Job))) } };
     }
 
     private static void LogFailure(ILogger logger, Claim claim) => JobFailed(logger, ClaimIds.Describe(claim), claim.Error);
@@ -160,6 +172,22 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         Message = "{Job} has failed, and does not run again unless you retry it: {Reason}"
     )]
     private static partial void JobFailed(ILogger logger, string job, string reason);
+
+    private void UpdateStreams(ClaimCommand command, Claim? read, ICallerIdentity caller)
+    {
+        if (command.Action == Action.Progress)
+        {
+            _streams.SetProgress(caller.NodeId, command.Claim);
+        }
+        else if (read is not null && command.Action is Action.Get or Action.Watch)
+        {
+            _streams.Explain(read);
+            if (command.Action == Action.Watch && read.State is Claim.Types.State.Waiting or Claim.Types.State.Running)
+            {
+                _runner.Step(_ => _streams.Watch(caller.NodeId, read));
+            }
+        }
+    }
 
     private async Task SendListAsync(
         StoreView state,
@@ -179,7 +207,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
                 .OfType<Claim>()
                 .Where(claim => claim.Work == request.Work && (request.States.Count == 0 || request.States.Contains(claim.State)))
                 .Take(left)
-                .Select(claim => _streams.ExplainGroup(ClaimExplanation.AddTo(claim.WithData(ByteString.Empty), work, now)));
+                .Select(claim => _streams.Explain(ClaimExplanation.AddTo(ClaimExplanation.RemoveData(claim), work, now)));
             var response = new ListClaimsResponse { Claims = { selected } };
             left -= response.Claims.Count;
             if (response.Claims.Count > 0)

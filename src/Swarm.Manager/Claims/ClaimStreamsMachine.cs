@@ -23,6 +23,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
     private readonly Dictionary<long, HostStream> _byNumber = [];
     private readonly Dictionary<string, HostLease> _newestOfNode = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Work, string Group), int> _heldOfGroup = [];
+    private readonly Dictionary<string, Claim.Types.Progress> _progress = new(StringComparer.Ordinal);
     private IStoreReader? _view;
     private IEnumerator<Resource>? _unloaded;
 
@@ -54,15 +55,32 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
 
         _held.Clear();
         _heldOfGroup.Clear();
+        _progress.Clear();
         _newestOfNode.Clear();
         _view = null;
         _unloaded = null;
     }
 
-    /// <summary>Corrects the reason of a claim that waits for a running one of its group. A free host would not help it.</summary>
-    public Claim ExplainGroup(Claim claim)
+    /// <summary>Keeps the progress that the holder of a job has sent, until the attempt ends.</summary>
+    public void SetProgress(string nodeId, Claim sent)
     {
-        if (claim.WaitReason == WaitReason.NoFreePlace && _heldOfGroup.ContainsKey((claim.Work, claim.Group)))
+        string id = ClaimIds.Of(sent);
+        if (sent.Progress is { } progress && _held.GetValueOrDefault(id) is { } held && (held.NodeId, held.FencingToken) == (nodeId, sent.FencingToken))
+        {
+            _progress[id] = new() { Fraction = progress.Fraction, Text = ForeignText.Clean(progress.Text) };
+        }
+    }
+
+    /// <summary>Adds to a copy of a claim what only the leader knows.</summary>
+    public Claim Explain(Claim claim)
+    {
+        if (claim.State == State.Running && _progress.Count > 0)
+        {
+            claim.Progress = _progress.GetValueOrDefault(ClaimIds.Of(claim));
+        }
+
+        // A free host would not help a claim that waits for a running one of its group.
+        if (claim.WaitReason is WaitReason.NoFreePlace or WaitReason.Limit && _heldOfGroup.ContainsKey((claim.Work, claim.Group)))
         {
             claim.WaitReason = WaitReason.Group;
         }
@@ -100,12 +118,13 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         Send(stream);
     }
 
-    /// <summary>Lets the open streams of a node report the end of a claim, once. It may have ended since the caller has read it.</summary>
-    public void Watch(string nodeId, string claimId)
+    /// <summary>Lets the open streams of a node report the next failure or the end of a claim, once. It can have happened since the read.</summary>
+    public void Watch(string nodeId, Claim read)
     {
+        string claimId = ClaimIds.Of(read);
         foreach (HostStream stream in _byLease.Values.Where(stream => stream.NodeId == nodeId))
         {
-            if (IsOpen(ClaimRecords.FindClaim(_view!, claimId)))
+            if (ClaimRecords.FindClaim(_view!, claimId) is { } current && IsOpen(current) && current.Failures <= read.Failures)
             {
                 stream.Watched.Add(claimId);
             }
@@ -132,7 +151,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
             {
                 Claim? claim = ClaimRecords.ReadClaim(change.New as Resource);
                 OnClaim(change.Subject.Id, claim);
-                if (!IsOpen(claim))
+                if (!IsOpen(claim) || claim is { State: State.Waiting, Failures: > 0 })
                 {
                     OnEnded(change.Subject.Id);
                 }
@@ -257,6 +276,11 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         if (after is not null)
         {
             _held.Add(id, after);
+        }
+
+        if (before?.FencingToken != after?.FencingToken)
+        {
+            _progress.Remove(id);
         }
 
         CountInGroup(before, -1);

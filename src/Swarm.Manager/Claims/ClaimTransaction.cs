@@ -10,19 +10,23 @@ using Stop = Swarm.Api.Ext.Claim.Types.Stop;
 namespace Swarm.Manager;
 
 /// <summary>The changes of the state of claims, in one transaction. Commands and the controller both use them. Not thread-safe.</summary>
-internal sealed class ClaimTransaction
+internal sealed partial class ClaimTransaction
 {
-    private readonly long _nowMs;
+    private const long MinCancelledKeepMs = TimeSpan.MillisecondsPerMinute;
+
     private ClaimCounters? _counters;
     private int _bytes;
 
     private ClaimTransaction(IStoreTransaction tx)
     {
         Store = tx;
-        _nowMs = tx.Now.ToDateTimeOffset().ToUnixTimeMilliseconds();
+        NowMs = tx.Now.ToDateTimeOffset().ToUnixTimeMilliseconds();
     }
 
     public IStoreTransaction Store { get; }
+
+    /// <summary>Gets the time of the transaction, in milliseconds since 1970.</summary>
+    public long NowMs { get; }
 
     /// <summary>Gets the counters. Their changes are written at the end of the transaction.</summary>
     public ClaimCounters Counters => _counters ??= ClaimRecords.GetCounters(Store);
@@ -37,6 +41,7 @@ internal sealed class ClaimTransaction
     {
         var claims = new ClaimTransaction(tx);
         change(claims);
+        claims.WriteCounts();
         if (claims._counters is { } counters && !counters.Equals(ClaimRecords.GetCounters(tx)))
         {
             ClaimRecords.Write(tx, counters);
@@ -61,10 +66,58 @@ internal sealed class ClaimTransaction
         return size;
     }
 
+    /// <summary>Removes a claim, whatever waits for it.</summary>
     public void Remove(Claim claim)
     {
-        Store.Remove<Resource>(ClaimIds.Of(claim));
+        if (claim.State is State.Waiting or State.Running)
+        {
+            CountInBatch(claim, State.Cancelled);
+        }
+
+        RemoveRecord(ClaimIds.Of(claim));
+    }
+
+    /// <summary>Removes a resource that <see cref="ClaimRecords"/> has written.</summary>
+    public void RemoveRecord(string resourceId)
+    {
+        Store.Remove<Resource>(resourceId);
+        _bytes += resourceId.Length;
         HasWrites = true;
+    }
+
+    /// <summary>Removes a job that does not run. If other jobs follow it, it first ends for them.</summary>
+    public void Delete(Claim claim)
+    {
+        if (!claim.HasFollowers)
+        {
+            Remove(claim);
+            return;
+        }
+
+        if (claim.State == State.Waiting)
+        {
+            CountInBatch(claim, State.Cancelled);
+        }
+
+        claim.KeepMs = 0;
+        claim.Next = null;
+        WriteEnded(claim, claim.State == State.Succeeded ? State.Succeeded : State.Cancelled);
+    }
+
+    /// <summary>Ends a waiting claim, or requests the holder of a running one to stop.</summary>
+    public void Cancel(Claim claim)
+    {
+        bool hadNext = claim.Next is not null;
+        claim.Next = null;
+        if (claim.State == State.Waiting)
+        {
+            End(claim, State.Cancelled);
+        }
+        else if (claim.State == State.Running && (claim.Stop != Stop.Cancel || hadNext))
+        {
+            claim.Stop = Stop.Cancel;
+            Write(claim);
+        }
     }
 
     /// <summary>Puts a claim at the end of its queue.</summary>
@@ -73,16 +126,18 @@ internal sealed class ClaimTransaction
     {
         claim.Position = NextNumber(claim.Position);
         claim.State = State.Waiting;
-        claim.SinceMs = _nowMs;
+        claim.SinceMs = NowMs;
         claim.IsFailedByLeader = false;
         return Write(claim);
     }
 
     /// <summary>Gives a waiting claim to a host, with a new fencing token.</summary>
-    public void Grant(Claim claim, HostLease lease)
+    public void Grant(Claim claim, HostLease lease, Claim.Types.Permit? permit = null)
     {
+        claim.Permit = permit;
+        claim.RunAtMs = 0;
         claim.State = State.Running;
-        claim.SinceMs = _nowMs;
+        claim.SinceMs = NowMs;
         claim.DelayMs = 0;
         claim.LeaseId = lease.Id;
         claim.NodeId = lease.NodeId;
@@ -103,6 +158,13 @@ internal sealed class ClaimTransaction
 
         ClearHolder(claim, State.Waiting);
         claim.DelayMs = delayMs;
+        if (claim.Next is { } next)
+        {
+            // Only one job with this key may wait. It keeps its place and its suspicions.
+            TakeOver(claim, next);
+            claim.DelayMs = Math.Max(delayMs, next.DelayMs);
+        }
+
         Write(claim);
     }
 
@@ -165,12 +227,38 @@ internal sealed class ClaimTransaction
     /// <summary>Ends a claim. A failed job stays. Other jobs stay for the time that their caller has selected.</summary>
     public void End(Claim claim, State state)
     {
-        if (state != State.Failed && claim.KeepMs == 0)
+        UsePermit(claim);
+        CountInBatch(claim, state);
+        if (state == State.Failed)
         {
-            Remove(claim);
+            AddFailureJob(claim);
+        }
+
+        if (claim.Next is { } next)
+        {
+            next.HasFollowers = claim.HasFollowers;
+            next.FencingToken = claim.FencingToken;
+            Enqueue(next);
             return;
         }
 
+        if (state == State.Cancelled && ClaimRules.Of(claim.Work).IsJob)
+        {
+            // A job that is about to follow it must not take its absence for a success.
+            claim.KeepMs = Math.Max(claim.KeepMs, MinCancelledKeepMs);
+        }
+
+        if (state != State.Failed && claim.KeepMs == 0 && !claim.HasFollowers)
+        {
+            RemoveRecord(ClaimIds.Of(claim));
+            return;
+        }
+
+        WriteEnded(claim, state);
+    }
+
+    private void WriteEnded(Claim claim, State state)
+    {
         ClearHolder(claim, state);
         claim.NodeId = "";
         claim.DelayMs = 0;
@@ -178,13 +266,17 @@ internal sealed class ClaimTransaction
         claim.DeadLeaseIds.Clear();
         claim.WasAcquitted = false;
         claim.UnreadableBy.Clear();
+        claim.After = "";
+        claim.WaitsForBatch = false;
+        claim.FailingSinceMs = 0;
         Write(claim);
     }
 
     private void ClearHolder(Claim claim, State state)
     {
+        UsePermit(claim);
         claim.State = state;
-        claim.SinceMs = _nowMs;
+        claim.SinceMs = NowMs;
         claim.LeaseId = "";
         claim.Stop = Stop.None;
         claim.HasReturned = false;
@@ -194,7 +286,7 @@ internal sealed class ClaimTransaction
     // The time lets the numbers grow after the loss of all state. With milliseconds, a busy queue would be ahead of the clock.
     public long NextNumber(long above)
     {
-        long microseconds = _nowMs * TimeSpan.MicrosecondsPerMillisecond;
+        long microseconds = NowMs * TimeSpan.MicrosecondsPerMillisecond;
         Counters.LastNumber = Math.Max(Math.Max(Counters.LastNumber, above) + 1, microseconds);
         return Counters.LastNumber;
     }

@@ -36,10 +36,11 @@ public static class WorkProblems
 
             if (work.StuckReason != WaitReason.None)
             {
-                string message =
-                    $"cannot continue: a job has waited for minutes for {WaitReasons.Describe(work.StuckReason)}. "
-                    + $"See 'swarmctl work ps {work.Work}'";
-                yield return Create(work, WorkProblem.Types.Kind.Stuck, message);
+                string problem =
+                    work.StuckReason == WaitReason.Group
+                        ? "has a job that has failed again and again for minutes, and holds up the other jobs of its group"
+                        : $"cannot continue: a job has waited for minutes for {WaitReasons.Describe(work.StuckReason)}";
+                yield return Create(work, WorkProblem.Types.Kind.Stuck, $"{problem}. See 'swarmctl work ps {work.Work}'");
             }
         }
     }
@@ -65,7 +66,7 @@ public static class WorkProblems
 
         long used = ClaimRecords.GetUsed(counters, rules);
         string text =
-            $"{(work.Retained > 0 ? $"{work.Retained} retained, " : "")}{counts} use {ClaimSpace.Format(work.Bytes)} "
+            $"{(work.Schedules > 1 ? $"{work.Schedules} schedules, " : "")}{(work.Retained > 0 ? $"{work.Retained} retained, " : "")}{counts} use {ClaimSpace.Format(work.Bytes)} "
             + $"of {ClaimSpace.Format(space.GetLimit(rules.Kind, work.Bytes, used))}";
         WorkStatus? other = ClaimRecords
             .GetAllWork(state)

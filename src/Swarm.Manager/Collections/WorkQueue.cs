@@ -22,6 +22,9 @@ internal sealed class WorkQueue<T>
         }
     }
 
+    /// <summary>Checks whether the queue contains an item.</summary>
+    public bool Contains(T item) => _members.Contains(item);
+
     /// <summary>Gets the first item without removing it.</summary>
     public bool TryPeek([MaybeNullWhen(false)] out T item) => _order.TryPeek(out item);
 

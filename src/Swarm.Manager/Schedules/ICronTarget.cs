@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>What <see cref="NextRunPlan"/> must know about the target of a schedule: a batch job, or the queue of an application.</summary>
+/// <summary>What <see cref="NextRunPlan"/> must know about the target of a schedule: a batch job, or the jobs of an application.</summary>
 internal interface ICronTarget
 {
     /// <summary>Gets the result of <see cref="CronRule.Format"/>, even if this machine cannot read the rule.</summary>
@@ -29,6 +29,8 @@ internal interface ICronTarget
 
     /// <summary>Reads the rule. A zone replaces the time zone of the rule.</summary>
     bool TryReadRule(TimeZoneInfo? zone, [NotNullWhen(true)] out CronRule? rule, [NotNullWhen(false)] out string? error);
+
+    RunPolicy GetPolicy(CronRule rule);
 
     /// <summary>Gets the end of the last run. The earliest time if it is unknown.</summary>
     DateTimeOffset GetLastEnd(DateTimeOffset now);

@@ -29,9 +29,10 @@ internal sealed class NextRunPlan
         Status = stored.Clone();
         if (ReadSchedule(out string? problem) is { } schedule)
         {
-            var history = new ScheduleHistory(Status, schedule);
-            EndRun(history);
-            Advance(schedule, history);
+            RunPolicy policy = target.GetPolicy(schedule);
+            var history = new ScheduleHistory(Status, schedule, policy.MaxEntries);
+            EndRuns();
+            Advance(schedule, policy, history);
             problem ??= FindProblem(schedule, history);
         }
 
@@ -53,8 +54,9 @@ internal sealed class NextRunPlan
     /// <summary>Gets whether the end of the current run changes the decision.</summary>
     public bool WaitsForEnd { get; private set; }
 
-    /// <summary>Counts the new entries of the history, and logs the problems. Call it after the write.</summary>
-    public void Report(IControllerContext context, string targetName)
+    /// <summary>Counts the new entries of the history. Call it after the write.</summary>
+    /// <returns>The problems for the log. Null if there are none.</returns>
+    public string? Report(IControllerContext context)
     {
         List<string> warnings = [];
         foreach (PlannedRun entry in Status.History.Where(entry => !_stored.History.Contains(entry)))
@@ -71,10 +73,7 @@ internal sealed class NextRunPlan
             warnings.Add(Status.Problem);
         }
 
-        if (warnings.Count > 0)
-        {
-            context.Log($"the schedule of {targetName}: {ForeignText.Clean(string.Join("; ", warnings))}");
-        }
+        return warnings.Count == 0 ? null : ForeignText.Clean(string.Join("; ", warnings));
     }
 
     private CronRule? ReadSchedule(out string? problem)
@@ -98,20 +97,23 @@ internal sealed class NextRunPlan
         return null;
     }
 
-    private void EndRun(ScheduleHistory history)
+    private void EndRuns()
     {
-        if (history.Running is { } entry && _target.HasEnded(entry, out string? error))
+        foreach (PlannedRun entry in Status.History)
         {
-            (entry.Outcome, entry.Reason) = error is null ? (Outcome.Ran, "") : (Outcome.Failed, error);
+            if (entry.Outcome == Outcome.Running && _target.HasEnded(entry, out string? error))
+            {
+                (entry.Outcome, entry.Reason) = error is null ? (Outcome.Ran, "") : (Outcome.Failed, error);
+            }
         }
     }
 
-    private void Advance(CronRule schedule, ScheduleHistory history)
+    private void Advance(CronRule schedule, RunPolicy policy, ScheduleHistory history)
     {
         DateTimeOffset? next = FindFirstOpen(schedule, history);
         if (next <= _now)
         {
-            next = HandleDueTimes(schedule, history, next.Value);
+            next = HandleDueTimes(policy, history, next.Value);
         }
 
         Status.Next = next?.ToTimestamp();
@@ -137,11 +139,11 @@ internal sealed class NextRunPlan
     }
 
     // Returns the first time that stays open.
-    private DateTimeOffset? HandleDueTimes(CronRule schedule, ScheduleHistory history, DateTimeOffset first)
+    private DateTimeOffset? HandleDueTimes(RunPolicy policy, ScheduleHistory history, DateTimeOffset first)
     {
         bool runs = _target.IsRunning;
         DateTimeOffset busyUntil;
-        if (schedule.Overlap == CronOverlap.Replace)
+        if (policy.Overlap == CronOverlap.Replace)
         {
             busyUntil = DateTimeOffset.MinValue;
         }
@@ -154,7 +156,9 @@ internal sealed class NextRunPlan
             busyUntil = _target.GetLastEnd(_now);
         }
 
-        DateTimeOffset tooLate = _now - schedule.Deadline;
+        DateTimeOffset tooLate = _now - policy.Deadline;
+        DateTimeOffset firstKept = history.FindFirstOfLast(first, _now, policy.CatchUp);
+        DateTimeOffset lastLost = tooLate < firstKept ? firstKept.AddSeconds(-1) : tooLate;
         DateTimeOffset? next = first;
         for (int count = 1; next is { } planned && planned <= _now; count++)
         {
@@ -162,32 +166,36 @@ internal sealed class NextRunPlan
             bool wasBusy = planned <= busyUntil && (runs || !(planned < _target.LastRun?.Start));
 
             // The time for which a run must wait for the previous one does not make it late.
-            DateTimeOffset possible = wasBusy && schedule.Overlap == CronOverlap.Wait ? busyUntil : planned;
-            if (FindObstacle(schedule, planned, wasBusy, isLate: possible <= tooLate || next <= _now) is ({ } outcome, { } reason))
+            DateTimeOffset possible = wasBusy && policy.Overlap == CronOverlap.Wait ? busyUntil : planned;
+            if (FindObstacle(policy, planned, wasBusy, isLate: possible <= tooLate || planned < firstKept) is ({ } outcome, { } reason))
             {
                 PlannedRun entry = history.Add(planned, outcome, reason);
-                if (count >= ScheduleRecords.MaxCount && next < tooLate)
+                if (count >= policy.MaxCounted && next < lastLost)
                 {
-                    entry.Times.Last = tooLate.ToTimestamp();
-                    next = history.GetNext(tooLate);
+                    entry.HasMore = true;
+                    entry.Times.Last = lastLost.ToTimestamp();
+                    next = history.GetNext(lastLost);
                 }
             }
-            else if (_target.LacksHost || (runs && schedule.Overlap == CronOverlap.Wait))
+            else if (_target.LacksHost || (runs && policy.Overlap == CronOverlap.Wait))
             {
-                Due = !_target.LacksHost || next < possible + schedule.Deadline ? next : possible + schedule.Deadline;
+                DateTimeOffset? coming = history.GetNext(_now);
+                Due = !_target.LacksHost || coming < possible + policy.Deadline ? coming : possible + policy.Deadline;
                 WaitsForEnd = true;
                 return planned;
             }
             else
             {
-                Start(history, planned);
+                // Each plan starts one run. A further time that is due needs the next plan.
+                Start(history, policy, planned);
+                return next;
             }
         }
 
         return next;
     }
 
-    private (Outcome? Outcome, string? Reason) FindObstacle(CronRule schedule, DateTimeOffset planned, bool wasBusy, bool isLate)
+    private (Outcome? Outcome, string? Reason) FindObstacle(RunPolicy policy, DateTimeOffset planned, bool wasBusy, bool isLate)
     {
         if (_target.IsPaused)
         {
@@ -200,7 +208,7 @@ internal sealed class NextRunPlan
             return (Outcome.Skipped, "another run has started at this time or later");
         }
 
-        if (wasBusy && (isLate || schedule.Overlap == CronOverlap.Skip))
+        if (wasBusy && (isLate || policy.Overlap == CronOverlap.Skip))
         {
             return (Outcome.Skipped, PreviousRuns);
         }
@@ -215,9 +223,9 @@ internal sealed class NextRunPlan
 
     private bool IsPlanned(ulong run) => Status.History.Any(e => e.Outcome <= Outcome.Failed && e.Run == run);
 
-    private void Start(ScheduleHistory history, DateTimeOffset planned)
+    private void Start(ScheduleHistory history, RunPolicy policy, DateTimeOffset planned)
     {
-        if (history.Running is { } replaced)
+        if (!policy.IsParallel && history.Running is { } replaced)
         {
             replaced.Outcome = Outcome.Failed;
             replaced.Reason = "a later run has stopped it";

@@ -10,7 +10,8 @@ namespace Swarm.Manager;
 /// <summary>Records what became of the planned times of a schedule. It does not know how a run is executed. Not thread-safe.</summary>
 /// <param name="status">The stored status. It changes.</param>
 /// <param name="schedule">The schedule.</param>
-internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule)
+/// <param name="maxEntries">The length of the history. Runs that have not ended stay, also beyond it.</param>
+internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule, int maxEntries)
 {
     public const int MaxEntries = 20;
 
@@ -32,6 +33,32 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule)
         }
 
         return next;
+    }
+
+    /// <summary>Finds the earliest of the last planned times in a range. It does not visit all times of a long range.</summary>
+    /// <param name="first">The first planned time of the range.</param>
+    /// <param name="now">The end of the range.</param>
+    /// <param name="count">The number of last times.</param>
+    public DateTimeOffset FindFirstOfLast(DateTimeOffset first, DateTimeOffset now, int count)
+    {
+        for (TimeSpan window = TimeSpan.FromMinutes(1); ; window *= 4)
+        {
+            bool isWholeRange = now - first <= window;
+            var last = new Queue<DateTimeOffset>();
+            for (DateTimeOffset? time = isWholeRange ? first : GetNext(now - window); time <= now; time = GetNext(time.Value))
+            {
+                last.Enqueue(time.Value);
+                if (last.Count > count)
+                {
+                    last.Dequeue();
+                }
+            }
+
+            if (isWholeRange || last.Count == count)
+            {
+                return last.Peek();
+            }
+        }
     }
 
     /// <summary>Gets the end of the handled times that include a time. Null if the time was not handled.</summary>
@@ -68,9 +95,9 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule)
             Reason = reason,
         };
         status.History.Add(entry);
-        if (status.History.Count > MaxEntries)
+        while (status.History.Count > maxEntries && status.History.SkipLast(1).FirstOrDefault(HasEnded) is { } oldest)
         {
-            status.History.Remove(status.History.First(static old => old.Outcome != Outcome.Running));
+            status.History.Remove(oldest);
         }
 
         return entry;
@@ -94,6 +121,8 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule)
 
         return null;
     }
+
+    private static bool HasEnded(PlannedRun entry) => entry.Outcome != Outcome.Running;
 
     private bool FollowsHandled(DateTimeOffset time) =>
         status.Handled is [.., var range] && range.Last.ToTime() is { } last && schedule.GetNext(last) == time;

@@ -81,7 +81,7 @@ public sealed class FaultyCodeTests : IDisposable
     [Fact]
     public void Job_WithoutPublicSetters_KeepsItsValues_AndADerivedOneIsRejected()
     {
-        var job = new TypedQueueWork<Basket>("queue/basket", new(), JobJson.Create<Basket>(), null!, null!, null);
+        var job = new TypedQueueWork<Basket>(new(), new(), new ServiceCollection().BuildServiceProvider(), JobJson.Create<Basket>(), getHandler: null);
         var sent = new Basket();
         sent.Add(7);
 

@@ -282,7 +282,7 @@ public sealed class RestoreTests : IDisposable
                 .Single()
                 .Spec.Annotations.Labels.Keys.Where(static l => !ClusterFacts.IsFact(l))
                 .Order(StringComparer.Ordinal),
-            .. ClaimRecords.GetAllWork(world.State).Select(static w => $"{w.Work} {w.IsPaused} {w.Cron} {w.PlannedRuns}"),
+            .. ClaimRecords.GetAllWork(world.State).Select(static w => $"{w.Work} {w.IsPaused} {w.Schedules}"),
             .. world.Claims("key/account").Select(static c => $"{c.Key} {c.State}"),
         ];
 

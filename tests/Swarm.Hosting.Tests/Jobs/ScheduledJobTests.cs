@@ -18,7 +18,7 @@ public sealed class ScheduledJobTests : IDisposable
 
     private IEnumerable<string> Started => _world.Mails.Select(static run => run.To);
 
-    private ScheduleStatus Schedule => ClaimRecords.FindWork(_world.State, Job)!.Schedule;
+    private ScheduleStatus Schedule => ClaimRecords.FindSchedule(_world.State, "invoices")!.Status;
 
     private IEnumerable<Outcome> Outcomes => Schedule.History.Select(static entry => entry.Outcome);
 
@@ -142,6 +142,30 @@ public sealed class ScheduledJobTests : IDisposable
         _world.RunFor(60);
 
         Assert.Equal(["00:02"], Started);
+    }
+
+    [Fact]
+    public void ScheduleOfTheCode_IsListedAndPaused_ButNotSetOrRemoved()
+    {
+        _world.Application = static node => node.AddSchedule<Invoices>("Invoices", EachMinute).AddJobSender<Mail>();
+        _world.Start(hosts: 1).Call(0, static c => c.Schedules.PauseAsync("INVOICES"));
+
+        Assert.True(Assert.Single(_world.Call(0, static c => c.Schedules.ListAsync())) is { Id: "invoices", IsDeclared: true, IsPaused: true });
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Schedules.RemoveAsync("invoices")).Code);
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Schedules.SetAsync("invoices", "@daily", new Mail("a"))).Code);
+    }
+
+    [Fact]
+    public void AnotherHostHasAQueueWithItsName_TheScheduleContinues_AndTakesNoJobOfThatQueue()
+    {
+        Start(EachMinute);
+        _world.Application = static node => node.AddJobQueue<Mail, MailHandler>("invoices");
+        _world.AddHost();
+
+        _world.Call(1, static c => c.Jobs.EnqueueManyAsync(Enumerable.Repeat(new Mail("mail"), 6)));
+        _world.RunFor(70);
+
+        Assert.Equal([.. Enumerable.Repeat("mail", 6), "00:01"], Started);
     }
 
     [Theory]

@@ -87,7 +87,7 @@ internal static class ClusterProblems
 
     private static IEnumerable<ClusterProblem> OfWork(Resource resource)
     {
-        if (resource.Payload is { } payload && payload.TryRead(out WorkStatus? work) && work.Schedule is { Problem.Length: > 0 })
+        if (resource.Payload is { } payload && payload.TryRead(out WorkStatus? work) && work.ScheduleProblem.Length > 0)
         {
             yield return new ClusterProblem("schedule", "", ClaimIds.GetName(work.Work));
         }

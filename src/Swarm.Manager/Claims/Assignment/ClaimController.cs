@@ -59,33 +59,9 @@ internal sealed class ClaimController : IController
             && _index.GivenUpLeases.TryProcessAll(context, TryEndLease)
             && TryAcquit(context)
             && TrySpread(context)
+            && _index.EndedPredecessors.TryProcessAll(context, TryTellFollowers)
             && TryCheckAllWork(context);
-        return !isDone;
-    }
-
-    private static bool TryUpdate(IControllerContext context, Action<ClaimTransaction> update) =>
-        context.TryUpdate(tx => ClaimTransaction.Run(tx, update));
-
-    // The change must remove each claim from the selection.
-    private static bool TryChangeAll(IControllerContext context, IEnumerable<ClaimEntry> selection, Action<ClaimTransaction, Claim> change)
-    {
-        while (selection.Any())
-        {
-            if (!TryUpdate(context, ChangeSome))
-            {
-                return false;
-            }
-        }
-
-        return true;
-
-        void ChangeSome(ClaimTransaction claims)
-        {
-            foreach (ClaimEntry entry in selection.TakeWhile(_ => !claims.IsFull))
-            {
-                change(claims, claims.Find(entry.Id)!);
-            }
-        }
+        return !isDone || _index.EndedPredecessors.Count > 0;
     }
 
     private static void SetTimer(IControllerContext context, string key, params DateTimeOffset?[] times)
@@ -105,7 +81,7 @@ internal sealed class ClaimController : IController
         int wanted = work.Rules.IsSingleton ? 1 : (int)status.Shards;
         while (work.Total < wanted)
         {
-            if (!TryUpdate(context, CreateSome))
+            if (!context.TryUpdateClaims(CreateSome))
             {
                 return false;
             }
@@ -126,14 +102,62 @@ internal sealed class ClaimController : IController
         }
     }
 
-    private static bool TryDeleteOld(IControllerContext context, SortedSet<ClaimEntry> ended, TimeSpan? delay)
+    private bool TryDeleteOld(IControllerContext context, WorkIndex work, SortedSet<ClaimEntry> ended, TimeSpan? delay)
     {
-        bool isDue = ended.Min?.Due + delay <= context.Now - DeletionDelay;
-        return !isDue
-            || TryChangeAll(context, ended.TakeWhile(entry => entry.Due + delay <= context.Now), static (claims, claim) =>
-                claims.Remove(claim)
-            );
+        if (!(ended.Min?.Due + delay <= context.Now - DeletionDelay))
+        {
+            return true;
+        }
+
+        return context.TryChangeAll(ended.TakeWhile(CanDelete), static (claims, claim) =>
+        {
+            // The followers of a failed job still wait for it.
+            if (claim.State == State.Failed)
+            {
+                claims.Delete(claim);
+            }
+            else
+            {
+                claims.Remove(claim);
+            }
+        });
+
+        // A schedule and the followers must first see how the job has ended.
+        bool CanDelete(ClaimEntry entry) =>
+            entry.Due + delay <= context.Now
+            && !(entry.ScheduleId is { } id && work.Schedules.Changed.Contains(id))
+            && !_index.EndedPredecessors.Contains(entry.Id);
     }
+
+    private static bool TryExpire(IControllerContext context, WorkIndex work)
+    {
+        while (work.Expiring.Min is { } first && first.Due <= context.Now)
+        {
+            if (!context.TryUpdateClaims(ExpireSome))
+            {
+                return false;
+            }
+        }
+
+        return work.MustEnd.Count == 0 || context.TryChangeAll(work.MustEnd, static (claims, job) => claims.End(job, State.Cancelled));
+
+        void ExpireSome(ClaimTransaction claims)
+        {
+            foreach (RecordEntry record in work.Expiring.TakeWhile(record => record.Due <= context.Now && !claims.IsFull))
+            {
+                if (record is RecordEntry.Batch)
+                {
+                    JobLinks.EndBatch(claims, record.Id);
+                }
+                else
+                {
+                    claims.RemoveRecord(record.Id);
+                }
+            }
+        }
+    }
+
+    private bool TryTellFollowers(IControllerContext context, string id) => JobLinks.TryTellFollowers(context, _index, id);
 
     private bool TryEndLease(IControllerContext context, string leaseId)
     {
@@ -153,13 +177,13 @@ internal sealed class ClaimController : IController
         }
 
         LogEnd(context, host);
-        if (!TryChangeAll(context, host.Claims.Where(claim => !claim.IsLong || host.Lease.HasLongEnded), TakeBack))
+        if (!context.TryChangeAll(host.Claims.Where(claim => !claim.IsLong || host.Lease.HasLongEnded), TakeBack))
         {
             return false;
         }
 
         Fate fate = FindFate(host);
-        if (fate != Fate.Unknown && !TryChangeAll(context, host.Lost, Settle))
+        if (fate != Fate.Unknown && !context.TryChangeAll(host.Lost, Settle))
         {
             return false;
         }
@@ -217,7 +241,7 @@ internal sealed class ClaimController : IController
         }
 
         IEnumerable<ClaimEntry> innocent = _index.WithDeaths.Where(claim => _explainedDeaths.Overlaps(claim.DeadLeaseIds));
-        if (!TryChangeAll(context, innocent, (claims, claim) => claims.Acquit(claim, _explainedDeaths)))
+        if (!context.TryChangeAll(innocent, (claims, claim) => claims.Acquit(claim, _explainedDeaths)))
         {
             return false;
         }
@@ -237,7 +261,7 @@ internal sealed class ClaimController : IController
             )
             .MaxBy(static lease => lease.Number);
         return next is null
-            || TryChangeAll(context, host.Claims.Where(static claim => claim.IsLong), (claims, claim) =>
+            || context.TryChangeAll(host.Claims.Where(static claim => claim.IsLong), (claims, claim) =>
                 claims.Write(claim.WithLeaseId(next.Id))
             );
     }
@@ -271,7 +295,7 @@ internal sealed class ClaimController : IController
     {
         ClaimEntry? current = _index.Claims.GetValueOrDefault(move.Id);
         bool canMove = current is { IsStopping: false, HasReturned: false } && current.LeaseId == move.LeaseId;
-        if (canMove && !TryUpdate(context, claims => claims.Write(claims.Find(move.Id)!.WithStop(Claim.Types.Stop.Move))))
+        if (canMove && !context.TryUpdateClaims(claims => claims.Write(claims.Find(move.Id)!.WithStop(Claim.Types.Stop.Move))))
         {
             return false;
         }
@@ -302,20 +326,20 @@ internal sealed class ClaimController : IController
         bool hasHost = _index.Hosts.Values.Any(host => host.Offers(work));
         work.UnusedSince = hasHost ? null : work.UnusedSince ?? context.Now;
 
-        // The schedule must see the end of its run before the job is deleted.
-        DateTimeOffset? planned = null;
-        if (work.Rules.IsJob && !ScheduledQueue.TryAdvance(context, work, _index.Hosts.Values, out planned))
+        bool hasSpace = work.Schedules.Count == 0 || !IsOverfull(context, work);
+        if (work.Rules.IsJob && !status.IsRemoved && !TryPrepareJobs(context, work, hasSpace))
         {
             return false;
         }
 
         TimeSpan? keepFailed = FindFailedRetention(work);
-        if (!TryDeleteOld(context, work.Ended, TimeSpan.Zero) || !TryDeleteOld(context, work.Failed, keepFailed))
+        if (!TryDeleteOld(context, work, work.Ended, TimeSpan.Zero) || !TryDeleteOld(context, work, work.Failed, keepFailed))
         {
             return false;
         }
 
-        bool hasNoData = work.Total == 0 || work.Rules.IsSingleton;
+        bool hasSchedules = work.Schedules.Count > (work.Schedules.Declared is null ? 0 : 1);
+        bool hasNoData = (work.Total == 0 && !hasSchedules) || work.Rules.IsSingleton;
         if (status.IsRemoved || (hasNoData && work.UnusedSince + UnusedWorkTime <= context.Now))
         {
             return TryRemove(context, work);
@@ -329,11 +353,13 @@ internal sealed class ClaimController : IController
 
         WorkStatus next = work.Status.Clone();
         SetWaitReasons(context, work, next);
-        bool needsRecheck = work.Suspects.Count > 0 || next.WaitReason == WaitReason.NoSpace;
+        bool needsRecheck = work.Suspects.Count > 0 || next.WaitReason == WaitReason.NoSpace || !hasSpace;
         SetTimer(
             context,
             id,
-            planned,
+            work.Schedules.NextDue,
+            work.Expiring.Min?.Due,
+            work.GroupHeldUpSince + StuckTime,
             work.NextDelayEnd,
             work.Ended.Min?.Due + DeletionDelay,
             work.Failed.Min?.Due + keepFailed + DeletionDelay,
@@ -341,7 +367,16 @@ internal sealed class ClaimController : IController
             work.BlockedSince + StuckTime,
             needsRecheck ? context.Now + RecheckInterval : null
         );
-        return TryWriteStatus(context, work, next);
+        bool hasMoreSchedules = work.Schedules.Changed.Count > 0 || (hasSpace && work.Schedules.NextDue <= context.Now);
+        return TryWriteStatus(context, work, next) && !hasMoreSchedules;
+    }
+
+    private bool TryPrepareJobs(IControllerContext context, WorkIndex work, bool hasSpace)
+    {
+        work.Ready.SetLimits(ClaimPlacement.FindLimits(work, _index.Hosts.Values));
+        return JobScheduler.TryDeclare(context, work, _index.Hosts.Values)
+            && JobScheduler.TryAdvance(context, work, hasSpace)
+            && TryExpire(context, work);
     }
 
     private TimeSpan? FindFailedRetention(WorkIndex work)
@@ -351,31 +386,33 @@ internal sealed class ClaimController : IController
         return newest?.GetOffer(work).KeepFailedMs is > 0 and var keep ? TimeSpan.FromMilliseconds(keep) : null;
     }
 
-    // Only results make a queue grow as it runs, and their retention ends.
+    // Only results and failures make queues grow as they run. The retention of results ends, and failures have their handler.
     private bool LacksSpace(IControllerContext context, WorkIndex work) =>
-        work.ResultBytes > work.Bytes / 10
-        && ClaimRecords.GetSpace(context.Head, _managers.Members).IsOverfull(work.Bytes, _index.JobBytes);
+        (work.ResultBytes > work.Bytes / 10 && IsOverfull(context, work))
+        || (_index.Work.GetValueOrDefault(work.FailureQueue) is { Status.HandlesFailures: true } failures && IsOverfull(context, failures));
+
+    private bool IsOverfull(IControllerContext context, WorkIndex work) =>
+        ClaimRecords.GetSpace(context.Head, _managers.Members).IsOverfull(work.Bytes, _index.JobBytes);
 
     private SuspectPlacement? CreateSuspectPlacement(IControllerContext context, WorkIndex work) =>
         work.Suspects.Count == 0 ? null : new SuspectPlacement(work, _index.Hosts.Values, context.Head, _managers.Members);
 
     private void SetWaitReasons(IControllerContext context, WorkIndex work, WorkStatus status)
     {
-        status.WaitReason = Explain(work.Ready.Min);
-        status.SuspectWaitReason = Explain(work.Suspects.Min);
+        status.WaitReason = work.Ready.Count == 0 ? WaitReason.None : Explain(work.Ready.First);
+        status.SuspectWaitReason = work.Suspects.Count == 0 ? WaitReason.None : Explain(work.Suspects.Min);
         WaitReason[] reasons = [status.WaitReason, status.SuspectWaitReason, work.Undecided.Count > 0 ? WaitReason.LostHosts : default];
         WaitReason lasting = work.Rules.IsJob ? Array.Find(reasons, MayNeverEnd) : WaitReason.None;
         work.BlockedSince = lasting == WaitReason.None ? null : work.BlockedSince ?? context.Now;
-        bool isStuck = status.StuckReason != WaitReason.None || work.BlockedSince + StuckTime <= context.Now;
+        bool isStuck = status.StuckReason is not (WaitReason.None or WaitReason.Group) || work.BlockedSince + StuckTime <= context.Now;
         status.StuckReason = isStuck ? lasting : WaitReason.None;
+        if (status.StuckReason == WaitReason.None && work.GroupHeldUpSince + StuckTime <= context.Now)
+        {
+            status.StuckReason = WaitReason.Group;
+        }
 
         WaitReason Explain(ClaimEntry? first)
         {
-            if (first is null)
-            {
-                return WaitReason.None;
-            }
-
             if (status.IsPaused)
             {
                 return WaitReason.Paused;
@@ -384,9 +421,10 @@ internal sealed class ClaimController : IController
             return LacksSpace(context, work)
                 ? WaitReason.NoSpace
                 : ClaimPlacement.FindWaitReason(
+                    work,
                     first,
                     _index.Hosts.Values,
-                    first.Suspicions > 0 ? CreateSuspectPlacement(context, work) : null
+                    first?.Suspicions > 0 ? CreateSuspectPlacement(context, work) : null
                 );
         }
 
@@ -398,8 +436,8 @@ internal sealed class ClaimController : IController
     {
         if (work.Rules.IsHeldByCaller)
         {
-            return TryChangeAll(context, work.Ready, (claims, claim) => claims.Grant(claim, _index.Hosts[claim.LeaseId].Lease))
-                && TryChangeAll(context, work.OnlyIfFree, static (claims, claim) => claims.Write(claim.WithState(State.Failed)));
+            return context.TryChangeAll(work.Ready, (claims, claim) => claims.Grant(claim, _index.Hosts[claim.LeaseId].Lease))
+                && context.TryChangeAll(work.OnlyIfFree, static (claims, claim) => claims.Write(claim.WithState(State.Failed)));
         }
 
         while (
@@ -408,7 +446,7 @@ internal sealed class ClaimController : IController
             && ClaimPlacement.Plan(work, _index.Hosts.Values, CreateSuspectPlacement(context, work), context.Random) is { Count: > 0 } plan
         )
         {
-            if (!TryUpdate(context, claims => Grant(claims, plan)))
+            if (!context.TryUpdateClaims(claims => Grant(claims, plan)))
             {
                 return false;
             }
@@ -421,7 +459,7 @@ internal sealed class ClaimController : IController
     {
         foreach ((ClaimEntry entry, HostIndex host) in plan.TakeWhile(_ => !claims.IsFull))
         {
-            claims.Grant(claims.Find(entry.Id)!, host.Lease);
+            claims.Grant(claims.Find(entry.Id)!, host.Lease, entry.Work.Ready.Permit);
         }
     }
 
@@ -432,13 +470,15 @@ internal sealed class ClaimController : IController
         status.Failed = work.Count(State.Failed);
         status.Retained = (uint)work.Ended.Count;
         status.Bytes = work.Bytes;
+        status.Schedules = (uint)work.Schedules.Count;
+        status.ScheduleProblem = work.Schedules.DescribeProblems();
         ClaimCounters counters = ClaimRecords.GetCounters(context.Head);
         if (status.Equals(work.Status) && counters.JobBytes == _index.JobBytes && counters.OtherBytes == _index.OtherBytes)
         {
             return true;
         }
 
-        return TryUpdate(context, claims =>
+        return context.TryUpdateClaims(claims =>
         {
             ClaimRecords.Write(claims.Store, status);
             SetBytes(claims.Counters);
@@ -454,7 +494,13 @@ internal sealed class ClaimController : IController
     private bool TryRemove(IControllerContext context, WorkIndex work)
     {
         IEnumerable<ClaimEntry> all = _index.Claims.Values.Where(entry => entry.Work == work);
-        if (!TryChangeAll(context, all, static (claims, claim) => claims.Remove(claim)) || !TryUpdate(context, RemoveRecords))
+        IEnumerable<RecordEntry> records = _index.Records.Values.Where(record => record.Work == work);
+        if (
+            !_index.GetPredecessors(work).TrueForAll(id => JobLinks.TryCancelFollowers(context, _index, id))
+            || !context.TryChangeAll(all, static (claims, claim) => claims.Remove(claim))
+            || !context.TryProcessAll(records, static (claims, record) => claims.RemoveRecord(record.Id))
+            || !context.TryUpdateClaims(RemoveRecords)
+        )
         {
             return false;
         }

@@ -21,6 +21,15 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         }
     );
 
+    /// <summary>The order in which the jobs of a partition start.</summary>
+    public static readonly IComparer<ClaimEntry> ByPriority = Comparer<ClaimEntry>.Create(
+        static (a, b) => a.Priority != b.Priority ? b.Priority - a.Priority : InQueueOrder.Compare(a, b)
+    );
+
+    public static readonly IComparer<ClaimEntry> ByFailingSince = Comparer<ClaimEntry>.Create(
+        static (a, b) => a.FailingSinceMs != b.FailingSinceMs ? a.FailingSinceMs.CompareTo(b.FailingSinceMs) : string.CompareOrdinal(a.Id, b.Id)
+    );
+
     public static readonly IComparer<ClaimEntry> ByDue = Comparer<ClaimEntry>.Create(
         static (a, b) => a.Due != b.Due ? Nullable.Compare(a.Due, b.Due) : string.CompareOrdinal(a.Id, b.Id)
     );
@@ -38,6 +47,26 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
     public string LeaseId { get; } = claim.LeaseId;
 
     public string Group { get; } = claim.Group;
+
+    public string Partition { get; } = claim.Partition;
+
+    public int Priority { get; } = claim.Priority;
+
+    /// <summary>Gets the id of the claim for whose success this job waits. Empty if there is none.</summary>
+    public string After { get; } = claim.After;
+
+    /// <summary>Gets whether the job is not in its queue or its group yet, because it waits for other jobs.</summary>
+    public bool IsHeldBack { get; } = claim.After.Length > 0 || claim.WaitsForBatch || IsCancelledButWaits(claim);
+
+    /// <summary>Gets whether a backup has taken the job from its host after its cancellation. The controller must end it.</summary>
+    public bool MustEnd { get; } = IsCancelledButWaits(claim);
+
+    /// <summary>Gets whether the attempt counts for a rate, and has not reported its start.</summary>
+    public bool HasPermit { get; } = claim.Permit is not null;
+
+    public string? ScheduleId { get; } = claim.Planned?.ScheduleId;
+
+    public long FailingSinceMs { get; } = claim.FailingSinceMs;
 
     public string FailedNodeId { get; } = claim.FailedNodeId;
 
@@ -68,6 +97,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
     public DateTimeOffset? Due { get; } =
         claim.State switch
         {
+            State.Waiting when claim.RunAtMs > 0 => DateTimeOffset.FromUnixTimeMilliseconds(claim.RunAtMs),
             State.Waiting when claim.DelayMs > 0 => since.After(TimeSpan.FromMilliseconds(claim.DelayMs)),
             State.Succeeded or State.Cancelled => since.After(TimeSpan.FromMilliseconds(claim.KeepMs)),
             State.Failed => since,
@@ -75,4 +105,6 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         };
 
     public bool IsOpen => State is State.Waiting or State.Running;
+
+    private static bool IsCancelledButWaits(Claim claim) => claim is { State: State.Waiting, Stop: Claim.Types.Stop.Cancel };
 }

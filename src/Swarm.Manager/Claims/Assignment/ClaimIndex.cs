@@ -3,7 +3,9 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
+using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Manager;
 
@@ -13,10 +15,20 @@ internal sealed class ClaimIndex(KeySpreading spreading)
     // The writer must confirm renewals of leases while a new leader reads a long queue.
     private const int MaxLoadsPerTurn = 2_000;
 
+    // A rate with a period up to this one holds with any clocks.
+    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromSeconds(61);
+
     private readonly HashSet<string> _nodesOfHosts = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SortedSet<ClaimEntry>> _followers = new(StringComparer.Ordinal);
     private IEnumerator<Resource>? _unloaded;
 
     public Dictionary<string, ClaimEntry> Claims { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Gets the schedules, the batches and the uses of rates, by the ids of their resources.</summary>
+    public Dictionary<string, RecordEntry> Records { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Gets the ids of jobs that have succeeded or were cancelled, and whose followers do not know this yet.</summary>
+    public WorkQueue<string> EndedPredecessors { get; } = new();
 
     public SortedDictionary<string, WorkIndex> Work { get; } = new(StringComparer.Ordinal);
 
@@ -48,8 +60,15 @@ internal sealed class ClaimIndex(KeySpreading spreading)
             GetChangedWork(status.Work).Status = status;
         }
 
-        _unloaded = head.ResourcesByKind(ClaimRecords.ClaimKind).GetEnumerator();
+        string[] kinds = [ClaimRecords.ClaimKind, ClaimRecords.ScheduleKind, ClaimRecords.BatchKind, ClaimRecords.RateUseKind];
+        _unloaded = Array.ConvertAll(kinds, head.ResourcesByKind).SelectMany(static resources => resources).GetEnumerator();
     }
+
+    /// <summary>Gets the ids of the jobs of a queue for which other jobs wait.</summary>
+    public List<string> GetPredecessors(WorkIndex work) => [.. _followers.Keys.Where(id => Claims.GetValueOrDefault(id)?.Work == work)];
+
+    /// <summary>Gets the jobs that wait for the success of a job.</summary>
+    public IEnumerable<ClaimEntry> GetFollowers(string id) => _followers.GetValueOrDefault(id) ?? Enumerable.Empty<ClaimEntry>();
 
     /// <summary>Reads the next claims that existed at the start.</summary>
     /// <returns>True if the index is complete.</returns>
@@ -62,9 +81,9 @@ internal sealed class ClaimIndex(KeySpreading spreading)
                 _unloaded.Dispose();
                 _unloaded = null;
             }
-            else if (!Claims.ContainsKey(_unloaded.Current.Id))
+            else if (_unloaded.Current is var resource && !Claims.ContainsKey(resource.Id) && !Records.ContainsKey(resource.Id))
             {
-                SetClaim(_unloaded.Current.Id, head.Get<Resource>(_unloaded.Current.Id), time);
+                Set(resource, head.Get<Resource>(resource.Id), time);
             }
         }
 
@@ -89,10 +108,10 @@ internal sealed class ClaimIndex(KeySpreading spreading)
     private void OnResource(Resource resource, ChangeAction action, IStoreReader head)
     {
         bool isRemoved = action == ChangeAction.Remove;
-        if (resource.Kind == ClaimRecords.ClaimKind)
+        if (resource.Kind is ClaimRecords.ClaimKind or ClaimRecords.ScheduleKind or ClaimRecords.BatchKind or ClaimRecords.RateUseKind)
         {
             DateTimeOffset written = resource.Meta.UpdatedAt.ToDateTimeOffset();
-            SetClaim(resource.Id, isRemoved ? null : resource, new ControllerTime { Now = written, Since = written });
+            Set(resource, isRemoved ? null : resource, new ControllerTime { Now = written, Since = written });
         }
         else if (ClaimRecords.ReadWork(resource) is { } status)
         {
@@ -124,11 +143,104 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         return work;
     }
 
+    private void Set(Resource subject, Resource? current, ControllerTime time)
+    {
+        if (subject.Kind == ClaimRecords.ClaimKind)
+        {
+            SetClaim(subject.Id, current, time);
+            return;
+        }
+
+        if (Records.Remove(subject.Id, out RecordEntry? old))
+        {
+            CountRecord(old, -1);
+            if (old is RecordEntry.Schedule schedule)
+            {
+                old.Work.Schedules.Remove(schedule.ScheduleId);
+            }
+        }
+
+        if (current is not null && ReadRecord(current, time) is { } entry)
+        {
+            Records.Add(entry.Id, entry);
+            CountRecord(entry, 1);
+        }
+    }
+
+    private RecordEntry? ReadRecord(Resource resource, ControllerTime time)
+    {
+        int bytes = ClaimRecords.GetSize(resource);
+        if (ClaimRecords.ReadSchedule(resource) is { Job: not null, Rule: not null, Status: not null } schedule)
+        {
+            WorkIndex work = GetChangedWork(schedule.Job.Work);
+            work.Schedules.Add(schedule);
+            return new RecordEntry.Schedule(resource.Id, work, bytes, schedule.Id);
+        }
+
+        if (ClaimRecords.ReadBatch(resource) is { Ended: not null } batch)
+        {
+            DateTimeOffset? end = batch.IsClosed ? DateTimeOffset.MinValue : GetStart(batch.SinceMs).After(ClaimLimits.MaxOpenBatchTime);
+            return new RecordEntry.Batch(resource.Id, GetChangedWork(batch.Work), bytes) { Due = batch.Open == 0 ? end : null };
+        }
+
+        if (ClaimRecords.ReadRateUse(resource) is { } use)
+        {
+            // The stored time is rounded down to a millisecond. And the clock of the former leader can have been behind.
+            var period = TimeSpan.FromMilliseconds(use.PeriodMs + 1);
+            DateTimeOffset byStamp = GetStart(use.SinceMs).After(period);
+            DateTimeOffset earliest = time.Since + (period < MaxClockSkew ? period : MaxClockSkew);
+            return new RecordEntry.RateUse(resource.Id, GetChangedWork(use.Work), bytes, use.HasPartition ? use.Partition : null, use.Count)
+            {
+                Due = byStamp > earliest ? byStamp : earliest,
+            };
+        }
+
+        return null;
+
+        DateTimeOffset GetStart(long milliseconds) => time.GetStart(DateTimeOffset.FromUnixTimeMilliseconds(milliseconds));
+    }
+
+    private void CountRecord(RecordEntry record, int sign)
+    {
+        record.Work.CountRecord(record, sign);
+        JobBytes += sign * record.Bytes;
+        ChangedWork.Add(record.Work.Id);
+    }
+
+    private void AddLinks(ClaimEntry entry)
+    {
+        if (entry.After.Length > 0)
+        {
+            _followers.TryAdd(entry.After, new(ClaimEntry.InQueueOrder));
+            _followers[entry.After].Add(entry);
+            CheckPredecessor(Claims.GetValueOrDefault(entry.After));
+        }
+
+        CheckPredecessor(entry);
+    }
+
+    private void RemoveLinks(ClaimEntry entry)
+    {
+        if (entry.After.Length > 0 && _followers[entry.After].Remove(entry) && _followers[entry.After].Count == 0)
+        {
+            _followers.Remove(entry.After);
+        }
+    }
+
+    private void CheckPredecessor(ClaimEntry? job)
+    {
+        if (job is { State: State.Succeeded or State.Cancelled } && _followers.ContainsKey(job.Id))
+        {
+            EndedPredecessors.Add(job.Id);
+        }
+    }
+
     private void SetClaim(string id, Resource? resource, ControllerTime time)
     {
         if (Claims.Remove(id, out ClaimEntry? old))
         {
             old.Work.Remove(old);
+            RemoveLinks(old);
             FindHolder(old)?.Remove(old);
             foreach (string leaseId in old.LostLeaseIds)
             {
@@ -151,6 +263,12 @@ internal sealed class ClaimIndex(KeySpreading spreading)
             entry = new ClaimEntry(id, claim, GetChangedWork(claim.Work), ClaimRecords.GetSize(resource!), since);
             Claims.Add(id, entry);
             entry.Work.Add(entry);
+            AddLinks(entry);
+            if (entry.State == State.Running && old?.State == State.Waiting)
+            {
+                entry.Work.Ready.EndTurn(entry.Partition);
+            }
+
             FindHolder(entry)?.Add(entry);
             foreach (string leaseId in entry.LostLeaseIds)
             {

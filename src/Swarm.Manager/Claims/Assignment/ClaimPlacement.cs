@@ -44,16 +44,35 @@ internal static class ClaimPlacement
         int[] loads = [.. candidates.Select(host => host.GetLoad(work.Pool))];
         int[] capacities = [.. candidates.Select(host => host.GetCapacity(work))];
         long free = loads.Zip(capacities, static (load, capacity) => (long)Math.Max(0, capacity - load)).Sum();
-        IEnumerable<ClaimEntry> queue = work.Ready.Take(ClaimLimits.MaxBatch);
-        if (suspects is not null)
-        {
-            queue = work.Suspects.Take(ClaimLimits.MaxBatch).Concat(queue);
-        }
+        long room = Math.Min(Math.Min(free, work.Ready.Room), ClaimLimits.MaxBatch);
 
         // Otherwise the first host would run all jobs of a quiet queue.
         int first = candidates.Count == 0 ? 0 : random.Next(candidates.Count);
-        var plan = new List<(ClaimEntry, HostIndex)>();
-        foreach (ClaimEntry claim in queue.TakeWhile(_ => plan.Count < Math.Min(free, ClaimLimits.MaxBatch)))
+        var plan = new List<(ClaimEntry Claim, HostIndex Host)>();
+
+        // The suspects have a plan of their own. So the limits of partitions need not count both kinds.
+        if (suspects is not null)
+        {
+            foreach (ClaimEntry suspect in work.Suspects.Take(ClaimLimits.MaxBatch).TakeWhile(_ => plan.Count < room))
+            {
+                if (plan.Count(other => other.Claim.Partition == suspect.Partition) < work.Ready.GetRoom(suspect.Partition))
+                {
+                    Place(suspect);
+                }
+            }
+        }
+
+        if (plan.Count == 0 && room > 0)
+        {
+            foreach (ClaimEntry claim in work.Ready.Take(ClaimLimits.MaxBatch).TakeWhile(_ => plan.Count < room))
+            {
+                Place(claim);
+            }
+        }
+
+        return plan;
+
+        void Place(ClaimEntry claim)
         {
             if (FindHost(claim) is { } selected)
             {
@@ -65,8 +84,6 @@ internal static class ClaimPlacement
                 }
             }
         }
-
-        return plan;
 
         int? FindHost(ClaimEntry claim)
         {
@@ -96,18 +113,55 @@ internal static class ClaimPlacement
     }
 
     /// <summary>Explains why a claim that could start is not in a plan.</summary>
-    public static WaitReason FindWaitReason(ClaimEntry claim, IEnumerable<HostIndex> hosts, SuspectPlacement? suspects)
+    /// <param name="work">The work.</param>
+    /// <param name="claim">The claim. Null if the limits of their partitions hold up all of them.</param>
+    /// <param name="hosts">All hosts.</param>
+    /// <param name="suspects">The rules for suspects, if the claim is one.</param>
+    public static WaitReason FindWaitReason(WorkIndex work, ClaimEntry? claim, IEnumerable<HostIndex> hosts, SuspectPlacement? suspects)
     {
-        WorkIndex work = claim.Work;
         List<HostIndex> candidates = GetCandidates(work, hosts);
         if (candidates.Count == 0)
         {
             return hosts.Any(host => host.Offers(work)) ? WaitReason.NoReadyHost : WaitReason.NoHost;
         }
 
+        if (claim is null || work.Ready.Room == 0 || work.Ready.GetRoom(claim.Partition) == 0)
+        {
+            return WaitReason.Limit;
+        }
+
         WaitReason[] obstacles = claim.Suspicions > 0 ? [.. candidates.Select(host => suspects!.FindObstacle(claim, host))] : [];
         return obstacles.Length == 0 || obstacles.Contains(WaitReason.None) ? WaitReason.NoFreePlace : obstacles.Max();
     }
+
+    /// <summary>Combines the limits of all hosts of a queue. During a deployment, both the old and the new ones hold.</summary>
+    public static QueueLimits? FindLimits(WorkIndex work, IEnumerable<HostIndex> hosts)
+    {
+        QueueLimits? strictest = null;
+        foreach (HostIndex host in hosts)
+        {
+            if (host.Offers(work) && host.GetOffer(work).Limits is { } limits)
+            {
+                strictest = strictest is null || strictest.Equals(limits) ? limits : Combine(strictest, limits);
+            }
+        }
+
+        return strictest;
+    }
+
+    private static QueueLimits Combine(QueueLimits a, QueueLimits b) =>
+        new()
+        {
+            Total = Combine(a.Total, b.Total),
+            PerPartition = Combine(a.PerPartition, b.PerPartition),
+            Rate = Combine(a.Rate, b.Rate),
+            RatePerPartition = Combine(a.RatePerPartition, b.RatePerPartition),
+        };
+
+    private static uint Combine(uint a, uint b) => a == 0 || b == 0 ? a + b : Math.Min(a, b);
+
+    private static QueueLimits.Types.Rate? Combine(QueueLimits.Types.Rate? a, QueueLimits.Types.Rate? b) =>
+        a is null || b is null ? a ?? b : new() { Count = Math.Min(a.Count, b.Count), PeriodMs = Math.Max(a.PeriodMs, b.PeriodMs) };
 
     private static bool CanRead(HostIndex host, ClaimEntry claim) => !claim.UnreadableBy.Contains(host.Lease.ProcessId);
 }

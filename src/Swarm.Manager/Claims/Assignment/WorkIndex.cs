@@ -11,9 +11,13 @@ internal sealed class WorkIndex(string id)
 {
     private readonly Dictionary<string, SortedSet<ClaimEntry>> _groups = new(StringComparer.Ordinal);
     private readonly SortedSet<ClaimEntry> _delayed = new(ClaimEntry.ByDue);
+    private readonly SortedSet<ClaimEntry> _failingHeads = new(ClaimEntry.ByFailingSince);
     private readonly int[] _counts = new int[(int)State.Cancelled + 1];
 
     public string Id { get; } = id;
+
+    /// <summary>Gets the id of the queue that would handle the failures of this one.</summary>
+    public string FailureQueue { get; } = id + ClaimIds.FailureSuffix;
 
     public ClaimRules Rules { get; } = ClaimRules.Of(id);
 
@@ -26,8 +30,16 @@ internal sealed class WorkIndex(string id)
     /// <summary>Gets or sets the time since which no host has this work.</summary>
     public DateTimeOffset? UnusedSince { get; set; }
 
-    /// <summary>Gets the claims that can start.</summary>
-    public SortedSet<ClaimEntry> Ready { get; } = new(ClaimEntry.InQueueOrder);
+    /// <summary>Gets the claims that can start, as far as the limits permit.</summary>
+    public ReadyQueue Ready { get; } = new();
+
+    public ScheduleIndex Schedules { get; } = new();
+
+    /// <summary>Gets the batches and the uses of rates that end at a time.</summary>
+    public SortedSet<RecordEntry> Expiring { get; } = new(RecordEntry.ByDue);
+
+    /// <summary>Gets the jobs that were cancelled, and that no host will end.</summary>
+    public SortedSet<ClaimEntry> MustEnd { get; } = new(ClaimEntry.InQueueOrder);
 
     /// <summary>Gets the jobs that could start, but have run on a host that was lost. One of them may have ended its process.</summary>
     public SortedSet<ClaimEntry> Suspects { get; } = new(ClaimEntry.InQueueOrder);
@@ -55,13 +67,22 @@ internal sealed class WorkIndex(string id)
 
     public DateTimeOffset? NextDelayEnd => _delayed.Min?.Due;
 
+    /// <summary>Gets the earliest time since which a job fails again and again, while other jobs of its group wait for it.</summary>
+    public DateTimeOffset? GroupHeldUpSince =>
+        _failingHeads.Min is { } head ? DateTimeOffset.FromUnixTimeMilliseconds(head.FailingSinceMs) : null;
+
     public uint Count(State state) => (uint)_counts[(int)state];
 
     public void Add(ClaimEntry entry)
     {
         AddToCounts(entry, 1);
         FindList(entry)?.Add(entry);
-        if (!entry.IsOpen || entry.Group.Length == 0)
+        if (!entry.IsOpen || entry.IsHeldBack)
+        {
+            return;
+        }
+
+        if (entry.Group.Length == 0)
         {
             Unblock(entry);
             return;
@@ -80,28 +101,51 @@ internal sealed class WorkIndex(string id)
             Block(first);
             Unblock(entry);
         }
+
+        NoteHead(group, first);
     }
 
     public void Remove(ClaimEntry entry)
     {
         AddToCounts(entry, -1);
         FindList(entry)?.Remove(entry);
+        if (!entry.IsOpen || entry.IsHeldBack)
+        {
+            return;
+        }
+
         Block(entry);
-        if (!entry.IsOpen || entry.Group.Length == 0)
+        if (entry.Group.Length == 0)
         {
             return;
         }
 
         SortedSet<ClaimEntry> group = _groups[entry.Group];
-        bool wasFirst = group.Min == entry;
+        ClaimEntry? first = group.Min;
         group.Remove(entry);
+        NoteHead(group, first);
         if (group.Min is not { } next)
         {
             _groups.Remove(entry.Group);
         }
-        else if (wasFirst)
+        else if (first == entry)
         {
             Unblock(next);
+        }
+    }
+
+    /// <summary>Notes a resource that appears in the store (1) or disappears (-1).</summary>
+    public void CountRecord(RecordEntry record, int sign)
+    {
+        Bytes += sign * record.Bytes;
+        if (record.Due is not null)
+        {
+            _ = sign > 0 ? Expiring.Add(record) : Expiring.Remove(record);
+        }
+
+        if (record is RecordEntry.RateUse use)
+        {
+            Ready.CountStarts(use.Partition, sign * use.Count);
         }
     }
 
@@ -110,41 +154,64 @@ internal sealed class WorkIndex(string id)
         while (_delayed.Min is { } entry && entry.Due <= now)
         {
             _delayed.Remove(entry);
-            GetQueue(entry).Add(entry);
+            AddToQueue(entry);
         }
     }
 
     private SortedSet<ClaimEntry>? FindList(ClaimEntry entry) =>
         entry.State switch
         {
+            State.Waiting when entry.MustEnd => MustEnd,
             State.Waiting when entry.OnlyIfFree => OnlyIfFree,
             State.Succeeded or State.Cancelled => Ended,
             State.Failed when Rules.IsJob => Failed,
             _ => null,
         };
 
-    private SortedSet<ClaimEntry> GetQueue(ClaimEntry entry) =>
-        entry.Suspicions switch
+    private SortedSet<ClaimEntry> GetSuspects(ClaimEntry entry) => entry.Suspicions < ClaimLimits.MaxDeaths ? Suspects : Undecided;
+
+    private void AddToQueue(ClaimEntry entry)
+    {
+        if (entry.Suspicions == 0)
         {
-            0 => Ready,
-            < ClaimLimits.MaxDeaths => Suspects,
-            _ => Undecided,
-        };
+            Ready.Add(entry);
+        }
+        else
+        {
+            GetSuspects(entry).Add(entry);
+        }
+    }
 
     private void Unblock(ClaimEntry entry)
     {
-        if (entry.State == State.Waiting)
+        if (entry is { State: State.Waiting, Due: null })
         {
-            SortedSet<ClaimEntry> queue = entry.Due is null ? GetQueue(entry) : _delayed;
-            queue.Add(entry);
+            AddToQueue(entry);
+        }
+        else if (entry.State == State.Waiting)
+        {
+            _delayed.Add(entry);
         }
     }
 
     private void Block(ClaimEntry? entry)
     {
-        if (entry is { State: State.Waiting } && !GetQueue(entry).Remove(entry))
+        if (entry is { State: State.Waiting } && !(entry.Suspicions == 0 ? Ready.Remove(entry) : GetSuspects(entry).Remove(entry)))
         {
             _delayed.Remove(entry);
+        }
+    }
+
+    private void NoteHead(SortedSet<ClaimEntry> group, ClaimEntry? formerHead)
+    {
+        if (formerHead is { FailingSinceMs: > 0 })
+        {
+            _failingHeads.Remove(formerHead);
+        }
+
+        if (group is { Count: > 1, Min: { FailingSinceMs: > 0 } head })
+        {
+            _failingHeads.Add(head);
         }
     }
 
@@ -152,6 +219,8 @@ internal sealed class WorkIndex(string id)
     {
         _counts[(int)entry.State] += sign;
         Total += sign;
+        Ready.CountClaim(entry, sign);
+        Schedules.CountJob(entry, sign);
         Bytes += sign * entry.Bytes;
         ResultBytes += sign * entry.ResultBytes;
     }

@@ -51,10 +51,9 @@ internal static class LeaseWrites
                     && offer.KeepFailedMs <= ClaimLimits.MaxDelay.TotalMilliseconds,
                 "a number of the work is too large"
             );
-            LabelValues.Require(
-                offer.Cron is null || (ClaimIds.IsValidKey(offer.Cron.Expression) && ClaimIds.IsValidKey(offer.Cron.TimeZone)),
-                "the schedule is not valid"
-            );
+            LabelValues.Require(offer.KeepMs >= 0 && offer.KeepMs <= ClaimLimits.MaxDelay.TotalMilliseconds, "the retention is not valid");
+            LabelValues.Require(IsValid(offer.Limits?.Rate) && IsValid(offer.Limits?.RatePerPartition), "a rate is not valid");
+            offer.Schedule = offer.Schedule is null ? null : ScheduledJobs.Validate(offer.Schedule);
         }
     }
 
@@ -108,6 +107,16 @@ internal static class LeaseWrites
         ClaimRecords.Write(tx, created);
     }
 
+    /// <summary>Stores a queue that no host has offered yet.</summary>
+    /// <exception cref="SwarmException">The cluster has too much work, or is still removing this queue.</exception>
+    public static WorkStatus CreateQueue(IStoreTransaction tx, string id, string nodeId)
+    {
+        Dictionary<string, WorkStatus> known = ClaimRecords.GetAllWork(tx).ToDictionary(static work => work.Work, StringComparer.Ordinal);
+        var sender = new HostLease { NodeId = nodeId };
+        AddOffer(tx, sender, new WorkOffer { Work = id }, known);
+        return sender.Rejection.Length == 0 ? known[id] : throw new SwarmException(SwarmErrorCode.ResourceExhausted, sender.Rejection);
+    }
+
     /// <summary>Changes a lease, unless it has ended.</summary>
     public static void Change(IStoreTransaction tx, string leaseId, Action<HostLease> change)
     {
@@ -126,6 +135,18 @@ internal static class LeaseWrites
             ClaimRecords.Write(tx, lease.WithHasEnded(true).WithHasLongEnded(isLong));
         }
     }
+
+    private static bool IsValid(QueueLimits.Types.Rate? rate) =>
+        rate is null || (rate is { Count: > 0, PeriodMs: > 0 } && rate.PeriodMs <= ClaimLimits.MaxDelay.TotalMilliseconds);
+
+    // Unknown fields could have any size.
+    private static QueueLimits? Copy(QueueLimits? limits) =>
+        limits is null
+            ? null
+            : new QueueLimits { Total = limits.Total, PerPartition = limits.PerPartition, Rate = Copy(limits.Rate), RatePerPartition = Copy(limits.RatePerPartition) };
+
+    private static QueueLimits.Types.Rate? Copy(QueueLimits.Types.Rate? rate) =>
+        rate is null ? null : new() { Count = rate.Count, PeriodMs = rate.PeriodMs };
 
     private static Fate FindFate(HostLease earlier, RenewLeaseRequest request)
     {
@@ -157,7 +178,9 @@ internal static class LeaseWrites
             {
                 Work = offer.Work,
                 Concurrency = offer.Concurrency,
-                Cron = offer.Cron is { } cron ? new CronSchedule { Expression = cron.Expression, TimeZone = cron.TimeZone } : null,
+                Schedule = offer.Schedule,
+                KeepMs = offer.KeepMs,
+                Limits = Copy(offer.Limits),
                 Shards = offer.Shards,
                 KeepFailedMs = offer.KeepFailedMs,
             }
@@ -171,6 +194,11 @@ internal static class LeaseWrites
                 Creator = lease.NodeId,
             };
             ClaimRecords.Write(tx, known[offer.Work]);
+        }
+
+        if (offer.HandlesFailures && !known[offer.Work].HandlesFailures)
+        {
+            ClaimRecords.Write(tx, known[offer.Work].WithHandlesFailures(true));
         }
     }
 

@@ -122,7 +122,10 @@ internal sealed class BatchJobScheduler : IController
         });
         if (isWritten)
         {
-            plan.Report(context, $"the batch job {batchJob.Spec.Annotations.Name}");
+            if (plan.Report(context) is { } problems)
+            {
+                context.Log($"the schedule of the batch job {batchJob.Spec.Annotations.Name}: {problems}");
+            }
         }
 
         return isWritten;

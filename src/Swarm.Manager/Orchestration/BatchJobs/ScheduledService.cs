@@ -30,6 +30,8 @@ internal sealed class ScheduledService(Service batchJob, IStoreReader head) : IC
     public bool TryReadRule(TimeZoneInfo? zone, [NotNullWhen(true)] out CronRule? rule, [NotNullWhen(false)] out string? error) =>
         BatchJobSchedule.TryRead(batchJob.Spec.Annotations, out rule, out error, zone);
 
+    public RunPolicy GetPolicy(CronRule rule) => new(rule.Overlap, rule.Deadline);
+
     public DateTimeOffset GetLastEnd(DateTimeOffset now) =>
         head.TasksByService(batchJob.Id)
             .Where(task => task.GetRun() == batchJob.GetRun())

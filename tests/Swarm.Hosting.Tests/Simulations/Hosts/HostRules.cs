@@ -148,7 +148,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         _observed = state;
         string serviceId = state.GetByName<Service>(SimulatedApplication.Job)?.Id ?? "";
         return _service.Observe(ScheduleRecords.Read(state.GetByName<Resource>(ScheduleRecords.GetName(serviceId))))
-            ?? _queue.Observe(ClaimRecords.FindWork(state, "queue/invoices")?.Schedule ?? new ScheduleStatus());
+            ?? _queue.Observe(ClaimRecords.FindSchedule(state, "invoices")?.Status ?? new ScheduleStatus());
     }
 
     private string? FindWrongNodes(SwarmManager leader)

@@ -82,6 +82,8 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
     public string Enqueue(string id, string? group = null, int host = 0) =>
         Call(host, c => c.Jobs.EnqueueAsync(new Mail(id), new() { Id = id, Group = group })).Id;
 
+    public EnqueueResult Enqueue(string to, EnqueueOptions options) => Call(Machines.IndexOf(Leader), c => c.Jobs.EnqueueAsync(new Mail(to), options));
+
     public JobInfo Find(string id) => Call(Machines.IndexOf(Leader), c => c.Queues.GetQueue<Mail>().FindAsync(id))!;
 
     public int Starts(string id) => Mails.Count(run => run.To == id);
@@ -152,6 +154,10 @@ internal sealed record Caller(IServiceProvider Services)
     public IJobClient Jobs => Services.GetRequiredService<IJobClient>();
 
     public JobQueues Queues => Services.GetRequiredService<JobQueues>();
+
+    public JobBatches Batches => Services.GetRequiredService<JobBatches>();
+
+    public JobQueue Mails => Queues.GetQueue<Mail>();
 
     public JobSchedules Schedules => Services.GetRequiredService<JobSchedules>();
 

@@ -13,7 +13,7 @@ using Swarm.Testing;
 namespace Swarm.Hosting.Tests.Claims;
 
 /// <summary>An application with jobs, keys and a lock. It records what its hosts really do, and checks what claims promise.</summary>
-internal sealed class SimulatedShop(SimulationLoop loop)
+internal sealed partial class SimulatedShop(SimulationLoop loop)
 {
     private const int Shards = 5;
 
@@ -32,6 +32,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     private readonly HashSet<string> _accepted = [];
     private readonly HashSet<string> _completed = [];
     private readonly List<(SimulatedHost Host, ClaimRunner Runner)> _runners = [];
+    private readonly List<ClaimRunner> _allRunners = [];
     private readonly Dictionary<SimulatedHost, CancellationToken> _stops = [];
     private readonly Dictionary<string, HashSet<SimulatedHost>> _hostsOfJob = [];
     private readonly List<(SimulatedHost Host, ClaimRun Run)> _suspects = [];
@@ -79,13 +80,14 @@ internal sealed class SimulatedShop(SimulationLoop loop)
     public void AddTo(ISwarmBuilder node)
     {
         node.Services.AddSingleton(services => new Branch(this, (SimulatedHost)services.GetRequiredService<IMailboxFactory>()));
-        node.AddJobQueue<Order, OrderHandler>(static queue => queue.Retry.Delay = TimeSpan.FromSeconds(1))
+        node.AddJobQueue<Order, OrderHandler>(static queue => (queue.Retry.Delay, queue.Retry.MaxRetries) = (TimeSpan.FromSeconds(1), 3))
             .AddJobQueue<Report, ReportHandler>(static queue => queue.Retention = TimeSpan.FromSeconds(1))
             .AddKeyedWork<Shard>("shard", static work => work.Shards = Shards)
             .AddKeyedWork<Tenant>("tenant")
             .AddKeyedWork<Device>("device")
             .AddLocks();
         node.Services.AddHostedService<Customers>();
+        AddOffice(node);
     }
 
     /// <summary>Sets the number of devices.</summary>
@@ -155,6 +157,11 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         )
         {
             return $"this claim does not end: {open}";
+        }
+
+        if (FindOfficeProblem(state) is { } problem)
+        {
+            return problem;
         }
 
         if (_waits.Find(static wait => !wait.Host.Crashed) is { Host: not null } endless)
@@ -400,6 +407,7 @@ internal sealed class SimulatedShop(SimulationLoop loop)
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
             _shop._runners.Add((branch.Host, runner));
+            _shop._allRunners.Add(runner);
             _shop._processes[runner.ProcessId] = branch.Host;
             _shop._stops.Add(branch.Host, lifetime.ApplicationStopping);
             Func<Task>[] actions = [OrderAsync, OrderAsync, ChangeTenantAsync, ImportAsync];

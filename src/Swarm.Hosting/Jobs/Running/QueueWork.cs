@@ -4,26 +4,27 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 
 namespace Swarm.Hosting;
 
 /// <summary>Runs the attempts of the jobs of one queue, and decides about their retries.</summary>
-internal abstract class QueueWork(string id, JobQueueOptions options, IServiceScopeFactory scopes, CronSchedule? cron)
-    : ClaimWork(
-        new WorkOffer
-        {
-            Work = id,
-            Concurrency = (uint)options.Concurrency,
-            Cron = cron,
-            KeepFailedMs = (long)(options.FailedRetention?.TotalMilliseconds ?? 0),
-        }
-    )
+internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, IServiceProvider services) : ClaimWork(offer)
 {
     // The timeouts of the handler's own calls fire right after a pause.
     private static readonly TimeSpan AfterPause = TimeSpan.FromSeconds(2);
 
-    /// <summary>Gets the type with which callers select the queue. Null for the queue of a schedule.</summary>
+    // A handler calls its API soon after its start, but the first call of a process is slow.
+    private static readonly TimeSpan MaxStartTime = TimeSpan.FromSeconds(1);
+
+    private readonly IServiceScopeFactory _scopes = services.GetRequiredService<IServiceScopeFactory>();
+    private readonly bool _hasMiddleware = services.GetService<JobCatalog.MiddlewareMarker>() is not null;
+    private readonly ILogger? _scopeLogger = services.GetService<ILogger<JobAttempt>>();
+
+    public string Name { get; } = ClaimIds.GetName(offer.Work);
+
+    /// <summary>Gets the type with which callers select the queue. Null for the queue of a schedule or of failures.</summary>
     public Type? Type { get; init; }
 
     public JobQueueOptions Options => options;
@@ -32,22 +33,34 @@ internal abstract class QueueWork(string id, JobQueueOptions options, IServiceSc
 
     public override TimeSpan ShutdownGrace => options.ShutdownGrace;
 
+    public static WorkOffer CreateOffer(string id, JobQueueOptions options) =>
+        new()
+        {
+            Work = id,
+            Concurrency = (uint)options.Concurrency,
+            KeepFailedMs = (long)(options.FailedRetention?.TotalMilliseconds ?? 0),
+            Limits = options.Limits.ToMessage(),
+        };
+
     public override async Task<ClaimCommand> RunAsync(ClaimRun run, ClaimRunner runner)
     {
         long started = runner.Mailbox.Time.GetTimestamp();
-        var attempt = new JobAttempt
-        {
-            JobId = run.Claim.Key,
-            Number = (int)run.Claim.Failures + 1,
-            FencingToken = run.Claim.FencingToken,
-            Run = run,
-            PlannedTime = Offer.Cron is null ? null : ClaimIds.ParsePlannedTime(run.Claim.Key),
-        };
         using AttemptTimer? timer = options.Timeout is { } timeout ? new AttemptTimer(run, runner, timeout) : null;
         try
         {
+            JobAttempt attempt = JobAttempt.Of(run.Claim, (run, runner));
             await runner.RunApplicationCodeAsync(run, () => HandleAsync(run, attempt, runner));
-            return await ReportSuccessAsync(run, attempt.Result, runner);
+            return CreateSuccess(run, attempt.Result);
+        }
+        catch (Exception e) when (Unwrap(e) is JobDeferredException deferred)
+        {
+            ClaimCommand report = run.CreateReport(ClaimAction.Released);
+            report.Claim.DelayMs = (long)Math.Ceiling(deferred.Delay.TotalMilliseconds);
+            return report;
+        }
+        catch (Exception e) when (Unwrap(e) is PermanentJobException permanent)
+        {
+            return await runner.ReportFailureAsync(run, () => Fail(run, permanent, runner.Logger, canRetry: false));
         }
         catch (Exception e) when (e is not ClaimLostException && run.Stop == StopReason.TimedOut)
         {
@@ -62,7 +75,7 @@ internal abstract class QueueWork(string id, JobQueueOptions options, IServiceSc
             return await runner.ReportFailureAsync(run, () =>
             {
                 ClaimLog.JobUnreadable(runner.Logger, ClaimIds.Describe(run.Claim), e.InnerException!);
-                ClaimCommand report = CreateFailure(run, e.InnerException!, canRetry: true);
+                ClaimCommand report = CreateFailure(run, e.InnerException!, runner.Logger, canRetry: true);
                 report.Action = ClaimAction.Unreadable;
                 return report;
             });
@@ -83,23 +96,66 @@ internal abstract class QueueWork(string id, JobQueueOptions options, IServiceSc
         }
     }
 
-    /// <summary>Calls the code of the application.</summary>
-    protected abstract Task InvokeAsync(IServiceProvider scope, Claim job, JobAttempt attempt, CancellationToken stop);
+    /// <summary>Reads the arguments of a job.</summary>
+    /// <exception cref="UnreadableJobException">This version cannot read them.</exception>
+    public abstract object Read(Claim job);
 
-    private async ValueTask<ClaimCommand> ReportSuccessAsync(ClaimRun run, JobResult result, ClaimRunner runner)
+    /// <summary>Calls the middleware and the handler, in a new scope.</summary>
+    public async Task InvokeAsync(Claim claim, JobAttempt attempt, CancellationToken stop)
+    {
+        object job = Read(claim);
+        using IDisposable? logScope = _scopeLogger?.BeginScope(new JobLogScope(attempt));
+        await using AsyncServiceScope scope = _scopes.CreateAsyncScope();
+        scope.ServiceProvider.GetRequiredService<CurrentJob>().Attempt = attempt;
+        JobMiddleware[] middleware = _hasMiddleware ? [.. scope.ServiceProvider.GetServices<JobMiddleware>()] : [];
+        await CallAsync(0);
+
+        Task CallAsync(int index)
+        {
+            if (index < middleware.Length)
+            {
+                return middleware[index].HandleAsync(job, attempt, () => CallAsync(index + 1), stop);
+            }
+
+            // Middleware that waits would leave the thread, so only the handler gets it.
+            return options.UsesOwnThreads && attempt.Holder is var (run, runner) ? runner.RunBlockingCodeAsync(run, StartAsync) : StartAsync();
+        }
+
+        async Task StartAsync()
+        {
+            using ITimer? started = attempt.Holder is var (run, runner) ? ReportStartLater(run, runner) : null;
+            await CallHandlerAsync(scope.ServiceProvider, job, attempt, stop);
+        }
+    }
+
+    /// <summary>Creates and calls the handler.</summary>
+    protected abstract Task CallHandlerAsync(IServiceProvider scope, object job, JobAttempt attempt, CancellationToken stop);
+
+    // Synchronous handlers wait for their tasks with Wait and Result.
+    private static Exception Unwrap(Exception error) => error is AggregateException { InnerExceptions: [var only] } ? Unwrap(only) : error;
+
+    // The leader cannot know when a handler has begun. So the attempt counts for a rate until this report, or until its end.
+    private static ITimer? ReportStartLater(ClaimRun run, ClaimRunner runner)
+    {
+        if (run.Claim.Permit is not { } permit)
+        {
+            return null;
+        }
+
+        long shortestPeriodMs = permit is { PeriodMs: > 0, PartitionPeriodMs: > 0 }
+            ? Math.Min(permit.PeriodMs, permit.PartitionPeriodMs)
+            : permit.PeriodMs + permit.PartitionPeriodMs;
+        var delay = TimeSpan.FromMilliseconds(Math.Min(shortestPeriodMs / 4.0, MaxStartTime.TotalMilliseconds));
+        return runner.ApplicationTime.CreateTimer(_ => runner.Report(run.CreateReport(ClaimAction.Started)), null, delay, Timeout.InfiniteTimeSpan);
+    }
+
+    private static ClaimCommand CreateSuccess(ClaimRun run, JobResult result)
     {
         ClaimCommand report = run.CreateReport(ClaimAction.Succeeded);
         report.Claim.Error = "";
         report.Claim.ErrorType = "";
-        try
-        {
-            report.Claim.Data = ClaimArguments.ToData(result.Text, nameof(result));
-            return report;
-        }
-        catch (ArgumentException e)
-        {
-            return await runner.ReportFailureAsync(run, () => Fail(run, e, runner.Logger, canRetry: false));
-        }
+        report.Claim.Data = ClaimArguments.ToData(result.Text);
+        return report;
     }
 
     private ClaimCommand Repeat(ClaimRun run, Exception error, ILogger logger, string circumstance, bool isStopping)
@@ -152,7 +208,7 @@ internal abstract class QueueWork(string id, JobQueueOptions options, IServiceSc
     {
         try
         {
-            scopes.CreateScope().Dispose();
+            _scopes.CreateScope().Dispose();
             return false;
         }
         catch (ObjectDisposedException)
@@ -167,32 +223,43 @@ internal abstract class QueueWork(string id, JobQueueOptions options, IServiceSc
         using JobTelemetry operation = JobTelemetry.StartProcess(run.Claim, runner);
         try
         {
-            await using AsyncServiceScope scope = scopes.CreateAsyncScope();
-            scope.ServiceProvider.GetRequiredService<ScopeValue<JobAttempt>>().Value = attempt;
-            await InvokeAsync(scope.ServiceProvider, run.Claim, attempt, run.Cancellation.Token);
+            await InvokeAsync(run.Claim, attempt, run.Cancellation.Token);
         }
-        catch (Exception e)
+        catch (Exception e) when (Unwrap(e) is not JobDeferredException)
         {
             operation.Fail(e);
             throw;
         }
     }
 
-    private ClaimCommand CreateFailure(ClaimRun run, Exception error, bool canRetry)
+    private ClaimCommand CreateFailure(ClaimRun run, Exception error, ILogger logger, bool canRetry)
     {
         uint failures = run.Claim.Failures + 1;
-        ClaimCommand report = run.CreateFailure(
-            error,
-            failures,
-            ExponentialBackoff.GetDelay(options.Retry.Delay, options.Retry.MaxDelay, (int)failures)
-        );
-        report.IsFinal = !canRetry || failures > options.Retry.MaxRetries;
+        bool isFinal = !canRetry || failures > options.Retry.MaxRetries;
+        ClaimCommand report = run.CreateFailure(error, failures, isFinal ? TimeSpan.Zero : GetRetryDelay(run, error, (int)failures, logger));
+        report.IsFinal = isFinal;
         return report;
+    }
+
+    private TimeSpan GetRetryDelay(ClaimRun run, Exception error, int retry, ILogger logger)
+    {
+        TimeSpan? generated = null;
+        try
+        {
+            generated = options.Retry.DelayGenerator?.Invoke(new JobRetryContext { Exception = error, RetryNumber = retry });
+        }
+        catch (Exception e)
+        {
+            ClaimLog.CallbackFailed(logger, $"the DelayGenerator of {ClaimIds.Describe(Offer.Work)}", e);
+        }
+
+        TimeSpan delay = generated ?? options.Retry.GetDelay(retry, seed: run.Claim.FencingToken);
+        return TimeSpan.FromTicks(Math.Clamp(delay.Ticks, 0, ClaimLimits.MaxDelay.Ticks));
     }
 
     private ClaimCommand Fail(ClaimRun run, Exception error, ILogger logger, bool canRetry)
     {
-        ClaimCommand report = CreateFailure(run, error, canRetry);
+        ClaimCommand report = CreateFailure(run, error, logger, canRetry);
         if (report.IsFinal)
         {
             ClaimLog.JobFailed(logger, ClaimIds.Describe(run.Claim), report.Claim.Failures, error);

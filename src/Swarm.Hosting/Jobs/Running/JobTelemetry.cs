@@ -86,7 +86,9 @@ internal sealed class JobTelemetry : IDisposable
     public static JobTelemetry StartSend(Claim claim, ClaimRunner runner)
     {
         var send = new JobTelemetry(Send, claim, runner);
-        claim.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : "";
+
+        // A job from an outbox already has the context of its caller.
+        claim.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : claim.TraceParent;
         return send;
     }
 

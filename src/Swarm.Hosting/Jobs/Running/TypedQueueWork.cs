@@ -10,15 +10,21 @@ namespace Swarm.Hosting;
 
 /// <summary>A queue whose jobs are JSON, and go to an <see cref="IJobHandler{TJob}"/>.</summary>
 /// <typeparam name="TJob">The type of the jobs.</typeparam>
+/// <param name="offer">What the leader learns about the queue.</param>
+/// <param name="options">Its options.</param>
+/// <param name="services">The services of the application.</param>
+/// <param name="json">Converts the jobs.</param>
+/// <param name="getHandler">Gets the handler from a scope. Null if this host only enqueues.</param>
 internal sealed class TypedQueueWork<TJob>(
-    string id,
+    WorkOffer offer,
     JobQueueOptions options,
+    IServiceProvider services,
     JsonTypeInfo<TJob> json,
-    Func<IServiceProvider, IJobHandler<TJob>> getHandler,
-    IServiceScopeFactory scopes,
-    CronSchedule? cron
-) : QueueWork(id, options, scopes, cron)
+    Func<IServiceProvider, IJobHandler<TJob>>? getHandler
+) : QueueWork(offer, options, services)
 {
+    public override bool IsOffered => getHandler is not null && base.IsOffered;
+
     /// <exception cref="ArgumentException">The job is too large.</exception>
     public ByteString Serialize(TJob job)
     {
@@ -35,7 +41,7 @@ internal sealed class TypedQueueWork<TJob>(
             );
         }
 
-        byte[] data = JsonSerializer.SerializeToUtf8Bytes(job, json);
+        ReadOnlyMemory<byte> data = JobJson.Serialize(job, json);
         if (data.Length > ClaimLimits.MaxArgumentBytes)
         {
             throw new ArgumentException(
@@ -48,13 +54,20 @@ internal sealed class TypedQueueWork<TJob>(
         return UnsafeByteOperations.UnsafeWrap(data);
     }
 
-    protected override Task InvokeAsync(IServiceProvider scope, Claim job, JobAttempt attempt, CancellationToken stop)
+    public override object Read(Claim job)
     {
-        TJob read = Deserialize(job.Data);
-        return getHandler(scope).HandleAsync(read, attempt, stop);
+        // An EmptyJob accepts any JSON, so the schedule would silently use up the jobs of a former queue with its name.
+        if (Offer.Schedule is not null && !job.Data.IsEmpty && !job.Data.Span.SequenceEqual("{}"u8))
+        {
+            const string Message = "This job has arguments, but this host has a schedule with the name of its queue. Give the schedule another name.";
+            throw new UnreadableJobException(new JsonException(Message));
+        }
+
+        return Deserialize(job.Data, json)!;
     }
 
-    private TJob Deserialize(ByteString data)
+    /// <exception cref="UnreadableJobException">This version cannot read the job.</exception>
+    public static TJob Deserialize(ByteString data, JsonTypeInfo<TJob> json)
     {
         try
         {
@@ -67,4 +80,9 @@ internal sealed class TypedQueueWork<TJob>(
             throw new UnreadableJobException(new JsonException(message, e));
         }
     }
+
+    protected override Task CallHandlerAsync(IServiceProvider scope, object job, JobAttempt attempt, CancellationToken stop) =>
+        getHandler is null
+            ? throw new InvalidOperationException($"This host has no handler for {typeof(TJob).Name}. Pass one to AddJobQueue.")
+            : getHandler(scope).HandleAsync((TJob)job, attempt, stop);
 }

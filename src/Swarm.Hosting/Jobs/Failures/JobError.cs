@@ -9,4 +9,6 @@ public sealed class JobError
 
     /// <summary>Gets the text for people, with at most 1,000 characters. For an exception, it has its type and its message.</summary>
     public required string Message { get; init; }
+
+    internal static JobError Of(string message, string type) => new() { Message = message, ExceptionType = type.Length == 0 ? null : type };
 }

@@ -3,7 +3,7 @@ using Swarm.Core;
 
 namespace Swarm.Hosting;
 
-/// <summary>The job for which a caller waits has failed in its last attempt. The code is <see cref="SwarmErrorCode.FailedPrecondition"/>.</summary>
+/// <summary>The job for which a caller waits has failed in its last attempt, or in one after which the caller gives up. The code is <see cref="SwarmErrorCode.FailedPrecondition"/>.</summary>
 /// <param name="message">The message, in one line.</param>
 /// <param name="job">The failed job.</param>
 #pragma warning disable CA1032 // It has no meaning without its job.

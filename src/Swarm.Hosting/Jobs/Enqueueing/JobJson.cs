@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using System.Reflection;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Swarm.Hosting;
+
+/// <summary>The default JSON of jobs. With the defaults of .NET, a handler would silently get null or 0 for some members.</summary>
+internal static class JobJson
+{
+    public const string NeedsReflection = "JSON needs reflection here. Use the overload with a JsonTypeInfo.";
+
+    private const int EscapeLength = 6;
+
+    private static JsonSerializerOptions? _options;
+
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    public static JsonTypeInfo<T> Create<T>() => (JsonTypeInfo<T>)(_options ??= CreateOptions()).GetTypeInfo(typeof(T));
+
+    /// <summary>Serializes a value, and escapes only what JSON requires. Each encoder of .NET also escapes emojis, and most escape all other letters.</summary>
+    public static ReadOnlyMemory<byte> Serialize<T>(T value, JsonTypeInfo<T> json)
+    {
+        byte[] data = JsonSerializer.SerializeToUtf8Bytes(value, json);
+        int read = data.AsSpan().IndexOf("\\u"u8) < 0 ? data.Length : 0;
+        int written = read;
+        while (read < data.Length)
+        {
+            // Each replacement is shorter than its escape.
+            if (TryReadEscape(data.AsSpan(read), out Rune letter))
+            {
+                read += EscapeLength * letter.Utf16SequenceLength;
+                if (letter.Value is '"' or '\\')
+                {
+                    data[written++] = (byte)'\\';
+                }
+
+                written += letter.EncodeToUtf8(data.AsSpan(written));
+                continue;
+            }
+
+            if (data[read] == '\\')
+            {
+                data[written++] = data[read++];
+            }
+
+            data[written++] = data[read++];
+        }
+
+        return data.AsMemory(0, written);
+    }
+
+    [RequiresUnreferencedCode(NeedsReflection)]
+    [RequiresDynamicCode(NeedsReflection)]
+    private static JsonSerializerOptions CreateOptions()
+    {
+        var options = new JsonSerializerOptions
+        {
+            IncludeFields = true,
+            RespectRequiredConstructorParameters = true,
+            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { AddSetters } },
+        };
+        options.MakeReadOnly();
+        return options;
+    }
+
+    // Control characters and halves of surrogate pairs must stay escaped.
+    private static bool TryReadEscape(ReadOnlySpan<byte> json, out Rune letter)
+    {
+        letter = default;
+        if (ReadEscape(json) is not (>= ' ' and var first))
+        {
+            return false;
+        }
+
+        return Rune.TryCreate(first, out letter) || (ReadEscape(json[EscapeLength..]) is { } second && Rune.TryCreate(first, second, out letter));
+    }
+
+    private static char? ReadEscape(ReadOnlySpan<byte> json) =>
+        json.Length >= EscapeLength
+        && json.StartsWith("\\u"u8)
+        && ushort.TryParse(json[2..EscapeLength], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ushort code)
+            ? (char)code
+            : null;
+
+    // JSON writes members without a public setter, but does not read them.
+    [RequiresUnreferencedCode(NeedsReflection)]
+    private static void AddSetters(JsonTypeInfo type)
+    {
+        foreach (JsonPropertyInfo member in type.Properties.Where(static member => member is { Get: not null, Set: null }))
+        {
+            member.Set = member.AttributeProvider switch
+            {
+                FieldInfo field => field.SetValue,
+                PropertyInfo { SetMethod: not null } property => property.SetValue,
+                PropertyInfo property when FindBackingField(property) is { } field => field.SetValue,
+                _ => null,
+            };
+        }
+    }
+
+    [RequiresUnreferencedCode(NeedsReflection)]
+    private static FieldInfo? FindBackingField(PropertyInfo property) =>
+        property.DeclaringType?.GetField($"<{property.Name}>k__BackingField", BindingFlags.Instance | BindingFlags.NonPublic);
+}

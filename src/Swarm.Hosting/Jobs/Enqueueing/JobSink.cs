@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Swarm.Api.Ext;
+
+namespace Swarm.Hosting.Internal;
+
+/// <summary>Receives the commands that add jobs: the cluster, the outbox of a database, or a list of a test. Only for other Swarm packages.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public abstract class JobSink
+{
+    /// <summary>Waits until commands are received in the order of their calls.</summary>
+    public virtual Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Receives a command. It throws if the command is rejected.</summary>
+    public abstract Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken);
+}
+
+/// <summary>Sends the commands to the leader.</summary>
+internal sealed class ClusterJobSink(ClaimRunner runner) : JobSink
+{
+    public override Task WaitForStartAsync(CancellationToken cancellationToken) => runner.WaitForStartAsync(cancellationToken);
+
+    public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
+    {
+        if (command.Action != ClaimCommand.Types.Action.Add)
+        {
+            return await runner.SendAsync(command, cancellationToken);
+        }
+
+        using JobTelemetry operation = JobTelemetry.StartSend(command.Claim, runner);
+        try
+        {
+            return await runner.SendAsync(command, cancellationToken);
+        }
+        catch (Exception e)
+        {
+            operation.Fail(e);
+            throw;
+        }
+    }
+}

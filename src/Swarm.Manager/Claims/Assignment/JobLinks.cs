@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core.Internal;
+using Swarm.Store;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Manager;
+
+/// <summary>The part of <see cref="ClaimController"/> for jobs that wait for other jobs: followers and batches.</summary>
+internal static class JobLinks
+{
+    /// <summary>Lets the followers of a job start after its success. Cancels them after its cancellation.</summary>
+    /// <returns>False if the turn has no room for more writes.</returns>
+    public static bool TryTellFollowers(IControllerContext context, ClaimIndex index, string id) =>
+        index.Claims.GetValueOrDefault(id)?.State switch
+        {
+            State.Succeeded => context.TryChangeAll(index.GetFollowers(id), static (claims, job) => claims.Enqueue(job.WithAfter(""))),
+            State.Cancelled => TryCancelFollowers(context, index, id),
+            _ => true,
+        };
+
+    /// <returns>False if the turn has no room for more writes.</returns>
+    public static bool TryCancelFollowers(IControllerContext context, ClaimIndex index, string id) =>
+        context.TryChangeAll(index.GetFollowers(id), static (claims, job) => claims.Cancel(job));
+
+    /// <summary>Lets the job of a batch start, in the transaction that removes the batch. So this happens once.</summary>
+    public static void EndBatch(ClaimTransaction claims, string resourceId)
+    {
+        JobBatch batch = ClaimRecords.ReadBatch(claims.Store.Get<Resource>(resourceId))!;
+        claims.RemoveRecord(resourceId);
+        if (claims.Find(batch.Job) is not { WaitsForBatch: true } job)
+        {
+            return;
+        }
+
+        job.WaitsForBatch = false;
+        job.BatchCounts = batch.Ended;
+        if (batch.IsClosed)
+        {
+            claims.Enqueue(job);
+            return;
+        }
+
+        claims.Fail(
+            job,
+            $"its batch got no new job for {GoDuration.Format(ClaimLimits.MaxOpenBatchTime)}, and nobody has closed it, so it can be incomplete. "
+                + "Call CloseAsync after the last job. To run this job anyway, retry it"
+        );
+    }
+}

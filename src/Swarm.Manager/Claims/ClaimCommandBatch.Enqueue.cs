@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using IfExists = Swarm.Api.Ext.ClaimCommand.Types.IfExists;
+using State = Swarm.Api.Ext.Claim.Types.State;
+using Stop = Swarm.Api.Ext.Claim.Types.Stop;
+
+namespace Swarm.Manager;
+
+// The command ADD for jobs: unique ids, jobs that follow others, and batches.
+internal sealed partial class ClaimCommandBatch
+{
+    private const int MaxTraceParentLength = 64;
+
+    private static readonly ClaimResult Replaced = new() { HasReplaced = true };
+
+    // Copies what a caller can select. The other fields belong to the leader.
+    private static Claim ReadJob(Claim sent)
+    {
+        LabelValues.Require(sent.Partition.Length == 0 || ClaimIds.IsValidKey(sent.Partition), "the partition is not valid");
+        LabelValues.Require(sent.Priority is >= -1 and <= 1, "the priority is not valid");
+        LabelValues.Require(sent.Headers.Length <= ClaimLimits.MaxHeaderBytes, "the headers are too large");
+        LabelValues.Require(sent.RunAtMs >= 0 && sent.RunAtMs <= ClaimLimits.MaxRunAt.ToUnixTimeMilliseconds(), "the time is out of range");
+        return new Claim
+        {
+            Work = sent.Work,
+            Key = sent.Key,
+            Group = sent.Group,
+            Partition = sent.Partition,
+            Priority = sent.Priority,
+            Data = sent.Data,
+            Headers = sent.Headers,
+            DelayMs = sent.DelayMs,
+            RunAtMs = sent.RunAtMs,
+            KeepMs = sent.KeepMs,
+            AddId = sent.AddId,
+            TraceParent = sent.TraceParent.Length <= MaxTraceParentLength ? sent.TraceParent : "",
+        };
+    }
+
+    // A cancelled job can still run, and a running one can have a successor. Callers mean the newest.
+    private static State GetEffectiveState(Claim job) =>
+        job switch
+        {
+            { Next: not null } => State.Waiting,
+            { Stop: Stop.Cancel } => State.Cancelled,
+            _ => job.State,
+        };
+
+    private static bool Keeps(IfExists rule, State state) =>
+        rule switch
+        {
+            IfExists.Keep => true,
+            IfExists.ReplaceFailed => state is State.Waiting or State.Running or State.Succeeded,
+            IfExists.KeepUntilEnded => state is State.Waiting or State.Running,
+            IfExists.KeepWhileWaiting => state is State.Waiting,
+            _ => false,
+        };
+
+    private ClaimResult AddJob(ClaimCommand command, Claim? stored)
+    {
+        Claim sent = command.Claim;
+        LabelValues.Require(sent.Key.Length > 0, "the key is empty");
+        LabelValues.Require(Enum.IsDefined(command.IfExists), "the leader does not know this value of IfExists. Upgrade all managers");
+        Claim job = ReadJob(sent);
+        WorkStatus work = GetQueue(command);
+        if (stored is not null)
+        {
+            Claim newest = stored.Next ?? stored;
+            if (sent.AddId != 0 && newest.AddId == sent.AddId)
+            {
+                return newest.HasReplaced ? Replaced : Success;
+            }
+
+            State state = GetEffectiveState(stored);
+            if (Keeps(command.IfExists, state))
+            {
+                return Keep(stored, state, command.IfExists);
+            }
+
+            job.HasReplaced = state != State.Running;
+        }
+
+        work.Limit = command.Limit > 0 ? command.Limit : work.Limit;
+        bool isOneMore = stored?.State is null or State.Succeeded or State.Cancelled;
+        if ((isOneMore ? FindLimit(work, ClaimRules.Of(work.Work)) : FindLimitOfChange(work, stored!, job)) is { } limit)
+        {
+            return ToResult(limit);
+        }
+
+        if (stored?.State is State.Waiting or State.Running)
+        {
+            ReplaceOpenJob(work, stored, job, sent);
+        }
+        else
+        {
+            AddNewJob(work, command, job, stored);
+            work.Waiting += isOneMore ? 1U : 0;
+        }
+
+        return job.HasReplaced ? Replaced : Success;
+    }
+
+    private WorkStatus GetQueue(ClaimCommand command)
+    {
+        string id = command.Claim.Work;
+        if (command.CreatesQueue && FindWork(id) is null)
+        {
+            _work.Add(id, LeaseWrites.CreateQueue(claims.Store, id, caller.NodeId));
+        }
+
+        return GetWork(id);
+    }
+
+    private ClaimResult Keep(Claim stored, State state, IfExists rule)
+    {
+        // This caller needs a whole attempt that begins after its call.
+        if (rule == IfExists.KeepWhileWaiting && stored.State == State.Waiting && stored.NodeId.Length + stored.Checkpoint.Length > 0)
+        {
+            ClaimTransaction.ForgetAttempts(stored);
+            claims.Write(stored);
+        }
+
+        return new ClaimResult { Claim = new Claim { State = state } };
+    }
+
+    private SwarmException? FindLimitOfChange(WorkStatus work, Claim stored, Claim job)
+    {
+        Claim? replaced = stored.State == State.Running ? stored.Next : stored;
+        bool grows = replaced is null || job.Data.Length + job.Headers.Length > replaced.Data.Length + replaced.Headers.Length;
+        return grows ? FindByteLimit(work, ClaimRules.Of(work.Work)) : null;
+    }
+
+    private void ReplaceOpenJob(WorkStatus work, Claim stored, Claim job, Claim sent)
+    {
+        if (sent.After.Length + sent.Batch.Length > 0 || sent.WaitsForBatch)
+        {
+            throw WrongState(stored, "has not ended, so a job with After or with a batch cannot replace it. Use another id");
+        }
+
+        int before = stored.CalculateSize();
+        if (stored.State == State.Running)
+        {
+            stored.Next = job;
+            claims.Write(stored);
+        }
+        else
+        {
+            ClaimTransaction.TakeOver(stored, job);
+            stored.Stop = Stop.None;
+            claims.Enqueue(stored);
+        }
+
+        AddBytes(work, stored.CalculateSize() - before);
+    }
+
+    private void AddNewJob(WorkStatus work, ClaimCommand command, Claim job, Claim? ended)
+    {
+        Claim sent = command.Claim;
+        job.HasFollowers = ended?.HasFollowers == true;
+        job.FencingToken = ended?.FencingToken ?? 0;
+        Claim? predecessor = FindPredecessor(command, job);
+        JobBatch? batch = FindOpenBatch(sent);
+        if (predecessor is not null)
+        {
+            job.After = sent.After;
+            if (!predecessor.HasFollowers)
+            {
+                claims.Write(predecessor.WithHasFollowers(true));
+            }
+        }
+
+        if (batch is not null)
+        {
+            job.Batch = batch.Job;
+            batch.Open++;
+            batch.SinceMs = claims.NowMs;
+        }
+
+        job.WaitsForBatch = sent.WaitsForBatch;
+        AddBytes(work, claims.Enqueue(job));
+        if (job.WaitsForBatch)
+        {
+            claims.OpenBatch(job);
+        }
+    }
+
+    // Returns null if the job need not wait.
+    private Claim? FindPredecessor(ClaimCommand command, Claim job)
+    {
+        Claim sent = command.Claim;
+        if (sent.After.Length == 0)
+        {
+            return null;
+        }
+
+        LabelValues.Require(
+            !job.HasFollowers && sent.After != ClaimIds.Of(job) && sent.After != sent.Batch && !sent.WaitsForBatch,
+            "this job cannot follow another one, because it could wait for itself"
+        );
+        Claim? predecessor = claims.Find(sent.After);
+        if (predecessor is null ? !command.HasPredecessorExisted : !ClaimRules.Of(predecessor.Work).IsJob)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.NotFound,
+                $"{ClaimIds.Describe(job)} cannot follow '{ForeignText.Clean(sent.After)}': there is no such job. Enqueue it first"
+            );
+        }
+
+        return predecessor?.State switch
+        {
+            null or State.Succeeded => null,
+            State.Cancelled => throw WrongState(predecessor, "was cancelled, so no job can follow it"),
+            _ => predecessor,
+        };
+    }
+
+    private JobBatch? FindOpenBatch(Claim sent)
+    {
+        if (sent.Batch.Length == 0)
+        {
+            return null;
+        }
+
+        LabelValues.Require(sent.Batch != ClaimIds.Of(sent), "a job cannot be in the batch for which it waits");
+        if (claims.FindBatch(sent.Batch) is { IsClosed: false } or { Open: > 0 })
+        {
+            return claims.FindBatch(sent.Batch);
+        }
+
+        throw new SwarmException(
+            SwarmErrorCode.FailedPrecondition,
+            $"the batch '{ForeignText.Clean(sent.Batch)}' has ended, or never existed. Add jobs before you close it, or in one of its jobs"
+        );
+    }
+}

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Google.Protobuf;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core.Internal;
+using State = Swarm.Api.Ext.Claim.Types.State;
+
+namespace Swarm.Manager;
+
+// What the start and the end of a job change beside the job: batches, rates, the handler of failures, and schedules.
+internal sealed partial class ClaimTransaction
+{
+    // The starts in this share of a period have one record, and count until the period of the last of them has ended.
+    private const int RateUsesPerPeriod = 32;
+
+    // Many jobs of one transaction count in the same record. It is written once.
+    private SortedDictionary<string, JobBatch>? _batches;
+    private SortedDictionary<string, RateUse>? _rateUses;
+
+    /// <summary>Gives a waiting job all that a caller has selected for a later one with the same key.</summary>
+    public static void TakeOver(Claim job, Claim later)
+    {
+        job.Data = later.Data;
+        job.Headers = later.Headers;
+        job.TraceParent = later.TraceParent;
+        job.Group = later.Group;
+        job.Partition = later.Partition;
+        job.Priority = later.Priority;
+        job.DelayMs = later.DelayMs;
+        job.RunAtMs = later.RunAtMs;
+        job.KeepMs = later.KeepMs;
+        job.AddId = later.AddId;
+        job.HasReplaced = later.HasReplaced;
+        job.Next = null;
+        job.Failures = 0;
+        job.FailingSinceMs = 0;
+        job.Error = "";
+        job.ErrorType = "";
+        job.UnreadableBy.Clear();
+        ForgetAttempts(job);
+    }
+
+    /// <summary>Lets a waiting job begin anew. Neither a checkpoint nor the late result of a lost host may replace its next attempt.</summary>
+    public static void ForgetAttempts(Claim job)
+    {
+        job.NodeId = "";
+        job.Checkpoint = ByteString.Empty;
+    }
+
+    /// <summary>Finds a batch. Its changes are written at the end of the transaction.</summary>
+    /// <param name="job">The id of the claim that waits for it.</param>
+    public JobBatch? FindBatch(string job)
+    {
+        _batches ??= new(StringComparer.Ordinal);
+        if (!_batches.TryGetValue(job, out JobBatch? batch) && ReadBatch(job) is { } stored)
+        {
+            batch = stored;
+            _batches.Add(job, batch);
+            _bytes += batch.CalculateSize();
+        }
+
+        return batch;
+    }
+
+    /// <summary>Opens the batch of a job. The jobs of an earlier batch with this id stay in it, if some of them have not ended.</summary>
+    public void OpenBatch(Claim job)
+    {
+        string id = ClaimIds.Of(job);
+        JobBatch batch = FindBatch(id) ?? new JobBatch { Job = id, Work = job.Work, Position = NextNumber(job.Position), Ended = new() };
+        batch.IsClosed = false;
+        batch.SinceMs = NowMs;
+        _batches![id] = batch;
+    }
+
+    /// <summary>Counts a job as open again, before it is retried. If its batch has ended, the job leaves it.</summary>
+    public void ReturnToBatch(Claim job)
+    {
+        if (job.Batch.Length > 0 && FindBatch(job.Batch) is { } batch && batch.Position < job.Position)
+        {
+            batch.Open++;
+            Count(batch.Ended, job.State, -1);
+        }
+        else
+        {
+            job.Batch = "";
+        }
+    }
+
+    /// <summary>Notes that the attempt with a permit has started, or never will. From now on, it counts for one period.</summary>
+    public void UsePermit(Claim job)
+    {
+        if (job.Permit is { } permit)
+        {
+            job.Permit = null;
+            AddRateUse(job.Work, partition: null, permit.PeriodMs);
+            AddRateUse(job.Work, job.Partition, permit.PartitionPeriodMs);
+        }
+    }
+
+    /// <summary>Gets a copy of a schedule, which the caller can change. Null if it does not exist.</summary>
+    public JobSchedule? FindSchedule(string id)
+    {
+        Resource? resource = Store.Get<Resource>(ClaimRecords.GetScheduleId(id));
+        _bytes += resource is null ? 0 : ClaimRecords.GetSize(resource);
+        return ClaimRecords.ReadSchedule(resource);
+    }
+
+    /// <summary>Writes a schedule.</summary>
+    /// <returns>Its size in bytes.</returns>
+    public int Write(JobSchedule schedule)
+    {
+        int size = ClaimRecords.GetSize(ClaimRecords.Write(Store, schedule));
+        _bytes += size;
+        HasWrites = true;
+        return size;
+    }
+
+    private static void Count(JobBatch.Types.Counts counts, State state, int change)
+    {
+        switch (state)
+        {
+            case State.Succeeded:
+                counts.Succeeded = Add(counts.Succeeded);
+                break;
+            case State.Failed:
+                counts.Failed = Add(counts.Failed);
+                break;
+            default:
+                counts.Cancelled = Add(counts.Cancelled);
+                break;
+        }
+
+        uint Add(uint count) => uint.CreateSaturating((long)count + change);
+    }
+
+    private JobBatch? ReadBatch(string job) => ClaimRecords.ReadBatch(Store.Get<Resource>(ClaimRecords.GetBatchId(job)));
+
+    private void CountInBatch(Claim job, State end)
+    {
+        if (job.Batch.Length > 0 && FindBatch(job.Batch) is { Open: > 0 } batch)
+        {
+            batch.Open--;
+            Count(batch.Ended, end, 1);
+        }
+    }
+
+    private void AddRateUse(string work, string? partition, long periodMs)
+    {
+        if (periodMs == 0)
+        {
+            return;
+        }
+
+        long slot = NowMs / Math.Max(1, periodMs / RateUsesPerPeriod);
+        string id = string.Create(CultureInfo.InvariantCulture, $"rate/{work}/{periodMs}/{slot}{(partition is null ? "" : "/")}{partition}");
+        _rateUses ??= new(StringComparer.Ordinal);
+        if (!_rateUses.TryGetValue(id, out RateUse? use))
+        {
+            use = ClaimRecords.ReadRateUse(Store.Get<Resource>(id)) ?? new RateUse { Work = work, PeriodMs = periodMs };
+            if (partition is not null)
+            {
+                use.Partition = partition;
+            }
+
+            _rateUses.Add(id, use);
+            _bytes += 3 * id.Length;
+        }
+
+        use.Count++;
+        use.SinceMs = NowMs;
+    }
+
+    private void AddFailureJob(Claim failed)
+    {
+        if (ClaimRecords.FindWork(Store, failed.Work + ClaimIds.FailureSuffix) is { HandlesFailures: true, IsRemoved: false } queue)
+        {
+            Enqueue(
+                new Claim
+                {
+                    Work = queue.Work,
+                    Key = NextNumber(above: 0).ToString(CultureInfo.InvariantCulture),
+                    Data = failed.Data,
+                    Headers = failed.Headers,
+                    TraceParent = failed.TraceParent,
+                    Partition = failed.Partition,
+                    Failure = new() { Key = failed.Key, Error = failed.Error, ErrorType = failed.ErrorType },
+                }
+            );
+        }
+    }
+
+    private void WriteCounts()
+    {
+        foreach ((string id, JobBatch batch) in _batches ?? Enumerable.Empty<KeyValuePair<string, JobBatch>>())
+        {
+            if (!batch.Equals(ReadBatch(id)))
+            {
+                ClaimRecords.Write(Store, batch);
+            }
+        }
+
+        foreach ((string id, RateUse use) in _rateUses ?? Enumerable.Empty<KeyValuePair<string, RateUse>>())
+        {
+            ClaimRecords.Write(Store, id, use);
+        }
+    }
+}

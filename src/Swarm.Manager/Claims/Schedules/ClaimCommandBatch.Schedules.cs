@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Action = Swarm.Api.Ext.ClaimCommand.Types.Action;
+
+namespace Swarm.Manager;
+
+// The commands that change schedules.
+internal sealed partial class ClaimCommandBatch
+{
+    private static SwarmException Declared(JobSchedule schedule) =>
+        new(SwarmErrorCode.FailedPrecondition, $"the code of the hosts has the schedule '{schedule.Id}'. Change it there, or use another id");
+
+    private ClaimResult ChangeSchedule(ClaimCommand command)
+    {
+        string id = command.ScheduleId;
+        LabelValues.Require(ClaimIds.IsValidKey(id) && id.Length <= ClaimLimits.MaxScheduleIdLength, "the id of the schedule is not valid");
+        JobSchedule? stored = claims.FindSchedule(id);
+        if (stored is { IsDeclared: true } && command.Action is Action.SetSchedule or Action.RemoveSchedule)
+        {
+            throw Declared(stored);
+        }
+
+        switch (command.Action)
+        {
+            case Action.SetSchedule:
+                return SetSchedule(command, stored);
+            case Action.RemoveSchedule:
+                if (stored is not null)
+                {
+                    claims.RemoveRecord(ClaimRecords.GetScheduleId(id));
+                }
+
+                return Success;
+            case Action.TriggerSchedule when stored is not null:
+                return Trigger(command.Claim, stored);
+            case Action.PauseSchedule or Action.ResumeSchedule when stored is not null:
+                stored.IsPaused = command.Action == Action.PauseSchedule;
+                claims.Write(stored);
+                return Success;
+            default:
+                throw new SwarmException(SwarmErrorCode.NotFound, $"the schedule '{id}' does not exist. Its id is case-sensitive") { Reason = ClaimReasons.ScheduleNotFound };
+        }
+    }
+
+    private ClaimResult SetSchedule(ClaimCommand command, JobSchedule? stored)
+    {
+        ClaimRules rules = Validate(command);
+        LabelValues.Require(rules.IsJob, "a schedule needs a queue");
+        ScheduleRule rule = ScheduledJobs.Validate(command.Rule);
+        if (!CronRule.TryCreateForJobs(rule.Expression, rule.TimeZone, default, out _, out string? error))
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the leader cannot read the schedule '{command.ScheduleId}': {error}");
+        }
+
+        Claim sent = ReadJob(command.Claim);
+        var job = new Claim
+        {
+            Work = sent.Work,
+            Data = sent.Data,
+            Headers = sent.Headers,
+            Partition = sent.Partition,
+            Priority = sent.Priority,
+        };
+        WorkStatus work = GetQueue(command);
+        JobSchedule schedule = ScheduledJobs.Change(stored, command.ScheduleId, rule, job, claims.NowMs);
+        if (schedule.Equals(stored))
+        {
+            return Success;
+        }
+
+        bool isNew = stored?.Job.Work != work.Work;
+        int growth = schedule.CalculateSize() - (isNew ? 0 : stored!.CalculateSize());
+        if (isNew && work.Schedules >= ClaimLimits.MaxSchedules)
+        {
+            string problem = $"{ClaimIds.Describe(work.Work)} has {work.Schedules} schedules. Remove some, or use another queue";
+            throw new SwarmException(SwarmErrorCode.ResourceExhausted, problem);
+        }
+
+        if (growth > 0 && FindByteLimit(work, rules) is { } limit)
+        {
+            return ToResult(limit);
+        }
+
+        int size = claims.Write(schedule);
+        AddBytes(work, isNew ? size : growth);
+        work.Schedules += isNew ? 1U : 0;
+        return Success;
+    }
+
+    private ClaimResult Trigger(Claim? sent, JobSchedule schedule)
+    {
+        LabelValues.Require(sent is not null && ClaimIds.IsValidKey(sent.Key), "the id of the job is not valid");
+        LabelValues.Require(IsValidDelay(sent.KeepMs), "a time is negative, or longer than a year");
+        WorkStatus work = GetWork(schedule.Job.Work);
+        Claim job = ScheduledJobs.CreateJob(schedule, sent.Key, planned: null);
+        job.KeepMs = Math.Max(job.KeepMs, sent.KeepMs);
+        if (claims.Find(ClaimIds.Of(job)) is null)
+        {
+            if (FindLimit(work, ClaimRules.Of(work.Work)) is { } limit)
+            {
+                return ToResult(limit);
+            }
+
+            AddBytes(work, claims.Enqueue(job));
+            work.Waiting++;
+        }
+
+        return new ClaimResult { Claim = new Claim { Work = job.Work } };
+    }
+}
