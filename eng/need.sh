@@ -213,6 +213,7 @@ need_browser() {
 need_for_smoke_tests() {
   need curl curl procps pgrep util-linux setsid iproute2 ip iptables iptables nftables nft unzip unzip shellcheck shellcheck
   need user-mode-linux linux.uml kmod modprobe ipvsadm ipvsadm
+  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || need postgresql /usr/lib/postgresql/initdb
   need_kernel_headers
   need_engine
   need_current_docker

@@ -31,4 +31,7 @@ public enum AllowedCallers
     /// methods.
     /// </summary>
     ExceptWorkers = 32,
+
+    /// <summary>Clients that may only enqueue jobs, and read their states.</summary>
+    JobClient = 64,
 }

@@ -105,7 +105,7 @@ public static class MethodRoles
         Add(table, Readers, "/docker.swarmkit.v1.Watch/", "Watch");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Backup/", "Save", "Restore");
         Add(table, Nodes, "/swarm.ext.v1.Claims/", "Renew", "Follow");
-        Add(table, Nodes | Writers, "/swarm.ext.v1.Claims/", "Write");
+        Add(table, Nodes | Writers | AllowedCallers.JobClient, "/swarm.ext.v1.Claims/", "Write");
         Add(table, Nodes | Readers, "/swarm.ext.v1.Claims/", "List", "ListWork", "ListSchedules");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Clients/", "Create", "List", "Revoke");
         Add(table, Readers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.DashboardLinks/", "Create");

@@ -209,6 +209,10 @@ public sealed class SwarmNodeOptions
             Storage.IsEphemeral != true || Peers.Count > 0,
             "SwarmNodeOptions.Storage.IsEphemeral needs Peers, with which a new host finds the cluster. Set Peers and Secret, or remove IsEphemeral."
         );
+        Require(
+            Cluster.CanVote || Peers.Count > 0 || hasAddress,
+            "SwarmNodeOptions.Cluster.CanVote is false, so this node cannot create a cluster. Set Peers to the hosts that vote."
+        );
         if (hasAddress)
         {
             foreach (string address in Cluster.JoinAddresses)

@@ -10,6 +10,7 @@ using Microsoft.Extensions.Options;
 using Swarm.Agent;
 using Swarm.Agent.Internal;
 using Swarm.Core;
+using Swarm.Client;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
@@ -69,7 +70,7 @@ public static class SwarmServiceCollectionExtensions
             );
             if (InspectionTool.Find() is { } tool)
             {
-                UseNoNode(services, tool);
+                ApplicationWithoutNode.Configure(services, tool);
             }
             services.TryAddSingleton<INodeIdentityStore>(s => s.GetRequiredService<NodeStateDirectory>());
             services.TryAddSingleton<ITaskStateStore>(s => new FileTaskStateStore(
@@ -126,13 +127,30 @@ public static class SwarmServiceCollectionExtensions
         return services.AddSwarmNode(options => NodeConfiguration.Read(configuration, options));
     }
 
-    // The application can run at the same time, and has the lock of the state directory.
-    private static void UseNoNode(IServiceCollection services, InspectionTool tool)
+    /// <summary>
+    /// Lets a program enqueue jobs although it is no node: it has no state directory, and does not join the cluster. Add its queues to the
+    /// returned builder with <c>AddJobSender</c>. It can also find jobs, but it cannot wait for them or list them.
+    /// </summary>
+    /// <param name="services">The services of the program.</param>
+    /// <param name="file">A client file, for example of <c>swarmctl client create NAME --enqueue-only</c>.</param>
+    /// <returns>The builder, to add senders and middleware.</returns>
+    /// <exception cref="InvalidOperationException">The program has a node. If it has handlers or other work, the first request of a client throws.</exception>
+    public static ISwarmBuilder AddSwarmJobClient(this IServiceCollection services, ClientFile file)
     {
-        services.AddSingleton(tool);
-        services.TryAddSingleton<INodeIdentityStore>(new InMemoryNodeIdentityStore());
-        services.TryAddSingleton<ITaskStateStore>(static _ => new InMemoryTaskStateStore());
-        services.PostConfigure<SwarmNodeOptions>(InspectionTool.Simplify);
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(file);
+        if (services.Any(static s => s.ServiceType == typeof(SwarmNode)))
+        {
+            throw new InvalidOperationException("A program with a node needs no client file. Remove AddSwarmJobClient, or AddSwarmNode.");
+        }
+
+        services.TryAddSingleton<IIdGenerator>(SystemIdGenerator.Instance);
+        services.AddSingleton<JobSink>(s =>
+            s.GetServices<ClaimWork>().FirstOrDefault(static work => work.IsOffered) is { } work
+                ? throw new InvalidOperationException($"This program is no node, so it cannot run {ClaimIds.Describe(work.Offer.Work)}. Use AddJobSender, or AddSwarmNode.")
+                : new RemoteJobSink(SwarmClient.Connect(file))
+        );
+        return new SwarmBuilder(services);
     }
 
     private static SwarmNode CreateNode(IServiceProvider services)

@@ -23,6 +23,19 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class SwarmTestServiceCollectionExtensions
 {
     /// <summary>
+    /// Lets the jobs of an application go to <see cref="FakeJobs"/>, which you then get from its services. The application starts no node, so
+    /// it needs no directory and no port. Call it before or after <c>AddSwarmNode</c>.
+    /// </summary>
+    /// <param name="services">The services of the application.</param>
+    /// <returns>The services.</returns>
+    public static IServiceCollection AddFakeJobs(this IServiceCollection services)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ApplicationWithoutNode.Configure(services, FakeJobs.NeedsCluster);
+        return services.AddSingleton(static s => new FakeJobs(s)).AddSingleton(static s => s.GetRequiredService<FakeJobs>().Sink);
+    }
+
+    /// <summary>
     /// Makes the node a new cluster of its own, in memory: it has no peers, ports or files. The start of the host ends when the node is
     /// ready. Call this after <c>AddSwarmNode</c>, for example in <c>ConfigureTestServices</c>.
     /// </summary>

@@ -38,6 +38,7 @@ public sealed class DependencyTests
         ["Swarm.Dashboard"] = ["Swarm.Client"],
         ["Swarm.Compose"] = ["Swarm.Client"],
         ["Swarm.Aspire"] = ["Swarm.Compose"],
+        ["Swarm.EntityFrameworkCore"] = ["Swarm.Hosting"],
         ["Swarm.Testing"] = ["Swarm.Hosting"],
     };
 

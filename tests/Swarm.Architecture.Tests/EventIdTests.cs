@@ -25,6 +25,7 @@ public sealed partial class EventIdTests
         ["Swarm.Gateway"] = [1100],
         ["Swarm.EngineApi"] = [1200],
         ["Swarm.Dashboard"] = [1300],
+        ["Swarm.EntityFrameworkCore"] = [1400],
     };
 
     public static TheoryData<string> Packages =>

@@ -28,14 +28,18 @@ internal static class ClientCommands
     {
         Argument<string> name = new("client name") { Description = "Name of the new client, for example alice" };
         Option<bool> readOnly = new("--read-only") { Description = "Do not allow the client to change anything" };
+        Option<bool> enqueueOnly = new("--enqueue-only") { Description = "Only allow the client to enqueue jobs and read their states" };
         Option<TimeSpan?> expires = Flag.Validity("--expires", "Validity of the client, for example 30d or 12h (default: 90d)");
         Option<string?> output = Flag.Text("--output", $"File to create (default: NAME{ClientFile.Extension})", "path").WithAlias("-o");
         const string Description = "Create a client and write its certificate and key to a file";
-        return cli.CreateCommand("create", Description, [name, readOnly, expires, output], async run =>
+        return cli.CreateCommand("create", Description, [name, readOnly, enqueueOnly, expires, output], async run =>
         {
             string path = run.Get(output) ?? run.Get(name) + ClientFile.Extension;
             Cli.Require(!Path.Exists(path), $"{path} already exists: delete it, or select another file with --output");
-            ClientFile file = await run.Client.Clients.CreateAsync(run.Get(name), run.Get(readOnly), run.Get(expires), run.Cancellation);
+            Cli.Require(!run.Get(readOnly) || !run.Get(enqueueOnly), "use --read-only or --enqueue-only, not both");
+            ClientFile file = run.Get(enqueueOnly)
+                ? await run.Client.Clients.CreateForJobsAsync(run.Get(name), run.Get(expires), run.Cancellation)
+                : await run.Client.Clients.CreateAsync(run.Get(name), run.Get(readOnly), run.Get(expires), run.Cancellation);
             try
             {
                 file.Save(path);
@@ -50,6 +54,14 @@ internal static class ClientCommands
             run.Output.WriteLine(path);
         });
     }
+
+    private static string DescribeAccess(ClientInfo client) =>
+        client switch
+        {
+            { EnqueueOnly: true } => "enqueue-only",
+            { ReadOnly: true } => "read-only",
+            _ => "full",
+        };
 
     private static Command List(Cli cli)
     {
@@ -66,7 +78,7 @@ internal static class ClientCommands
                         clients,
                         ("ID", static c => c.Id),
                         ("Name", static c => c.Name),
-                        ("Access", static c => c.ReadOnly ? "read-only" : "full"),
+                        ("Access", DescribeAccess),
                         ("Created", c => Human.Ago(c.CreatedAt, run.Now)),
                         ("Expires", c => Remaining(c.ExpiresAt, run.Now))
                     )

@@ -34,31 +34,21 @@ public class ClientOperations
     /// InvalidArgument: the name or the validity is not valid. AlreadyExists: there is a client with this name. Unimplemented: the manager
     /// does not support clients. Other codes: the call failed.
     /// </exception>
-    public virtual async Task<ClientFile> CreateAsync(
+    public virtual Task<ClientFile> CreateAsync(
         string name,
         bool isReadOnly = false,
         TimeSpan? validity = null,
         CancellationToken cancellationToken = default
-    )
-    {
-        ArgumentNullException.ThrowIfNull(name);
-        CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
-        CertificateKeyPair key = issuer.CreateRequest();
-        var request = new CreateClientRequest
-        {
-            Name = name,
-            ReadOnly = isReadOnly,
-            Csr = key.CertificatePem,
-        };
-        if (validity is { } time)
-        {
-            request.Validity = Duration.FromTimeSpan(time);
-        }
+    ) => CreateClientAsync(name, new CreateClientRequest { ReadOnly = isReadOnly }, validity, cancellationToken);
 
-        CreateClientResponse created = await CallAsync(_calls.Clients.CreateAsync(request, cancellationToken: cancellationToken));
-        var pair = new CertificateKeyPair(created.Certificate, key.KeyPem);
-        return new ClientFile(name, created.Managers, ClientCredentials.Create(issuer, pair, created.RootCertificate));
-    }
+    /// <summary>Creates a client that may only enqueue jobs, and read their states. Otherwise it works like <see cref="CreateAsync"/>.</summary>
+    /// <param name="name">The name of the client.</param>
+    /// <param name="validity">How long the client is valid, at least 1 minute. Default: 90 days.</param>
+    /// <param name="cancellationToken">Cancels the call. The client can still be created.</param>
+    /// <returns>Everything that the client needs.</returns>
+    /// <exception cref="SwarmException">The errors of <see cref="CreateAsync"/>.</exception>
+    public virtual Task<ClientFile> CreateForJobsAsync(string name, TimeSpan? validity = null, CancellationToken cancellationToken = default) =>
+        CreateClientAsync(name, new CreateClientRequest { ReadOnly = true, EnqueueOnly = true }, validity, cancellationToken);
 
     /// <summary>Lists the clients that are not revoked. Expired clients are included until another client is created.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -81,4 +71,21 @@ public class ClientOperations
     }
 
     private static Task<T> CallAsync<T>(AsyncUnaryCall<T> call) => ApiCalls.CallAsync(call, "the leader does not support clients");
+
+    private async Task<ClientFile> CreateClientAsync(string name, CreateClientRequest request, TimeSpan? validity, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
+        CertificateKeyPair key = issuer.CreateRequest();
+        request.Name = name;
+        request.Csr = key.CertificatePem;
+        if (validity is { } time)
+        {
+            request.Validity = Duration.FromTimeSpan(time);
+        }
+
+        CreateClientResponse created = await CallAsync(_calls.Clients.CreateAsync(request, cancellationToken: cancellationToken));
+        var pair = new CertificateKeyPair(created.Certificate, key.KeyPem);
+        return new ClientFile(name, created.Managers, ClientCredentials.Create(issuer, pair, created.RootCertificate));
+    }
 }

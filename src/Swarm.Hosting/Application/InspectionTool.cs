@@ -11,6 +11,9 @@ internal sealed record InspectionTool(string Name)
     // The generators of OpenAPI documents of ASP.NET Core, Swashbuckle and NSwag, and the tools of Entity Framework Core.
     private static readonly string[] Names = ["GetDocument.Insider", "dotnet-swagger", "NSwag.AspNetCore.Launcher", "ef", "efbundle"];
 
+    /// <summary>Gets the error of a call that needs the node. Null: the one for tools.</summary>
+    public string? Error { get; init; }
+
     /// <summary>Finds the tool that has started this process. Null if there is none.</summary>
     public static InspectionTool? Find() =>
         Assembly.GetEntryAssembly()?.GetName().Name is { } name && Names.Contains(name) ? new(name) : null;
@@ -27,7 +30,7 @@ internal sealed record InspectionTool(string Name)
     public SwarmException CreateError() =>
         new(
             SwarmErrorCode.FailedPrecondition,
-            $"the tool {Name} only inspects this application, so no node runs. Skip this call for the tool: "
+            Error ?? $"the tool {Name} only inspects this application, so no node runs. Skip this call for the tool: "
                 + $"if (Assembly.GetEntryAssembly()?.GetName().Name != \"{Name}\")"
         );
 }

@@ -152,6 +152,11 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             yield return "this node has not yet replaced the manager that had its address. Do not stop a manager now";
         }
 
+        if (status.VotesAgainstItsOptions)
+        {
+            yield return $"this node is a manager, although CanVote is false. Run 'swarmctl node demote {status.NodeId}' before you stop it";
+        }
+
         if (status.LoadProblem.Length > 0)
         {
             yield return $"this host is overloaded: {status.LoadProblem}";

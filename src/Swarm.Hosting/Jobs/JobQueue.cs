@@ -2,6 +2,7 @@
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
@@ -16,12 +17,12 @@ namespace Swarm.Hosting;
 public class JobQueue
 {
     private readonly string _work;
-    private readonly ClaimRunner _runner;
+    private readonly JobSink _sink;
 
-    internal JobQueue(QueueWork queue, ClaimRunner runner)
+    internal JobQueue(QueueWork queue, JobSink sink)
     {
         _work = queue.Offer.Work;
-        _runner = runner;
+        _sink = sink;
     }
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
@@ -48,7 +49,7 @@ public class JobQueue
     public virtual async Task<JobResult> WaitAsync(string id, JobWaitUntil until, CancellationToken cancellationToken = default)
     {
         const string Advice = "To wait for a job, give it an EnqueueOptions.Id, or use EnqueueAndWaitAsync";
-        Claim? job = await _runner.WaitForEndAsync(_work, ClaimArguments.CheckKey(id), job => IsFleeting(job) || GivesUp(job), cancellationToken);
+        Claim? job = await _sink.Runner.WaitForEndAsync(_work, ClaimArguments.CheckKey(id), job => IsFleeting(job) || GivesUp(job), cancellationToken);
         return job switch
         {
             null => throw new SwarmException(
@@ -95,7 +96,7 @@ public class JobQueue
             request.States.Add((State)state);
         }
 
-        List<Claim> claims = await _runner.ListAsync(request, cancellationToken);
+        List<Claim> claims = await _sink.Runner.ListAsync(request, cancellationToken);
         return claims.ConvertAll(JobInfo.Of);
     }
 
@@ -128,7 +129,7 @@ public class JobQueue
     public virtual async Task<int> DeleteFailedAsync(CancellationToken cancellationToken = default)
     {
         var request = new ListClaimsRequest { Work = _work, States = { State.Failed } };
-        List<Claim> failed = await _runner.ListAsync(request, cancellationToken);
+        List<Claim> failed = await _sink.Runner.ListAsync(request, cancellationToken);
         foreach (Claim[] batch in failed.Chunk(ClaimLimits.MaxBatch))
         {
             foreach (Task call in Array.ConvertAll(batch, DeleteIfFailedAsync))
@@ -140,7 +141,7 @@ public class JobQueue
         return failed.Count;
 
         Task DeleteIfFailedAsync(Claim claim) =>
-            _runner.CallAsync(
+            _sink.SendAsync(
                 new ClaimCommand
                 {
                     Action = ClaimAction.Delete,
@@ -159,14 +160,17 @@ public class JobQueue
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
     public virtual Task PauseAsync(CancellationToken cancellationToken = default) =>
-        _runner.CallAsync(ClaimAction.Pause, _work, "", cancellationToken);
+        SendAsync(ClaimAction.Pause, "", cancellationToken);
 
     /// <summary>Ends the pause of the queue.</summary>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
     public virtual Task ResumeAsync(CancellationToken cancellationToken = default) =>
-        _runner.CallAsync(ClaimAction.Resume, _work, "", cancellationToken);
+        SendAsync(ClaimAction.Resume, "", cancellationToken);
 
     private Task<Claim?> CallAsync(ClaimAction action, string id, CancellationToken cancellationToken) =>
-        _runner.CallAsync(action, _work, ClaimArguments.CheckKey(id), cancellationToken);
+        SendAsync(action, ClaimArguments.CheckKey(id), cancellationToken);
+
+    private async Task<Claim?> SendAsync(ClaimAction action, string key, CancellationToken cancellationToken) =>
+        (await _sink.SendAsync(new ClaimCommand { Action = action, Claim = new Claim { Work = _work, Key = key } }, cancellationToken)).Claim;
 }

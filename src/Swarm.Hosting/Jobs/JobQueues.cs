@@ -9,13 +9,8 @@ namespace Swarm.Hosting;
 public class JobQueues
 {
     private readonly JobClient _client;
-    private readonly ClaimRunner _runner;
 
-    internal JobQueues(JobClient client, ClaimRunner runner)
-    {
-        _client = client;
-        _runner = runner;
-    }
+    internal JobQueues(JobClient client) => _client = client;
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
 #pragma warning disable CS8618 // The test overrides the members that use these fields.
@@ -26,7 +21,7 @@ public class JobQueues
     /// <typeparam name="TJob">The type that was passed to <c>AddJobQueue</c>.</typeparam>
     /// <returns>The queue.</returns>
     /// <exception cref="InvalidOperationException">This host has not added the queue.</exception>
-    public virtual JobQueue GetQueue<TJob>() => new(_client.Catalog.GetQueue<TJob>(), _runner);
+    public virtual JobQueue GetQueue<TJob>() => new(_client.Catalog.GetQueue<TJob>(), _client.Sink);
 
     /// <summary>Gets a queue by its name. The queue of a schedule has the name of the schedule.</summary>
     /// <param name="name">The name. Case is ignored.</param>
@@ -36,7 +31,7 @@ public class JobQueues
         new(
             _client.Catalog.FindQueue(name)
                 ?? throw new InvalidOperationException($"This host has no queue '{name}'. Call AddJobQueue or AddSchedule with this name."),
-            _runner
+            _client.Sink
         );
 
     /// <summary>Stores a job, and waits for its end. It also has the errors of <see cref="IJobClient.EnqueueAsync"/>.</summary>
@@ -66,6 +61,8 @@ public class JobQueues
         CancellationToken cancellationToken = default
     )
     {
+        // A program that cannot wait must fail before it enqueues.
+        ClaimRunner runner = _client.Sink.Runner;
         Claim? onlyForThisCall = null;
         EnqueueResult added = await _client.EnqueueAsync(job, options, Keep, cancellationToken);
         try
@@ -73,7 +70,7 @@ public class JobQueues
             JobResult result = await GetQueue<TJob>().WaitAsync(added.Id, until, cancellationToken);
             if (onlyForThisCall is not null)
             {
-                _runner.Report(new ClaimCommand { Action = ClaimCommand.Types.Action.Delete, Claim = onlyForThisCall });
+                runner.Report(new ClaimCommand { Action = ClaimCommand.Types.Action.Delete, Claim = onlyForThisCall });
             }
 
             return result;

@@ -248,8 +248,8 @@ public static class SwarmBuilderJobExtensions
         // Each caller gets its own objects, so that the middleware sees its scope.
         services.TryAddTransient<IJobClient>(CreateClient);
         services.TryAddTransient(static s => new JobBatches(CreateClient(s)));
-        services.TryAddTransient(static s => new JobQueues(CreateClient(s), s.GetRequiredService<ClaimRunner>()));
-        services.TryAddTransient(static s => new JobSchedules(CreateClient(s), s.GetRequiredService<ClaimRunner>()));
+        services.TryAddTransient(static s => new JobQueues(CreateClient(s)));
+        services.TryAddTransient(static s => new JobSchedules(CreateClient(s)));
     }
 
     private static JobClient CreateClient(IServiceProvider scope) =>

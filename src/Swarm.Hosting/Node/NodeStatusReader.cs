@@ -37,6 +37,7 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
                 : ImmutableSortedDictionary<string, string>.Empty,
             Executors = state.Executors,
             ExpectedManagers = context.Membership.ExpectedManagers,
+            VotesAgainstItsOptions = manager is not null && !context.Configured.Cluster.CanVote,
             MissingManagers = [.. life.Managers.Missing.Union(FindMissingAsLeader(manager, credentials))],
             RecoveryAdvice = GetRecoveryAdvice(state, manager),
             FeatureProblems = featureProblems,

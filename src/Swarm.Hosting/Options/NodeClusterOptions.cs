@@ -53,6 +53,13 @@ public sealed class NodeClusterOptions
     public int? Managers { get; set; }
 
     /// <summary>
+    /// Gets or sets whether this node can become a manager. If not, it never creates a cluster, and the leader never promotes it. So any number
+    /// of such hosts can stop, down to zero. Do not list them in <see cref="SwarmNodeOptions.Peers"/>: they only ask these for the cluster.
+    /// </summary>
+    /// <value>Default: true. False needs <see cref="SwarmNodeOptions.Peers"/> or a <see cref="JoinAddress"/>.</value>
+    public bool CanVote { get; set; } = true;
+
+    /// <summary>
     /// Gets or sets the address of a manager to join, as HOST:PORT. Do not set it if the node creates a cluster or has already joined.
     /// Commas separate several addresses. If all managers have the same list and a token, each of them joins again after the loss of its
     /// state directory.

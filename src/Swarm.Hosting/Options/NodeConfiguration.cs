@@ -25,6 +25,7 @@ internal static class NodeConfiguration
         ["Addresses:DataPath"] = static (options, key) => options.Addresses.DataPath = ReadText(key),
         ["Addresses:HttpPort"] = static (options, key) => options.Addresses.HttpPort = ReadNumber(key),
         ["Addresses:Listen"] = static (options, key) => options.Addresses.Listen = ReadText(key),
+        ["Cluster:CanVote"] = static (options, key) => options.Cluster.CanVote = ReadSwitch(key),
         ["Cluster:FoundingHosts"] = static (options, key) => options.Cluster.FoundingHosts = ReadList(key),
         ["Cluster:IsOptional"] = static (options, key) => options.Cluster.IsOptional = ReadSwitch(key),
         ["Cluster:JoinAddress"] = static (options, key) => options.Cluster.JoinAddress = ReadText(key),

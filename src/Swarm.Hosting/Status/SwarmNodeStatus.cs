@@ -79,6 +79,8 @@ public sealed record SwarmNodeStatus
     /// <summary>Gets the number of managers that the peers of the node can provide. 0 without peers.</summary>
     internal int ExpectedManagers { get; init; }
 
+    internal bool VotesAgainstItsOptions { get; init; }
+
     /// <summary>Gets the addresses of the <see cref="Managers"/> that are not reachable, or cannot vote yet.</summary>
     internal IReadOnlyList<string> MissingManagers { get; init; } = [];
 

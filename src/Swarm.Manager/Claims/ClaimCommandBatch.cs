@@ -84,6 +84,11 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
 
     private ClaimResult Execute(ClaimCommand command)
     {
+        if (caller.Role == CallerRole.JobClient)
+        {
+            RequireEnqueueOrRead(command);
+        }
+
         if (command.Action is >= Action.SetSchedule and <= Action.TriggerSchedule)
         {
             return ChangeSchedule(command);
@@ -96,12 +101,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
         {
             case Action.Get:
             case Action.Watch when rules.Has(command.Action):
-                return new ClaimResult
-                {
-                    Claim = stored is null
-                        ? null
-                        : ClaimExplanation.AddTo(stored, FindWork(stored.Work), claims.Store.Now.ToDateTimeOffset()),
-                };
+                return new ClaimResult { Claim = stored is null ? null : Read(stored) };
             case Action.Add:
                 return rules.IsJob ? AddJob(command, stored) : Add(command, stored, rules);
             case Action.Cancel:
@@ -153,6 +153,20 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
         }
 
         return Success;
+    }
+
+    private static void RequireEnqueueOrRead(ClaimCommand command)
+    {
+        if (command.Action is not (Action.Add or Action.CloseBatch or Action.Get) || ClaimIds.GetKind(command.Claim?.Work ?? "") != WorkKind.Queue)
+        {
+            throw new SwarmException(SwarmErrorCode.PermissionDenied, "this client may only enqueue jobs, and read their states. Use another client file");
+        }
+    }
+
+    private Claim Read(Claim stored)
+    {
+        Claim claim = ClaimExplanation.AddTo(stored, FindWork(stored.Work), claims.Store.Now.ToDateTimeOffset());
+        return caller.Role == CallerRole.JobClient ? ClaimExplanation.RemoveData(claim) : claim;
     }
 
     private WorkStatus? FindWork(string id)

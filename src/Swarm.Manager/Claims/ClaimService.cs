@@ -102,13 +102,13 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
             hasWrites = claims.HasWrites;
             if (hasWrites && request.Sequence is null)
             {
-                // Claims can be large and secret, and operators need only the codes.
+                // Claims can be large and secret, and the callers need only their states.
                 Receipts.Add(
                     claims.Store,
                     context,
                     new ClaimResults
                     {
-                        Results = { results.Results.Select(static r => new ClaimResult { Code = r.Code, Error = r.Error, HasReplaced = r.HasReplaced }) },
+                        Results = { results.Results.Select(static r => r.WithClaim(r.Claim is null ? null : new Claim { Work = r.Claim.Work, State = r.Claim.State })) },
                     }
                 );
             }

@@ -293,6 +293,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         {
             CallerRole.Client => allowed.HasFlag(AllowedCallers.Client),
             CallerRole.ReadOnlyClient => allowed.HasFlag(AllowedCallers.ReadOnlyClient),
+            CallerRole.JobClient => allowed.HasFlag(AllowedCallers.JobClient),
             _ when allowed.HasFlag(AllowedCallers.Anyone) => true,
             CallerRole.Manager => allowed.HasFlag(AllowedCallers.Manager),
             CallerRole.Worker => allowed.HasFlag(AllowedCallers.Worker),
@@ -314,6 +315,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         role switch
         {
             CallerRole.ReadOnlyClient => "a client that may only read",
+            CallerRole.JobClient => "a client that may only enqueue jobs",
             CallerRole.Worker when allowed.HasFlag(AllowedCallers.ExceptWorkers) =>
                 "a worker. A program on a worker needs a client file for this. To create it, run on a manager: swarmctl client create",
             CallerRole.Worker when allowed.HasFlag(AllowedCallers.Client) => "a worker. To allow this, run on a manager: "
@@ -336,6 +338,7 @@ internal static class CallerRoles
             SwarmRoleNames.Worker => CallerRole.Worker,
             SwarmRoleNames.Client => CallerRole.Client,
             SwarmRoleNames.ReadOnlyClient => CallerRole.ReadOnlyClient,
+            SwarmRoleNames.JobClient => CallerRole.JobClient,
             _ => CallerRole.None,
         };
 
@@ -347,11 +350,12 @@ internal static class CallerRoles
             CallerRole.Worker => SwarmRoleNames.Worker,
             CallerRole.Client => SwarmRoleNames.Client,
             CallerRole.ReadOnlyClient => SwarmRoleNames.ReadOnlyClient,
+            CallerRole.JobClient => SwarmRoleNames.JobClient,
             _ => "",
         };
 
     /// <summary>Gets whether the caller is a client, and not a node.</summary>
-    public static bool IsClient(this CallerRole role) => role is CallerRole.Client or CallerRole.ReadOnlyClient;
+    public static bool IsClient(this CallerRole role) => role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.JobClient;
 }
 
 /// <summary>A simple implementation of <see cref="ICallerIdentity"/>.</summary>

@@ -18,4 +18,7 @@ public enum CallerRole
 
     /// <summary>A client that may only read.</summary>
     ReadOnlyClient,
+
+    /// <summary>A client that may only enqueue jobs, and read their states.</summary>
+    JobClient,
 }

@@ -69,7 +69,7 @@ public sealed class FullQueueTests : IDisposable
     public void BesideAFullQueue_AJobWithoutResultsRunsAllThatItHasAccepted()
     {
         Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Other>().PauseAsync());
-        _world.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("retained")));
+        _world.Call(0, static c => c.Queues.EnqueueAndWaitAsync(new Mail("retained"), new() { Id = "retained" }));
         while (_world.Begin(0, static c => c.Jobs.EnqueueAsync(new Other(new string('x', 20_000)))) is var call && IsStored(call)) { }
 
         _world.Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());

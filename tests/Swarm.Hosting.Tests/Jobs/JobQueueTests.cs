@@ -123,7 +123,7 @@ public sealed class JobQueueTests : IDisposable
     [Fact]
     public void FailingJob_BlocksNobody_BacksOff_AndStaysUntilItIsRetried()
     {
-        Start(static queue => queue.Concurrency = 1, hosts: 1);
+        Start(static queue => (queue.Concurrency, queue.Retry.MaxRetries, queue.Retry.UseJitter) = (1, 3, false), hosts: 1);
         _world.OnMail = static run => run.To == "bad" ? throw new IOException("no such mailbox") : Task.CompletedTask;
 
         Enqueue("bad");
@@ -316,23 +316,11 @@ public sealed class JobQueueTests : IDisposable
             Assert.Throws<SwarmException>(() => Enqueue("b")).Message,
             StringComparison.Ordinal
         );
-        Assert.Throws<ArgumentException>(() => _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail(new string('x', 40_000)))));
+        Assert.Throws<ArgumentException>(() => _world.Call(0, static c => c.Jobs.EnqueueAsync(new Mail(new string('x', 270_000)))));
         Assert.Throws<ArgumentException>(() => Enqueue(""));
         Assert.Throws<InvalidOperationException>(() => _world.Call(0, static c => c.Jobs.EnqueueAsync("no job")));
         Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Queues.GetQueue<Mail>().DeleteAsync("a")).Code);
         Assert.Equal(SwarmErrorCode.NotFound, _world.Fails(0, static c => c.Queues.GetQueue<Mail>().WaitAsync("b")).Code);
-    }
-
-    [Fact]
-    public void JobThatNoHostRuns_IsRejected()
-    {
-        Start(static queue => queue.Concurrency = 0, hosts: 1);
-
-        Assert.StartsWith(
-            "no host has the queue 'mail'",
-            Assert.Throws<SwarmException>(() => Enqueue("a")).Message,
-            StringComparison.Ordinal
-        );
     }
 
     [Fact]

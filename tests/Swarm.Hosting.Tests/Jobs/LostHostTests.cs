@@ -405,7 +405,7 @@ public sealed class LostHostTests : IDisposable
     [Fact]
     public void NoHostCanReadAJob_ItUsesItsRetries_AndIsInTheLog()
     {
-        _world.Application = static node => node.AddJobQueue<OldMail, OldHandler>("mail");
+        _world.Application = static node => node.AddJobQueue<OldMail, OldHandler>("mail", static queue => queue.Retry.MaxRetries = 3);
         _world.Start(hosts: 2);
         _world.With(static queue => queue.Concurrency = 0).Start(hosts: 3).Enqueue("new", host: 2);
 

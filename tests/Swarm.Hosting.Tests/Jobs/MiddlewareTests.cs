@@ -29,7 +29,7 @@ public sealed class MiddlewareTests : IDisposable
         _world.RunFor(6);
 
         Assert.Equal(["a for acme in acme", "planned for acme in acme"], Started);
-        Assert.Equal(["outer", "inner", "disposed", "outer", "inner", "disposed"], _steps.Skip(1));
+        Assert.Equal(["outer", "inner", "disposed"], _steps.TakeLast(3));
     }
 
     [Fact]

@@ -8,6 +8,11 @@ namespace Swarm.Hosting.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class JobSink
 {
+    /// <summary>Gets the runner, for calls that wait or list.</summary>
+    /// <exception cref="InvalidOperationException">This program has no node.</exception>
+    internal virtual ClaimRunner Runner =>
+        throw new InvalidOperationException("To wait for jobs, or to list jobs or schedules, a program needs a running node. Use FindAsync.");
+
     /// <summary>Waits until commands are received in the order of their calls.</summary>
     public virtual Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -18,6 +23,8 @@ public abstract class JobSink
 /// <summary>Sends the commands to the leader.</summary>
 internal sealed class ClusterJobSink(ClaimRunner runner) : JobSink
 {
+    internal override ClaimRunner Runner => runner;
+
     public override Task WaitForStartAsync(CancellationToken cancellationToken) => runner.WaitForStartAsync(cancellationToken);
 
     public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)

@@ -14,13 +14,8 @@ namespace Swarm.Hosting;
 public class JobSchedules
 {
     private readonly JobClient _client;
-    private readonly ClaimRunner _runner;
 
-    internal JobSchedules(JobClient client, ClaimRunner runner)
-    {
-        _client = client;
-        _runner = runner;
-    }
+    internal JobSchedules(JobClient client) => _client = client;
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
 #pragma warning disable CS8618 // The test overrides the members that use these fields.
@@ -93,7 +88,7 @@ public class JobSchedules
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Limit, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Limit, ClaimLimits.MaxBatch);
         var request = new ListSchedulesRequest { Prefix = options.Prefix, After = options.After ?? "", Limit = (uint)options.Limit };
-        return [.. (await _runner.ListAsync(request, cancellationToken)).Schedules.Select(JobScheduleInfo.Of)];
+        return [.. (await _client.Sink.Runner.ListAsync(request, cancellationToken)).Schedules.Select(JobScheduleInfo.Of)];
     }
 
     /// <summary>Adds an extra job of a schedule, also while it is paused. It has no planned time, and waits for earlier jobs unless overlaps are allowed.</summary>

@@ -117,9 +117,9 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         try
         {
-            string own = await WaitForOwnEntryAsync(linked.Token);
+            string? own = context.Options.Cluster.CanVote ? await WaitForOwnEntryAsync(linked.Token) : null;
             var delay = new ExponentialBackoff(context.Time, RoundDelay, MaxJoinDelay);
-            while (await AskUntilDecidedAsync(own, linked.Token) is FirstStartStep.Join join)
+            while (await (own is null ? WaitForManagerAsync(linked.Token) : AskUntilDecidedAsync(own, linked.Token)) is FirstStartStep.Join join)
             {
                 // The error of the previous attempt stays visible, because it says what to do.
                 if (!_showsJoinError)
@@ -210,6 +210,32 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         }
 
         return replies;
+    }
+
+    // A node that cannot vote takes no part in the agreement.
+    private async Task<FirstStartStep> WaitForManagerAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            IReadOnlyList<PeerReply> replies = await FindManagersAsync(await list.GetAllAsync(cancellationToken), cancellationToken);
+            if (replies.Where(static reply => reply.State?.JoinToken.Length > 0).ToList() is { Count: > 0 } managers)
+            {
+                return new FirstStartStep.Join(managers);
+            }
+
+            if (await list.FindOwnAsync(context.Addresses, context.Options.NodeName, cancellationToken) is { } own)
+            {
+                Report($"this node cannot vote, but it is the peer {own.Entry}, for which the others wait. Remove it from Peers", isMistake: true);
+            }
+            else
+            {
+                PeerReply? wrong = replies.FirstOrDefault(static reply => reply.IsMistake);
+                string reason = wrong is null ? "none of its peers is a manager yet" : $"{wrong.Address}: {wrong.Problem}";
+                Report($"this node cannot vote, and waits for a cluster: {reason}", isMistake: wrong is not null);
+            }
+
+            await Task.Delay(RoundDelay, context.Time, cancellationToken);
+        }
     }
 
     private async Task<string> WaitForOwnEntryAsync(CancellationToken cancellationToken)

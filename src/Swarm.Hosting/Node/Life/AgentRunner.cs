@@ -271,7 +271,7 @@ internal sealed class AgentRunner(
         }
 
         options.EngineLabels.Remove(ManagerSite.Label);
-        if (context.Options.WantedManagers is not null)
+        if (context.Options is { WantedManagers: not null, Cluster.CanVote: true })
         {
             options.EngineLabels[ManagerSite.Label] = NodeAddresses.GetOfferedAddress(
                 context.Addresses.Advertise,

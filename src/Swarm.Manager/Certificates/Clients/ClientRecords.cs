@@ -77,7 +77,7 @@ internal static class ClientRecords
             // A repeated request has the same key, and so the same id. It gets a new certificate, but the earlier certificate stays valid.
             // So the record describes the certificate that expires last.
             ClientInfo known = Read(stored);
-            if (known.ReadOnly != client.ReadOnly)
+            if (known.ReadOnly != client.ReadOnly || known.EnqueueOnly != client.EnqueueOnly)
             {
                 throw new SwarmException(
                     SwarmErrorCode.AlreadyExists,

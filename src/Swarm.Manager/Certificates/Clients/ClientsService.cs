@@ -98,7 +98,8 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         {
             Id = id,
             Name = request.Name,
-            ReadOnly = request.ReadOnly,
+            ReadOnly = request.ReadOnly && !request.EnqueueOnly,
+            EnqueueOnly = request.EnqueueOnly,
             CreatedAt = Timestamp.FromDateTimeOffset(now),
             ExpiresAt = Timestamp.FromDateTimeOffset(_issuer.ReadSubject(certificate).NotAfter),
             CertificateDigest = PemCertificates.GetDigest(certificate),
@@ -124,7 +125,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
             },
             context.CancellationToken
         );
-        ClientsLog.Created(_logger, client.Name, client.Id, client.ReadOnly ? "read" : "read and change", client.ExpiresAt.ToTime());
+        ClientsLog.Created(_logger, client.Name, client.Id, DescribeAccess(client), client.ExpiresAt.ToTime());
         return response;
     }
 
@@ -155,6 +156,14 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         return response;
     }
 
+    private static string DescribeAccess(ClientInfo client) =>
+        client switch
+        {
+            { EnqueueOnly: true } => "enqueue jobs in",
+            { ReadOnly: true } => "read",
+            _ => "read and change",
+        };
+
     private async Task<ByteString> SignAsync(
         CreateClientRequest request,
         Cluster cluster,
@@ -164,15 +173,20 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         CancellationToken cancellationToken
     )
     {
+        (CallerRole role, string unit) = request switch
+        {
+            { EnqueueOnly: true } => (CallerRole.JobClient, SwarmRoleNames.JobClient),
+            { ReadOnly: true } => (CallerRole.ReadOnlyClient, SwarmRoleNames.ReadOnlyClient),
+            _ => (CallerRole.Client, SwarmRoleNames.Client),
+        };
         if (ExternalSigner.GetAddresses(cluster).Count == 0)
         {
             return _authority
                 .Get(cluster, FormerRoots.Read(_writer.Committed))
-                .IssueClientCertificate(request.Csr, id, request.ReadOnly, cluster.Id, validity, now);
+                .IssueClientCertificate(request.Csr, id, role, cluster.Id, validity, now);
         }
 
         // The external authority decides how long the certificate is valid.
-        string unit = request.ReadOnly ? SwarmRoleNames.ReadOnlyClient : SwarmRoleNames.Client;
         var external = new ExternalCertificateRequest(request.Csr, new CertificateSubject(cluster.Id, unit, id), []);
         return await _external.SignAsync(cluster, FormerRoots.Read(_writer.Committed), external, now, cancellationToken);
     }

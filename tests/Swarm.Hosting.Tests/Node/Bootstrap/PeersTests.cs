@@ -131,6 +131,42 @@ public sealed class PeersTests : IDisposable
         });
 
     [Fact]
+    public void HostsThatCannotVote_JoinWithoutBeingPeers_StayWorkers_AndCanAllStop() =>
+        _world.Run(async () =>
+        {
+            SwarmNode[] workers = [Start(8, Peers(2), configure: NoVote), Start(9, Peers(2), configure: NoVote)];
+            await WaitsAsync(workers[0], "this node cannot vote, and waits for a cluster");
+            SwarmNode first = Start(1, Peers(2));
+            await OneClusterAsync([first, Start(2, Peers(2)), .. workers]);
+
+            await Task.Delay(TimeSpan.FromMinutes(10), _world.Time);
+
+            Assert.All(workers, static worker => Assert.True(worker is { Role: NodeRole.Worker, Status.IsReady: true }));
+            Assert.All(workers, static worker => Assert.Equal(HealthStatus.Healthy, SwarmNodeHealthCheck.Check(worker.Status, default).Status));
+            await workers[0].StopAsync();
+            await workers[1].StopAsync();
+            await first.Client.Configs.ShareAsync("still", "{}", cancellationToken: TestContext.Current.CancellationToken);
+        });
+
+    [Fact]
+    public void HostThatCannotVote_IsAPeerOrAManager_SaysWhatToDo() =>
+        _world.Run(async () =>
+        {
+            SwarmNode listed = Start(2, Peers(2), configure: NoVote);
+            await WaitsAsync(listed, "Remove it from Peers");
+            await listed.StopAsync();
+            var directory = MachineDirectory.Create();
+            SwarmNode manager = Start(1, Peers(2), directory);
+            await OneClusterAsync(manager, Start(2, Peers(2)));
+            await manager.StopAsync();
+
+            SwarmNode again = Start(1, Peers(2), directory, configure: NoVote);
+            await HasSessionAsync(again);
+
+            Assert.Contains("although CanVote is false", SwarmNodeHealthCheck.Check(again.Status, default).Description, StringComparison.Ordinal);
+        });
+
+    [Fact]
     public void Node_NotAmongItsPeers_FailsAfterItsTimeLimit() =>
         _world.Run(async () =>
         {
@@ -309,6 +345,8 @@ public sealed class PeersTests : IDisposable
         });
 
     private static string[] Peers(int count) => [.. Enumerable.Range(1, count).Select(static number => $"10.0.0.{number}")];
+
+    private static void NoVote(SwarmNodeOptions options) => options.Cluster.CanVote = false;
 
     private static void Ephemeral(SwarmNodeOptions options) => options.Storage.IsEphemeral = true;
 

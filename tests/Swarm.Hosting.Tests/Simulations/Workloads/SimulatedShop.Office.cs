@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Runtime;
 using Swarm.Store;
@@ -32,6 +33,7 @@ internal sealed partial class SimulatedShop
     private readonly Dictionary<string, long> _positions = [];
     private DateTimeOffset? _syncRequested;
     private DateTimeOffset _syncedSince;
+    private (int Count, DateTimeOffset Last) _disturbances;
 
     private enum StepKind
     {
@@ -43,10 +45,6 @@ internal sealed partial class SimulatedShop
         Sync,
         Planned,
     }
-
-    // A job can lose its turn if its host loses its lease or stops before the handler has begun.
-    private int Disturbances =>
-        _allRunners.Sum(static runner => runner.LostLeases) + _stops.Count(static stop => stop.Key.Crashed || stop.Value.IsCancellationRequested);
 
     private static void AddOffice(ISwarmBuilder node)
     {
@@ -82,6 +80,15 @@ internal sealed partial class SimulatedShop
             state.ResourcesByKind(ClaimRecords.ClaimKind, prefix).Select(ClaimRecords.ReadClaim).OfType<Claim>();
     }
 
+    // A job can lose its turn to a host that has stopped or has lost its lease, until the leader notices this.
+    private bool IsCalmSince(DateTimeOffset time)
+    {
+        int count =
+            _allRunners.Sum(static runner => runner.LostLeases) + _stops.Count(static stop => stop.Key.Crashed || stop.Value.IsCancellationRequested);
+        _disturbances = count == _disturbances.Count ? _disturbances : (count, loop.Now);
+        return time - _disturbances.Last > 2 * ClaimLimits.MaxLeaseDuration;
+    }
+
     private void OnCallStarted(Call call, JobAttempt attempt, Branch branch)
     {
         _runningCalls.RemoveAll(static other => other.Branch.Host.Crashed);
@@ -100,7 +107,7 @@ internal sealed partial class SimulatedShop
         {
             _tokensOfBigTenant.Add(attempt.FencingToken);
         }
-        else if (call.Disturbances == Disturbances && attempt.Number == 1)
+        else if (IsCalmSince(call.Enqueued) && attempt.Number == 1)
         {
             int turns = _tokensOfBigTenant.Count(token => attempt.Run!.Claim.Position < token && token < attempt.FencingToken);
             Require(turns <= MaxTurnsOfOthers, $"{attempt.Partition} has waited for {turns} jobs of the big tenant");
@@ -135,7 +142,7 @@ internal sealed partial class SimulatedShop
         }
     }
 
-    private sealed record Call(bool Fails, int Disturbances);
+    private sealed record Call(bool Fails, DateTimeOffset Enqueued);
 
     private sealed record Step(StepKind Kind, string Other = "");
 
@@ -241,7 +248,7 @@ internal sealed partial class SimulatedShop
         {
             string[] ids = [.. Enumerable.Range(0, 6).Select(number => $"{id}-{number}")];
             var options = new Queue<EnqueueOptions>(ids.Select(each => new EnqueueOptions { Id = each, Partition = each == ids[^1] ? id : BigTenant }));
-            Call[] calls = [.. ids.Select(_ => new Call(Fails: branch.OneIn(10), _shop.Disturbances))];
+            Call[] calls = [.. ids.Select(_ => new Call(Fails: branch.OneIn(10), branch.Host.Loop.Now))];
             IReadOnlyList<EnqueueResult> results = await jobs.EnqueueManyAsync(calls, _ => options.Dequeue());
             _shop.Require(results.All(static result => result.Outcome == EnqueueOutcome.Added), $"a repeated call has changed the outcome of {id}");
             _shop._promised.UnionWith(ids);

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting;
+
+namespace Swarm.Testing;
+
+/// <summary>A job that <see cref="FakeJobs"/> has received, after the middleware. Immutable.</summary>
+/// <typeparam name="TJob">The type of the job.</typeparam>
+public sealed class EnqueuedJob<TJob>
+{
+    /// <summary>Gets the job as its handler would get it: it was converted to JSON and back.</summary>
+    public required TJob Job { get; init; }
+
+    /// <summary>Gets its options. <see cref="EnqueueOptions.Id"/> is also set if the caller gave none. For a schedule, it is the id of the schedule.</summary>
+    public required EnqueueOptions Options { get; init; }
+
+    /// <summary>Gets the planned times, if the application has set a schedule with this job. Otherwise null.</summary>
+    public string? Cron { get; init; }
+}

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Api.Ext;
+using Swarm.Core.Internal;
+using Swarm.Hosting;
+using Swarm.Hosting.Internal;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+
+namespace Swarm.Testing;
+
+/// <summary>
+/// Receives the jobs of an application instead of a cluster, and runs them when the test says so. <c>AddFakeJobs</c> adds it to dependency
+/// injection. Thread-safe.
+/// </summary>
+/// <remarks>It has no delays, retries, limits or unique ids. To test these, use <see cref="TestCluster"/>.</remarks>
+public sealed class FakeJobs
+{
+    internal const string NeedsCluster = "this test has fake jobs and no node. To use more than enqueues, batches and SetAsync, use a TestCluster";
+
+    private readonly IServiceProvider _services;
+    private readonly List<ClaimCommand> _commands = [];
+    private readonly List<Claim> _waiting = [];
+    private readonly Dictionary<string, uint> _succeededOfBatch = [];
+
+    internal FakeJobs(IServiceProvider services)
+    {
+        _services = services;
+        Sink = new ListSink(this);
+    }
+
+    internal JobSink Sink { get; }
+
+    private JobCatalog Catalog => _services.GetRequiredService<JobCatalog>();
+
+    /// <summary>Gets all jobs of a type that were enqueued or set as a schedule, in their order. They stay in this list after they have run.</summary>
+    /// <typeparam name="TJob">The type of the jobs.</typeparam>
+    /// <returns>The jobs.</returns>
+    public IReadOnlyList<EnqueuedJob<TJob>> GetEnqueued<TJob>()
+    {
+        var jobs = new List<EnqueuedJob<TJob>>();
+        lock (_commands)
+        {
+            foreach (ClaimCommand command in _commands)
+            {
+                if (Catalog.ReadArguments(command.Claim) is TJob job)
+                {
+                    jobs.Add(new() { Job = job, Options = ReadOptions(command), Cron = command.Rule?.Expression });
+                }
+            }
+        }
+
+        return jobs;
+    }
+
+    /// <summary>Runs one attempt of a job, with all middleware of the enqueue and of the attempt. The job is not in <see cref="GetEnqueued"/>.</summary>
+    /// <typeparam name="TJob">The type that selects the queue.</typeparam>
+    /// <param name="job">The job.</param>
+    /// <param name="options">Its options, such as the headers. Default: none.</param>
+    /// <param name="cancellationToken">The token of the handler.</param>
+    /// <returns>The attempt, with the result. The task has the exception of the handler.</returns>
+    public async Task<JobAttempt> RunAsync<TJob>(TJob job, EnqueueOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        var single = new FakeJobs(_services);
+        await Catalog.CreateClient(_services, single.Sink).EnqueueAsync(job, options, cancellationToken);
+        return await Catalog.RunAsync(single._waiting.Single(), cancellationToken);
+    }
+
+    /// <summary>
+    /// Runs each enqueued job that has not run yet, once, in their order. So do the jobs that these add. A job waits for its predecessor and
+    /// for the other jobs of its batch.
+    /// </summary>
+    /// <param name="cancellationToken">The token of the handlers.</param>
+    /// <returns>The number of jobs. The task has the first exception of a handler: that job does not run again, and the others still wait.</returns>
+    public async Task<int> RunAllAsync(CancellationToken cancellationToken = default)
+    {
+        int count = 0;
+        for (; TakeNext() is { } job; count++)
+        {
+            await Catalog.RunAsync(job, cancellationToken);
+            lock (_commands)
+            {
+                _succeededOfBatch[job.Batch] = _succeededOfBatch.GetValueOrDefault(job.Batch) + 1;
+            }
+        }
+
+        return count;
+    }
+
+    private static EnqueueOptions ReadOptions(ClaimCommand command)
+    {
+        Claim job = command.Claim;
+        return new EnqueueOptions
+        {
+            Id = command.Rule is null ? job.Key : command.ScheduleId,
+            IfExists = (ExistingJob)command.IfExists,
+            Group = job.Group.Length == 0 ? null : job.Group,
+            Partition = job.Partition.Length == 0 ? null : job.Partition,
+            Priority = (JobPriority)job.Priority,
+            Delay = TimeSpan.FromMilliseconds(job.DelayMs),
+            RunAt = job.RunAtMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(job.RunAtMs),
+            After = ReadReference(job.After),
+            Batch = ReadReference(job.Batch),
+            Headers = JobHeaders.Parser.ParseFrom(job.Headers).Values,
+        };
+    }
+
+    private static JobReference? ReadReference(string claimId) => claimId.Split('/', 3) is [_, var queue, var id] ? new(queue, id) : null;
+
+    private Claim? TakeNext()
+    {
+        lock (_commands)
+        {
+            Claim? next = _waiting.Find(job =>
+                !_waiting.Exists(other => other.Batch == ClaimIds.Of(job) || (job.After.Length > 0 && job.After == ClaimIds.Of(other)))
+            );
+            if (next is not null)
+            {
+                _waiting.Remove(next);
+                next.BatchCounts = next.WaitsForBatch ? new() { Succeeded = _succeededOfBatch.GetValueOrDefault(ClaimIds.Of(next)) } : null;
+            }
+
+            return next;
+        }
+    }
+
+    private sealed class ListSink(FakeJobs jobs) : JobSink
+    {
+        public override Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
+        {
+            lock (jobs._commands)
+            {
+                switch (command.Action)
+                {
+                    case ClaimAction.Add:
+                        jobs._commands.Add(command);
+                        jobs._waiting.Add(command.Claim.WithFencingToken(jobs._commands.Count));
+                        break;
+                    case ClaimAction.SetSchedule:
+                        jobs._commands.Add(command);
+                        break;
+                    case not ClaimAction.CloseBatch:
+                        throw new InvalidOperationException($"The call cannot work, because {NeedsCluster}.");
+                }
+            }
+
+            return Task.FromResult(new ClaimResult());
+        }
+    }
+}

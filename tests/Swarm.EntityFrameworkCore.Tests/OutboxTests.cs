@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Storage;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Swarm.Hosting;
+
+namespace Swarm.EntityFrameworkCore.Tests;
+
+/// <summary>The tests for each database, with a real host.</summary>
+public abstract class OutboxTests : IAsyncLifetime
+{
+    private readonly ConcurrentQueue<string> _sent = new();
+    private IHost _host = null!;
+
+    protected DirectoryInfo Folder { get; } = Directory.CreateTempSubdirectory("outbox");
+
+    public virtual async ValueTask InitializeAsync()
+    {
+        _host = Build();
+        await UseAsync(static (db, _) => db.Database.EnsureCreatedAsync());
+    }
+
+    public virtual async ValueTask DisposeAsync()
+    {
+        await _host.StopAsync();
+        _host.Dispose();
+        await StopDatabaseAsync();
+        Folder.Delete(recursive: true);
+        GC.SuppressFinalize(this);
+    }
+
+    // CAP#1378 and #171, wolverine#3121, MassTransit#3512 and #4324
+    [Fact]
+    public async Task OnlyCommittedJobsRun_InTheirOrder_AndLeaveTheTable()
+    {
+        await _host.StartAsync();
+        await UseAsync(static async (db, jobs) =>
+        {
+            await using IDbContextTransaction transaction = await db.Database.BeginTransactionAsync();
+            await jobs.EnqueueAsync(new Mail("rolled back"));
+            await db.SaveChangesAsync();
+            await transaction.RollbackAsync();
+        });
+        await UseAsync(static (_, jobs) => jobs.EnqueueAsync(new Mail("never saved")));
+        string[] names = [.. Enumerable.Range(0, 250).Select(static i => $"{i}")];
+
+        await CommitAsync(jobs => jobs.EnqueueManyAsync(names.Select(static name => new Mail(name)), static _ => new() { Group = "g" }));
+
+        await Eventually.TrueAsync(() => _sent.Count >= names.Length);
+        Assert.Equal(names, _sent);
+        await WaitForRowsAsync(0);
+    }
+
+    [Fact]
+    public async Task ProcessEndsRightAfterTheCommit_TheNextOneRunsTheJob_AndItsFollower()
+    {
+        await CommitAsync(static async jobs => await jobs.EnqueueAsync(new Mail("second"), new() { After = await jobs.EnqueueAsync(new Mail("first")) }));
+        _host.Dispose();
+
+        _host = Build();
+        await _host.StartAsync();
+
+        await Eventually.TrueAsync(() => _sent.Count == 2);
+        Assert.Equal(["first", "second"], _sent);
+    }
+
+    [Fact]
+    public async Task RelayEndsBeforeItDeletesARow_TheJobRunsOnce()
+    {
+        OutboxRow row = null!;
+        await CommitAsync(static jobs => jobs.EnqueueAsync(new Mail("once")));
+        await UseAsync(async (db, _) => row = await db.Set<OutboxRow>().SingleAsync());
+        await _host.StartAsync();
+        await WaitForRowsAsync(0);
+
+        await UseAsync(async (db, jobs) =>
+        {
+            db.Add(new OutboxRow { Queue = row.Queue, Command = row.Command });
+            await jobs.EnqueueAsync(new Mail("later"));
+            await db.SaveChangesAsync();
+        });
+
+        await Eventually.TrueAsync(() => _sent.Contains("later"));
+        Assert.Equal(["once", "later"], _sent);
+    }
+
+    [Fact]
+    public async Task DatabaseIsDownWhileTheOutboxHasRows_TheHealthSaysSo_AndTheJobsRunLater()
+    {
+        await CommitAsync(static jobs => jobs.EnqueueAsync(new Mail("a")));
+        await StopDatabaseAsync();
+        await _host.StartAsync();
+        await WaitForHealthAsync("jobs wait in the outbox of Shop");
+
+        await StartDatabaseAsync();
+
+        await Eventually.TrueAsync(() => _sent.Contains("a"));
+        await WaitForHealthAsync(null);
+    }
+
+    // MassTransit#6216 and #5641
+    [Fact]
+    public async Task RejectedRow_AndAFullQueue_StayAndAreReported_ButHoldUpNoOtherJob()
+    {
+        await _host.StartAsync();
+        await CommitAsync(static jobs => jobs.EnqueueAsync(new Mail("orphan"), new() { After = new JobReference("mail", "typo") }));
+        await WaitForHealthAsync("there is no such job");
+
+        await CommitAsync(static jobs => jobs.EnqueueManyAsync(Enumerable.Repeat(new Parcel(), 300)));
+        await CommitAsync(static jobs => jobs.EnqueueAsync(new Mail("other")));
+
+        await Eventually.TrueAsync(() => _sent.Contains("other"));
+        await WaitForHealthAsync("the queue 'parcel' has no room");
+        await WaitForRowsAsync(300);
+    }
+
+    [Fact]
+    public async Task ContextWithoutAnOutbox_IsAnError()
+    {
+        await using var other = new DbContext(new DbContextOptionsBuilder().Options);
+
+        Exception error = Assert.Throws<InvalidOperationException>(() => _host.Services.GetRequiredService<JobOutbox>().For(other));
+
+        Assert.Contains("AddJobOutbox<DbContext>()", error.Message, StringComparison.Ordinal);
+    }
+
+    protected abstract void UseDatabase(DbContextOptionsBuilder options);
+
+    protected abstract Task StartDatabaseAsync();
+
+    protected abstract Task StopDatabaseAsync();
+
+    private IHost Build()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        builder
+            .Services.AddSingleton(_sent)
+            .AddDbContext<Shop>(UseDatabase)
+            .AddSwarmNode(node => node.StateDirectory = Path.Combine(Folder.FullName, "node"))
+            .AddJobQueue<Mail, MailHandler>(static queue => queue.Concurrency = 1)
+            .AddJobSender<Parcel>(configure: static queue => queue.MaxJobs = 1)
+            .AddJobOutbox<Shop>(static outbox => outbox.PollInterval = TimeSpan.FromMilliseconds(50));
+        return builder.Build();
+    }
+
+    private async Task UseAsync(Func<Shop, IJobClient, Task> use)
+    {
+        await using AsyncServiceScope scope = _host.Services.CreateAsyncScope();
+        Shop db = scope.ServiceProvider.GetRequiredService<Shop>();
+        await use(db, scope.ServiceProvider.GetRequiredService<JobOutbox>().For(db));
+    }
+
+    private Task CommitAsync(Func<IJobClient, Task> enqueue) =>
+        UseAsync(async (db, jobs) =>
+        {
+            await enqueue(jobs);
+            await db.SaveChangesAsync();
+        });
+
+    private Task WaitForRowsAsync(int count) => UseAsync((db, _) => Eventually.TrueAsync(() => db.Set<OutboxRow>().Count() == count));
+
+    private async Task WaitForHealthAsync(string? words)
+    {
+        OutboxState state = _host.Services.GetRequiredService<OutboxState>();
+        await Eventually.TrueAsync(() => words is null ? state.Problem is null : state.Problem?.Contains(words, StringComparison.Ordinal) == true);
+        HealthReport report = await _host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+        Assert.Equal(words is null ? HealthStatus.Healthy : HealthStatus.Degraded, report.Status);
+    }
+
+    private sealed record Mail(string To);
+
+    private sealed record Parcel;
+
+    private sealed class Shop(DbContextOptions<Shop> options) : DbContext(options)
+    {
+        protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddJobOutbox();
+    }
+
+    private sealed class MailHandler(ConcurrentQueue<string> sent) : IJobHandler<Mail>
+    {
+        public Task HandleAsync(Mail job, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            sent.Enqueue(job.To);
+            return Task.CompletedTask;
+        }
+    }
+}

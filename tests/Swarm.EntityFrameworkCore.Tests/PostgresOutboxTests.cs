@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
+using System.Runtime.Versioning;
+using Microsoft.EntityFrameworkCore;
+
+namespace Swarm.EntityFrameworkCore.Tests;
+
+/// <summary>Each test has its own server, which listens only on a socket in its folder.</summary>
+[Level(TestLevel.Smoke)]
+[Needs(Programs)]
+[SupportedOSPlatform("linux")]
+public sealed class PostgresOutboxTests : OutboxTests
+{
+    private const string Programs = "/usr/lib/postgresql";
+
+    private bool _runs;
+
+    private string Data => Path.Combine(Folder.FullName, "data");
+
+    public override async ValueTask InitializeAsync()
+    {
+        File.SetUnixFileMode(Folder.FullName, (UnixFileMode)0b1_111_111_111);
+        await RunAsync("initdb", "--no-sync", "--auth=trust", "--username=postgres", Data);
+        await StartDatabaseAsync();
+        await base.InitializeAsync();
+    }
+
+    protected override void UseDatabase(DbContextOptionsBuilder options) => options.UseNpgsql($"Host={Data};Username=postgres;Database=shop");
+
+    protected override async Task StartDatabaseAsync()
+    {
+        await RunAsync("pg_ctl", "start", "-w", "-D", Data, "-l", Path.Combine(Data, "log"), "-o", $"-h '' -k {Data}");
+        _runs = true;
+    }
+
+    protected override async Task StopDatabaseAsync()
+    {
+        await (_runs ? RunAsync("pg_ctl", "stop", "-w", "-D", Data, "-m", "fast") : Task.CompletedTask);
+        _runs = false;
+    }
+
+    // PostgreSQL refuses to run as root.
+    private async Task RunAsync(string name, params string[] arguments)
+    {
+        string program = Directory.GetDirectories(Programs).Select(version => Path.Combine(version, "bin", name)).Last(File.Exists);
+        string[] command = Environment.IsPrivilegedProcess
+            ? ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", program, .. arguments]
+            : [program, .. arguments];
+        using Process process = Process.Start(
+            new ProcessStartInfo(command[0], command[1..]) { WorkingDirectory = Folder.FullName, RedirectStandardOutput = true }
+        )!;
+        await process.WaitForExitAsync();
+        Assert.Equal(0, process.ExitCode);
+    }
+}

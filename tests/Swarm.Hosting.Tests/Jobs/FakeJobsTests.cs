@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Swarm.Core;
+using Swarm.Testing;
+
+namespace Swarm.Hosting.Tests;
+
+/// <summary>Tests an application whose jobs go to <see cref="FakeJobs"/>.</summary>
+public sealed class FakeJobsTests : IDisposable
+{
+    private readonly TemporaryDirectory _temporary = new();
+    private readonly List<string> _ran = [];
+    private readonly IHost _host;
+
+    public FakeJobsTests()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Services.AddSwarmNode(node => node.StateDirectory = _temporary.At("node")).AddJobQueue<Mail, Handler>().AddJobMiddleware<Signature>().AddLocks();
+        builder.Services.AddSingleton(_ran).AddFakeJobs();
+        _host = builder.Build();
+    }
+
+    private FakeJobs Fake => Get<FakeJobs>();
+
+    public void Dispose()
+    {
+        _host.Dispose();
+        _temporary.Dispose();
+    }
+
+    [Fact]
+    public async Task StartedApplication_Enqueues_TheTestSeesTheJobs_AndNothingRuns()
+    {
+        await _host.StartAsync();
+
+        await Get<IJobClient>().EnqueueAsync(new Mail("a"), new() { Delay = TimeSpan.FromDays(1), Partition = "acme" });
+        await Get<JobSchedules>().SetAsync("nightly", "@daily", new Mail("b"));
+
+        IReadOnlyList<EnqueuedJob<Mail>> mails = Fake.GetEnqueued<Mail>();
+        Assert.True(mails is [{ Job.To: "a", Options: { Delay.Days: 1, Partition: "acme" }, Cron: null }, { Options.Id: "nightly", Cron: "@daily" }]);
+        Assert.Equal("yes", mails[0].Options.Headers!["signed"]);
+        Assert.Empty(_ran);
+        Assert.Empty(Directory.GetFileSystemEntries(_temporary.Root));
+        Assert.Contains("use a TestCluster", (await Assert.ThrowsAsync<SwarmException>(() => Get<IClusterLocks>().AcquireAsync("a"))).Message, StringComparison.Ordinal);
+        await _host.StopAsync();
+    }
+
+    [Fact]
+    public async Task Run_CallsTheMiddlewareAndTheHandler_AndHasTheResultOrTheException()
+    {
+        JobAttempt attempt = await Fake.RunAsync(new Mail("a"));
+
+        Assert.Equal(new Mail("signed yes"), attempt.Result.Read<Mail>());
+        await Assert.ThrowsAsync<PermanentJobException>(() => Fake.RunAsync(new Mail("bad")));
+        Assert.Empty(Fake.GetEnqueued<Mail>());
+    }
+
+    [Fact]
+    public async Task RunAll_RunsABatchBeforeItsJob_AndThatBeforeItsFollower()
+    {
+        EnqueueResult batch = await Get<JobBatches>().StartAsync(new Mail("end"));
+        await Get<IJobClient>().EnqueueAsync(new Mail("follower"), new() { After = batch });
+        await Get<IJobClient>().EnqueueAsync(new Mail("parent"), new() { Batch = batch });
+        await Get<JobBatches>().CloseAsync(batch);
+
+        Assert.Equal(4, await Fake.RunAllAsync());
+
+        Assert.Equal(["parent", "child", "end2", "follower"], _ran);
+    }
+
+    private T Get<T>()
+        where T : notnull => _host.Services.GetRequiredService<T>();
+
+    private sealed record Mail(string To);
+
+    private sealed class Signature : JobMiddleware
+    {
+        public override Task<EnqueueResult> EnqueueAsync(EnqueueContext context, Func<Task<EnqueueResult>> next, CancellationToken cancellationToken)
+        {
+            context.Headers["signed"] = "yes";
+            return next();
+        }
+    }
+
+    private sealed class Handler(List<string> ran, IJobClient jobs) : IJobHandler<Mail>
+    {
+        public async Task HandleAsync(Mail job, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            ran.Add(job.To == "bad" ? throw new PermanentJobException() : $"{job.To}{attempt.BatchResult?.Succeeded}");
+            attempt.SetResult(new Mail($"signed {attempt.Headers["signed"]}"));
+            if (job.To == "parent")
+            {
+                await jobs.EnqueueAsync(new Mail("child"), new() { Batch = attempt.Batch }, cancellationToken);
+            }
+        }
+    }
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Swarm.Api.Ext;
+using Swarm.Client;
+using Swarm.Core;
+
+namespace Swarm.Hosting.Tests;
+
+/// <summary>Tests a program that enqueues with a client file, over TLS.</summary>
+public sealed class JobClientWithoutNodeTests : IDisposable
+{
+    private readonly TemporaryDirectory _temporary = new();
+
+    public void Dispose() => _temporary.Dispose();
+
+    [Fact]
+    public async Task Client_EnqueuesAndReadsStates_ButNothingElse_UntilItIsRevoked()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Services.AddSwarmNode(node => node.StateDirectory = _temporary.At("node")).AddJobQueue<Mail, Handler>();
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        SwarmClient admin = host.Services.GetRequiredService<SwarmClient>();
+        ClientFile file = await admin.Clients.CreateForJobsAsync("importer");
+        await using ServiceProvider program = new ServiceCollection().AddSwarmJobClient(file).AddJobSender<Mail>().Services.BuildServiceProvider();
+        IJobClient jobs = program.GetRequiredService<IJobClient>();
+        JobQueue mails = program.GetRequiredService<JobQueues>().GetQueue<Mail>();
+        await using SwarmClient other = SwarmClient.Connect(file);
+
+        IReadOnlyList<EnqueueResult> results = await jobs.EnqueueManyAsync(Enumerable.Range(0, 50).Select(static i => new Mail($"{i % 49}")), static m => new() { Id = m.To });
+        await host.Services.GetRequiredService<JobQueues>().GetQueue<Mail>().WaitAsync("7");
+
+        Assert.Equal(EnqueueOutcome.AlreadyExists, results[^1].Outcome);
+        Assert.Equal(JobState.Succeeded, (await mails.FindAsync("7"))!.State);
+        var get = new ClaimCommands { Commands = { new ClaimCommand { Claim = new Claim { Work = "queue/mail", Key = "7" } } } };
+        Assert.Empty((await new Api.Ext.Claims.ClaimsClient(other.Invoker).WriteAsync(get)).Results[0].Claim.Data);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => mails.WaitAsync("7"));
+        await AssertDeniedAsync(() => mails.DeleteAsync("7"));
+        await AssertDeniedAsync(() => program.GetRequiredService<JobSchedules>().SetAsync("a", "@daily", new Mail("a")));
+        await AssertDeniedAsync(() => other.Nodes.ListAsync());
+        await AssertDeniedAsync(() => other.Work.ListAsync());
+        Assert.True(Assert.Single(await admin.Clients.ListAsync()) is { EnqueueOnly: true, ReadOnly: false });
+        await admin.Clients.RevokeAsync("importer");
+        await AssertDeniedAsync(() => jobs.EnqueueAsync(new Mail("late")));
+        await host.StopAsync();
+    }
+
+    private static async Task AssertDeniedAsync(Func<Task> call) =>
+        Assert.Equal(SwarmErrorCode.PermissionDenied, (await Assert.ThrowsAsync<SwarmException>(call)).Code);
+
+    private sealed record Mail(string To);
+
+    private sealed class Handler : IJobHandler<Mail>
+    {
+        public Task HandleAsync(Mail job, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            attempt.SetResultText("secret");
+            return Task.CompletedTask;
+        }
+    }
+}
