@@ -4,7 +4,8 @@
 #
 #   calibrate [SECONDS]       this machine: CPU, durable writes of 4 KiB, TLS round trips (default: 2 s for each). Most benchmarks run this one first.
 #                             Publish its result with your figures, otherwise they cannot be compared
-#   claims [KEYS] [JOBS]  jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, and no test of waiting jobs)
+#   limits [JOBS] [SCHEDULES] a rate, partitions and schedules on three processes (default: 100000 of each; 4 minutes)
+#   claims [KEYS] [JOBS]      jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, and no test of waiting jobs)
 #   peers [--keys N] [--seconds N] [PEER...]
 #                             claims, and then the same work with wolverine, hangfire, orleans and akka (default: all, 10000 keys, 3 s for each
 #                             round of jobs). It installs PostgreSQL, and starts a temporary server
@@ -55,6 +56,8 @@ with_engine() {
 }
 
 bench_calibrate() { calibrate "$@"; }
+bench_limits() { calibrate 1; exec "$scenarios" limits "$@"; }
+
 bench_claims() { calibrate 1; exec "$scenarios" claims "$@"; }
 bench_costs() { build_and_run benchmarks/Swarm.Benchmarks costs "$@"; }
 bench_managers() { calibrate; build_and_run benchmarks/Swarm.Benchmarks managers "$@"; }

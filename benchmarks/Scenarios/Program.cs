@@ -11,6 +11,8 @@ switch (args)
         return Calibrate.Calibration.Run(rest);
     case ["claims", .. string[] rest]:
         return await ClaimLoad.ClaimScenario.RunAsync(rest);
+    case ["limits", .. string[] rest]:
+        return await ClaimLoad.ClaimScenario.RunLimitsAsync(rest);
     case ["claims-host", string directory, string address, string peers]:
         return await ClaimLoad.ClaimHost.RunAsync(directory, address, peers);
     case ["converge", .. string[] rest]:

@@ -1,14 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 // './run.sh --embedded' starts this application three times. On your machines, set the variables Swarm__Peers and Swarm__Secret.
+using Microsoft.EntityFrameworkCore;
 using Swarm.Hosting;
 using Swarm.Samples.Shop;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
-builder
+ISwarmBuilder swarm = builder
     .Services.AddSwarmNode(builder.Configuration.GetSection("Swarm"))
     .AddJobQueue<SendMail, MailHandler>(queue => queue.Concurrency = 20)
+    .AddJobQueue<StartBilling, Billing>()
+    .AddJobQueue<Charge, Billing>(queue => queue.Limits.Rate = JobRate.PerSecond(20))
+    .AddJobQueue<EndBilling, Billing>()
     .AddKeyedWork<TenantSync>("tenant")
     .AddLocks();
+
+// The shop can also keep its orders in a database. All hosts must reach the same one, so this file suits only one machine.
+string? database = builder.Configuration.GetConnectionString("Orders");
+if (database is not null)
+{
+    builder.Services.AddDbContext<OrderDb>(db => db.UseSqlite(database));
+    swarm.AddJobOutbox<OrderDb>();
+}
+
 builder.Services.AddHealthChecks().AddSwarmNode();
 builder.Services.AddHttpClient().AddServiceDiscovery().AddSwarmEndpoints();
 
@@ -18,14 +31,36 @@ builder.Services.ConfigureHttpClientDefaults(http =>
 );
 
 // Otherwise each request writes several lines.
-builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning).AddFilter("System.Net.Http", LogLevel.Warning);
+builder
+    .Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning)
+    .AddFilter("Microsoft.EntityFrameworkCore", LogLevel.Warning)
+    .AddFilter("System.Net.Http", LogLevel.Warning);
 WebApplication app = builder.Build();
 app.MapHealthChecks("/health");
 app.MapSwarmProbes();
 
-// The id makes the job idempotent, so a customer can repeat it on another host.
-app.MapPost("/orders/{order}", async (int order, IJobClient jobs, CancellationToken stop) =>
-    (await jobs.EnqueueAsync(new SendMail(order), new() { Id = $"mail-{order}" }, stop)).Id
+if (database is null)
+{
+    // The id makes the job idempotent, so a customer can repeat it on another host.
+    app.MapPost("/orders/{order}", async (int order, IJobClient jobs, CancellationToken stop) =>
+        (await jobs.EnqueueAsync(new SendMail(order), new() { Id = $"mail-{order}" }, stop)).Id
+    );
+}
+else
+{
+    // One host at a time creates the tables.
+    await using IClusterLock migration = await app.Services.GetRequiredService<IClusterLocks>().AcquireAsync("migration");
+    await using AsyncServiceScope scope = app.Services.CreateAsyncScope();
+    await scope.ServiceProvider.GetRequiredService<OrderDb>().Database.EnsureCreatedAsync(migration.Lost);
+    app.MapPost("/orders/{order}", (int order, OrderDb db, CancellationToken stop) => db.PlaceAsync(order, stop));
+}
+
+// Each tenant chooses the times of its billing.
+app.MapPut("/tenants/{name}/billing", (string name, string cron, JobSchedules schedules, CancellationToken stop) =>
+    schedules.SetAsync($"billing/{name}", cron, new StartBilling(name), cancellationToken: stop)
+);
+app.MapDelete("/tenants/{name}/billing", (string name, JobSchedules schedules, CancellationToken stop) =>
+    schedules.RemoveAsync($"billing/{name}", stop)
 );
 
 // The lock prevents that two imports mix their lists.

@@ -34,12 +34,16 @@ public class JobOutbox
         string name = context.GetType().Name;
         if (!_services.GetServices<OutboxState>().Any(outbox => outbox.Context.IsInstanceOfType(context)))
         {
-            throw new InvalidOperationException($"Nothing would read the outbox of {name}. Call AddJobOutbox<{name}>() after AddSwarmNode.");
+            throw new InvalidOperationException(
+                $"Nothing would read the outbox of {name}. Call AddJobOutbox<{name}>() after AddSwarmNode."
+            );
         }
 
         if (context.Model.FindEntityType(typeof(OutboxRow)) is null)
         {
-            throw new InvalidOperationException($"{name} has no outbox. Call modelBuilder.AddJobOutbox() in OnModelCreating, and add a migration.");
+            throw new InvalidOperationException(
+                $"{name} has no outbox. Call modelBuilder.AddJobOutbox() in OnModelCreating, and add a migration."
+            );
         }
 
         return _services.GetRequiredService<JobCatalog>().CreateClient(_services, new RowSink(context));

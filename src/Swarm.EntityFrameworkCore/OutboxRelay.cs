@@ -99,10 +99,21 @@ internal sealed class OutboxRelay<TContext>(
         }
 
         await cluster.WaitForStartAsync(stop);
-        string?[] rejections = await Task.WhenAll(rows.ConvertAll(row => SendAsync(row, stop)));
-        await DeleteSentAsync(table, stop);
-        foreach ((OutboxRow row, string? error) in rows.Zip(rejections).Where(static pair => pair.Second is not null))
+        List<Task<string?>> calls = rows.ConvertAll(row => SendAsync(row, stop));
+        foreach (Task call in calls)
         {
+            // Each call must have ended before an error leaves this method.
+            await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+
+        await DeleteSentAsync(table, stop);
+        foreach ((OutboxRow row, Task<string?> call) in rows.Zip(calls))
+        {
+            if (await call is not { } error)
+            {
+                continue;
+            }
+
             _rejection ??= $"the row {row.Id} stays, and is tried again. Delete it if its job is no longer wanted: {error}";
             if (row.Error != error)
             {
@@ -134,8 +145,13 @@ internal sealed class OutboxRelay<TContext>(
             return null;
         }
         catch (Exception e)
-            when (e is InvalidProtocolBufferException
-                or SwarmException { Code: SwarmErrorCode.InvalidArgument or SwarmErrorCode.NotFound or SwarmErrorCode.FailedPrecondition })
+            when (e
+                    is InvalidProtocolBufferException
+                        or SwarmException
+                        {
+                            Code: SwarmErrorCode.InvalidArgument or SwarmErrorCode.NotFound or SwarmErrorCode.FailedPrecondition
+                        }
+            )
         {
             return e.Message;
         }

@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Swarm.Agent;
 using Swarm.Agent.Internal;
-using Swarm.Core;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
@@ -147,7 +147,9 @@ public static class SwarmServiceCollectionExtensions
         services.TryAddSingleton<IIdGenerator>(SystemIdGenerator.Instance);
         services.AddSingleton<JobSink>(s =>
             s.GetServices<ClaimWork>().FirstOrDefault(static work => work.IsOffered) is { } work
-                ? throw new InvalidOperationException($"This program is no node, so it cannot run {ClaimIds.Describe(work.Offer.Work)}. Use AddJobSender, or AddSwarmNode.")
+                ? throw new InvalidOperationException(
+                    $"This program is no node, so it cannot run {ClaimIds.Describe(work.Offer.Work)}. Use AddJobSender, or AddSwarmNode."
+                )
                 : new RemoteJobSink(SwarmClient.Connect(file))
         );
         return new SwarmBuilder(services);

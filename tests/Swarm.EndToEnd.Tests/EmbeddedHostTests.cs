@@ -86,6 +86,18 @@ public sealed partial class EmbeddedHostTests : IDisposable
         Assert.Equal(3, tour.Output.Split('\n').Count(static line => line.StartsWith("kill -9 of host-", StringComparison.Ordinal)));
     }
 
+    [Fact]
+    [Level(TestLevel.Long)]
+    public async Task ThreeProcesses_KeepTheRateOfAnApi_AndRunEachScheduleOnce()
+    {
+        ToolResult run = await Tool.RunLongProgramAsync(Tool.Path("Scenarios"), null, "limits", "20000", "20000");
+
+        Assert.True(run.ExitCode == 0, run.Output + run.Error);
+        Assert.Contains("| 50 accepted, 0 refused,", run.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("(0 still waited)", run.Output, StringComparison.Ordinal);
+        Assert.Contains("| jobs that have run twice | 0 |", run.Output, StringComparison.Ordinal);
+    }
+
     private static int FreePort() => ProcessCluster.FreePort();
 
     private NodeProcess Start(string command) =>

@@ -93,12 +93,68 @@ public sealed class WorkDocumentTests : IDisposable
     [Theory]
     [Level(TestLevel.Smoke)]
     [InlineData("docs/guides/job-queue.md", "AddJobQueue<SendMail, MailHandler>", "sent the mail of order 7")]
+    [InlineData("docs/guides/job-limits.md", "AddJobQueue<Sync, SyncHandler>", "the small tenant has not waited")]
+    [InlineData("docs/guides/job-batches.md", "AddJobQueue<Resize, AlbumHandler>", "publishes 2 pictures, 0 have failed\nannounces summer")]
+    [InlineData("docs/guides/job-middleware.md", "AddJobMiddleware<TenantMiddleware>", "creates the report of acme")]
+    [InlineData("docs/guides/schedules.md", "AddJobQueue<Digest, DigestHandler>", "sends the digest of acme")]
     [InlineData("docs/guides/locks.md", "AddLocks()", "imports with the fencing token ")]
     public async Task QueueAndLock_DoWhatThePageSays(string page, string words, string expected)
     {
         string printed = await DocumentedCode.RunAsync(page, words, ("/var/lib/app/node", $"{_home}/node"));
 
         Assert.StartsWith(expected, printed, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Level(TestLevel.Smoke)]
+    public async Task FailedImport_TellsTheUser()
+    {
+        string printed = await DocumentedCode.RunAsync(
+            "docs/guides/job-failures.md",
+            "AddJobFailureHandler<Import, ImportFailed>",
+            ("/var/lib/app/node", $"{_home}/node"),
+            ("await host.WaitForShutdownAsync();", StopAfter("tells the user"))
+        );
+
+        Assert.Matches("^imports apples\nimports pears\ntells the user: .*row 3 is empty", printed);
+    }
+
+    [Fact]
+    [Level(TestLevel.Smoke)]
+    public async Task OutboxOfEntityFramework_RunsTheJobOfACommitBeforeTheStart()
+    {
+        string printed = await DocumentedCode.RunAsync(
+            "docs/guides/outbox.md",
+            "AddJobOutbox<ShopDb>",
+            ("/var/lib/app", _home),
+            ("await host.RunAsync();", "await host.StartAsync();" + StopAfter("sends the mail"))
+        );
+
+        Assert.StartsWith("sends the mail of order ", printed, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Level(TestLevel.Smoke)]
+    public async Task ProgramWithoutANode_Enqueues()
+    {
+        string cluster = $$"""
+            var builder = Microsoft.Extensions.Hosting.Host.CreateApplicationBuilder(args);
+            builder.Services.AddSwarmNode(node => { node.StateDirectory = "{{_home}}/node"; node.Addresses.Listen = "127.0.0.1:0"; }).AddLocks();
+            using var host = builder.Build();
+            await host.StartAsync();
+            await (await host.Services.GetRequiredService<IClusterLocks>().AcquireAsync("ready")).DisposeAsync();
+            (await host.Services.GetRequiredService<SwarmClient>().Clients.CreateForJobsAsync("importer")).Save("{{_home}}/importer.swarm");
+            var services =
+            """;
+        string printed = await DocumentedCode.RunAsync(
+            "docs/guides/workers.md",
+            "AddSwarmJobClient",
+            ("importer.swarm", $"{_home}/importer.swarm"),
+            ("var services =", cluster),
+            ("{job?.State}\");", "{job?.State}\"); await host.StopAsync();")
+        );
+
+        Assert.Equal("Added, and Waiting", printed.Trim());
     }
 
     [Fact]
@@ -161,7 +217,7 @@ public sealed class WorkDocumentTests : IDisposable
     [Fact]
     public async Task Outbox_RelayEndsBeforeItsDelete_EachCommittedOrderHasOneRequest()
     {
-        string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs/guides/job-queue.md"));
+        string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs/guides/outbox.md"));
         using SqliteConnection database = OpenDatabase();
         Execute(database, page.Split("```sql")[1].Split("```")[0]);
         Execute(database, "BEGIN; INSERT INTO outbox VALUES (1), (2); COMMIT; BEGIN; INSERT INTO outbox VALUES (3); ROLLBACK;");
@@ -188,7 +244,7 @@ public sealed class WorkDocumentTests : IDisposable
             "class Handler : IJobHandler<SendMail> { public async Task HandleAsync(SendMail m, JobAttempt a, CancellationToken c) { } }";
 
         string printed = await DocumentedCode.RunAsync(
-            "docs/guides/job-queue.md",
+            "docs/guides/outbox.md",
             "FROM outbox",
             (
                 "using Swarm.Hosting;",

@@ -37,13 +37,15 @@ public abstract class OutboxTests : IAsyncLifetime
     public async Task OnlyCommittedJobsRun_InTheirOrder_AndLeaveTheTable()
     {
         await _host.StartAsync();
-        await UseAsync(static async (db, jobs) =>
-        {
-            await using IDbContextTransaction transaction = await db.Database.BeginTransactionAsync();
-            await jobs.EnqueueAsync(new Mail("rolled back"));
-            await db.SaveChangesAsync();
-            await transaction.RollbackAsync();
-        });
+        await UseAsync(
+            static async (db, jobs) =>
+            {
+                await using IDbContextTransaction transaction = await db.Database.BeginTransactionAsync();
+                await jobs.EnqueueAsync(new Mail("rolled back"));
+                await db.SaveChangesAsync();
+                await transaction.RollbackAsync();
+            }
+        );
         await UseAsync(static (_, jobs) => jobs.EnqueueAsync(new Mail("never saved")));
         string[] names = [.. Enumerable.Range(0, 250).Select(static i => $"{i}")];
 
@@ -57,7 +59,9 @@ public abstract class OutboxTests : IAsyncLifetime
     [Fact]
     public async Task ProcessEndsRightAfterTheCommit_TheNextOneRunsTheJob_AndItsFollower()
     {
-        await CommitAsync(static async jobs => await jobs.EnqueueAsync(new Mail("second"), new() { After = await jobs.EnqueueAsync(new Mail("first")) }));
+        await CommitAsync(static async jobs =>
+            await jobs.EnqueueAsync(new Mail("second"), new() { After = await jobs.EnqueueAsync(new Mail("first")) })
+        );
         _host.Dispose();
 
         _host = Build();
@@ -76,12 +80,14 @@ public abstract class OutboxTests : IAsyncLifetime
         await _host.StartAsync();
         await WaitForRowsAsync(0);
 
-        await UseAsync(async (db, jobs) =>
-        {
-            db.Add(new OutboxRow { Queue = row.Queue, Command = row.Command });
-            await jobs.EnqueueAsync(new Mail("later"));
-            await db.SaveChangesAsync();
-        });
+        await UseAsync(
+            async (db, jobs) =>
+            {
+                db.Add(new OutboxRow { Queue = row.Queue, Command = row.Command });
+                await jobs.EnqueueAsync(new Mail("later"));
+                await db.SaveChangesAsync();
+            }
+        );
 
         await Eventually.TrueAsync(() => _sent.Contains("later"));
         Assert.Equal(["once", "later"], _sent);
@@ -154,18 +160,22 @@ public abstract class OutboxTests : IAsyncLifetime
     }
 
     private Task CommitAsync(Func<IJobClient, Task> enqueue) =>
-        UseAsync(async (db, jobs) =>
-        {
-            await enqueue(jobs);
-            await db.SaveChangesAsync();
-        });
+        UseAsync(
+            async (db, jobs) =>
+            {
+                await enqueue(jobs);
+                await db.SaveChangesAsync();
+            }
+        );
 
     private Task WaitForRowsAsync(int count) => UseAsync((db, _) => Eventually.TrueAsync(() => db.Set<OutboxRow>().Count() == count));
 
     private async Task WaitForHealthAsync(string? words)
     {
         OutboxState state = _host.Services.GetRequiredService<OutboxState>();
-        await Eventually.TrueAsync(() => words is null ? state.Problem is null : state.Problem?.Contains(words, StringComparison.Ordinal) == true);
+        await Eventually.TrueAsync(() =>
+            words is null ? state.Problem is null : state.Problem?.Contains(words, StringComparison.Ordinal) == true
+        );
         HealthReport report = await _host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
         Assert.Equal(words is null ? HealthStatus.Healthy : HealthStatus.Degraded, report.Status);
     }

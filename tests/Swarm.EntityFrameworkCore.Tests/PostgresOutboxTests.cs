@@ -25,7 +25,8 @@ public sealed class PostgresOutboxTests : OutboxTests
         await base.InitializeAsync();
     }
 
-    protected override void UseDatabase(DbContextOptionsBuilder options) => options.UseNpgsql($"Host={Data};Username=postgres;Database=shop");
+    protected override void UseDatabase(DbContextOptionsBuilder options) =>
+        options.UseNpgsql($"Host={Data};Username=postgres;Database=shop");
 
     protected override async Task StartDatabaseAsync()
     {

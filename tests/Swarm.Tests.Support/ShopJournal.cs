@@ -12,12 +12,18 @@ internal sealed class ShopJournal
     private readonly List<Term> _terms = [];
     private readonly Dictionary<(int Host, long Token), Term> _running = [];
     private readonly HashSet<int> _mailed = [];
+    private readonly Dictionary<string, bool> _isBillingComplete = [];
     private readonly Queue<string> _lastLines = new();
     private int _repeated;
 
     public int Starts => Read(() => _terms.Count);
 
     public int RepeatedMails => Read(() => _repeated);
+
+    public int Billings => Read(() => _isBillingComplete.Count);
+
+    /// <summary>Gets the number of billings that have started, but have not ended with each of their charges.</summary>
+    public int IncompleteBillings => Read(() => _isBillingComplete.Values.Count(static isComplete => !isComplete));
 
     public string LastLines => Read(() => string.Join('\n', _lastLines));
 
@@ -54,6 +60,12 @@ internal sealed class ShopJournal
                     break;
                 case ["mail", string order]:
                     _repeated += _mailed.Add(int.Parse(order, null)) ? 0 : 1;
+                    break;
+                case ["billing", string id]:
+                    _isBillingComplete.TryAdd(id, false);
+                    break;
+                case ["billed", string id, string missingCharges]:
+                    _isBillingComplete[id] = missingCharges == "0";
                     break;
                 default:
                     _lastLines.Enqueue($"host-{host + 1}: {line}");

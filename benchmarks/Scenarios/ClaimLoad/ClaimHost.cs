@@ -9,8 +9,16 @@ using Swarm.Hosting;
 namespace ClaimLoad;
 
 /// <summary>One process of <see cref="ClaimScenario"/>. It reads a command and a number from each line, and responds with one number.</summary>
-internal sealed class ClaimHost(IJobClient jobs, JobQueues queues, IKeySet<ClaimHost.Tenant> tenants, IClusterLocks locks, SwarmNode node)
+internal sealed class ClaimHost(
+    IJobClient jobs,
+    JobQueues queues,
+    JobSchedules schedules,
+    IKeySet<ClaimHost.Tenant> tenants,
+    IClusterLocks locks,
+    SwarmNode node
+)
 {
+    private static readonly HttpClient Http = new();
     private static readonly ConcurrentQueue<double> Latencies = new();
     private static int _handled;
     private static int _starts;
@@ -31,6 +39,7 @@ internal sealed class ClaimHost(IJobClient jobs, JobQueues queues, IKeySet<Claim
                 options.StateDirectory = directory;
             })
             .AddJobQueue<Mail, MailHandler>(static queue => queue.Concurrency = 100)
+            .AddJobQueue<ApiCall, ApiCallHandler>(static queue => queue.Limits.Rate = JobRate.PerSecond(LimitedApi.CallsPerSecond))
             .AddKeyedWork<Tenant>("tenant")
             .AddLocks();
         using IHost host = builder.Build();
@@ -64,6 +73,23 @@ internal sealed class ClaimHost(IJobClient jobs, JobQueues queues, IKeySet<Claim
                 // All processes of a machine have the same monotonic clock.
                 await queues.EnqueueAndWaitAsync(new Mail(Stopwatch.GetTimestamp()));
                 return 0;
+            case "probe-partition":
+                await queues.EnqueueAndWaitAsync(new Mail(Stopwatch.GetTimestamp()), new() { Partition = "small" });
+                return 0;
+            case "fill":
+                await jobs.EnqueueManyAsync(Enumerable.Repeat(new Mail(Sent: 0), count));
+                return 0;
+            case "fill-partitions":
+                int partition = 0;
+                await jobs.EnqueueManyAsync(Enumerable.Repeat(new Mail(Sent: 0), count), _ =>
+                    new() { Partition = $"tenant-{partition++}" }
+                );
+                return 0;
+            case "call":
+                await jobs.EnqueueAsync(new ApiCall(Port: count));
+                return 0;
+            case "schedules":
+                return await SetSchedulesAsync(count);
             case "pause":
                 await (count == 1 ? queues.GetQueue<Mail>().PauseAsync() : queues.GetQueue<Mail>().ResumeAsync());
                 return 0;
@@ -89,6 +115,7 @@ internal sealed class ClaimHost(IJobClient jobs, JobQueues queues, IKeySet<Claim
             "running" => _starts - _stops,
             "stops" => _stops,
             "latency" => Median(Latencies),
+            "slowest" => Latencies.DefaultIfEmpty().Max(),
             "pauses" => GC.GetTotalPauseDuration().TotalSeconds,
             "memory" => Environment.WorkingSet / 1024.0 / 1024,
             _ => throw new ArgumentException(name),
@@ -102,7 +129,31 @@ internal sealed class ClaimHost(IJobClient jobs, JobQueues queues, IKeySet<Claim
         }
     }
 
+    // Returns their common time, in seconds since 1970. It leaves half a millisecond for each call.
+    private async Task<double> SetSchedulesAsync(int count)
+    {
+        DateTimeOffset due = DateTimeOffset.UtcNow.AddSeconds(5 + (count / 2_000));
+        string cron = $"{due.Second} {due.Minute} {due.Hour} * * *";
+        foreach (int[] tenantsOfCall in Enumerable.Range(0, count).Chunk(1_000))
+        {
+            await Task.WhenAll(tenantsOfCall.Select(tenant => schedules.SetAsync($"tenant-{tenant}", cron, new Mail(Sent: 0))));
+        }
+
+        return due.ToUnixTimeSeconds();
+    }
+
     internal sealed record Mail(long Sent);
+
+    internal sealed record ApiCall(int Port);
+
+    internal sealed class ApiCallHandler : IJobHandler<ApiCall>
+    {
+        public async Task HandleAsync(ApiCall job, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            await Http.GetStringAsync(new Uri($"http://127.0.0.1:{job.Port}/"), cancellationToken);
+            Interlocked.Increment(ref _handled);
+        }
+    }
 
     internal sealed class MailHandler : IJobHandler<Mail>
     {

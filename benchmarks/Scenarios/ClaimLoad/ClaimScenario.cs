@@ -6,7 +6,7 @@ using System.Net.Sockets;
 namespace ClaimLoad;
 
 /// <summary>Measures jobs, keys and locks on three processes, with disks and TLS.</summary>
-internal sealed class ClaimScenario(List<Process> hosts)
+internal sealed partial class ClaimScenario(List<Process> hosts)
 {
     public const int RequestsOfCaller = 500;
 
@@ -17,17 +17,22 @@ internal sealed class ClaimScenario(List<Process> hosts)
     private const int WarmUpRounds = 2;
     private const int Rounds = 3;
 
-    public static async Task<int> RunAsync(string[] args)
+    public static Task<int> RunAsync(string[] args)
     {
         int keys = args.Length > 0 ? int.Parse(args[0], null) : 10_000;
         int waiting = args.Length > 1 ? int.Parse(args[1], null) : 0;
+        return RunOnHostsAsync(scenario => scenario.MeasureAsync(keys, waiting));
+    }
+
+    private static async Task<int> RunOnHostsAsync(Func<ClaimScenario, Task> measure)
+    {
         string parent = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
         string directory = Path.Combine(parent, $"claims-{Environment.ProcessId}");
         string[] peers = [FindAddress(), FindAddress(), FindAddress()];
         List<Process> hosts = [.. peers.Select((address, i) => Start(Path.Combine(directory, $"host-{i}"), address, peers))];
         try
         {
-            await new ClaimScenario(hosts).MeasureAsync(keys, waiting);
+            await measure(new ClaimScenario(hosts));
             return 0;
         }
         finally

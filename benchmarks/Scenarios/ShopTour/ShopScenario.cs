@@ -14,6 +14,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
 {
     private const int Hosts = 3;
     private const int Tenants = 10_000;
+    private const int BilledTenants = 10;
 
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan OrderInterval = TimeSpan.FromMilliseconds(20);
@@ -67,7 +68,19 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
         using HttpResponseMessage response = await Http.PutAsJsonAsync(GetUri(0, "tenants"), names, stop);
         response.EnsureSuccessStatusCode();
         await WaitForTenantsAsync();
-        Console.WriteLine("All tenants run. From now on, up to 50 orders arrive in each second.");
+        await ChangeBillingsAsync(HttpMethod.Put, host: 0);
+        Console.WriteLine("All tenants run. From now on, up to 50 orders arrive in each second. Their mails pass an outbox in SQLite.");
+        Console.WriteLine($"{BilledTenants} tenants have a schedule, which starts a batch of charges. All charges share one rate.");
+    }
+
+    private async Task ChangeBillingsAsync(HttpMethod method, int host)
+    {
+        for (int tenant = 0; tenant < BilledTenants; tenant++)
+        {
+            using var request = new HttpRequestMessage(method, GetUri(host, $"tenants/tenant-{tenant}.example/billing?cron=@every 10s"));
+            using HttpResponseMessage response = await Http.SendAsync(request, stop);
+            response.EnsureSuccessStatusCode();
+        }
     }
 
     private async Task KillAndRestartAsync(int host)
@@ -122,6 +135,9 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
 
     private async Task CheckAsync(int orders)
     {
+        await ChangeBillingsAsync(HttpMethod.Delete, host: Hosts);
+        await WaitAsync("all billings are complete", () => Task.FromResult(_journal is { Billings: > 0, IncompleteBillings: 0 }));
+        Console.WriteLine($"{_journal.Billings:N0} billings: each has ended with all its charges");
         await WaitAsync("all mails are sent", () => Task.FromResult(_journal.CountLost(Enumerable.Range(1, orders)) == 0))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         int lost = _journal.CountLost(Enumerable.Range(1, orders));
@@ -170,6 +186,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
             Environment =
             {
                 ["Swarm__Peers"] = string.Join(',', _addresses.Skip(firstPeer).Take(Hosts)),
+                ["ConnectionStrings__Orders"] = $"Data Source={Path.Combine(directory, "orders.db")}",
                 ["Swarm__Secret"] = _secret,
                 ["Swarm__Hostname"] = GetName(host),
                 ["Swarm__Addresses__Listen"] = _addresses[host],

@@ -83,7 +83,10 @@ public class WorkOperations
         WorkSummary[] named = [.. all.Where(w => w.Name == wanted)];
         if (named.Length == 0)
         {
-            throw new SwarmException(SwarmErrorCode.NotFound, $"the work '{work}' does not exist. 'swarmctl work ls' lists all work, and 'swarmctl service ls' lists replicated work");
+            throw new SwarmException(
+                SwarmErrorCode.NotFound,
+                $"the work '{work}' does not exist. 'swarmctl work ls' lists all work, and 'swarmctl service ls' lists replicated work"
+            );
         }
 
         if (named.Length > 1)
@@ -148,7 +151,12 @@ public class WorkOperations
         }
 
         var job = new Claim { Key = SystemIdGenerator.Instance.NewId() };
-        var command = new ClaimCommand { Action = Action.TriggerSchedule, ScheduleId = found.Name, Claim = job };
+        var command = new ClaimCommand
+        {
+            Action = Action.TriggerSchedule,
+            ScheduleId = found.Name,
+            Claim = job,
+        };
         RequireSuccess((await WriteAsync(new ClaimCommands { Commands = { command } }, cancellationToken)).Results[0]);
         return job.Key;
     }

@@ -47,8 +47,11 @@ public class ClientOperations
     /// <param name="cancellationToken">Cancels the call. The client can still be created.</param>
     /// <returns>Everything that the client needs.</returns>
     /// <exception cref="SwarmException">The errors of <see cref="CreateAsync"/>.</exception>
-    public virtual Task<ClientFile> CreateForJobsAsync(string name, TimeSpan? validity = null, CancellationToken cancellationToken = default) =>
-        CreateClientAsync(name, new CreateClientRequest { ReadOnly = true, EnqueueOnly = true }, validity, cancellationToken);
+    public virtual Task<ClientFile> CreateForJobsAsync(
+        string name,
+        TimeSpan? validity = null,
+        CancellationToken cancellationToken = default
+    ) => CreateClientAsync(name, new CreateClientRequest { ReadOnly = true, EnqueueOnly = true }, validity, cancellationToken);
 
     /// <summary>Lists the clients that are not revoked. Expired clients are included until another client is created.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -72,7 +75,12 @@ public class ClientOperations
 
     private static Task<T> CallAsync<T>(AsyncUnaryCall<T> call) => ApiCalls.CallAsync(call, "the leader does not support clients");
 
-    private async Task<ClientFile> CreateClientAsync(string name, CreateClientRequest request, TimeSpan? validity, CancellationToken cancellationToken)
+    private async Task<ClientFile> CreateClientAsync(
+        string name,
+        CreateClientRequest request,
+        TimeSpan? validity,
+        CancellationToken cancellationToken
+    )
     {
         ArgumentNullException.ThrowIfNull(name);
         CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;

@@ -41,7 +41,14 @@ public sealed class ThreadPoolMailboxFactory : IMailboxFactory
 
     /// <inheritdoc/>
     public Task RunBlockingCodeAsync(string name, Func<Task> code) =>
-        Task.Factory.StartNew(code, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.DenyChildAttach, TaskScheduler.Default).Unwrap();
+        Task
+            .Factory.StartNew(
+                code,
+                CancellationToken.None,
+                TaskCreationOptions.LongRunning | TaskCreationOptions.DenyChildAttach,
+                TaskScheduler.Default
+            )
+            .Unwrap();
 #pragma warning restore RS0030
 
     /// <inheritdoc/>

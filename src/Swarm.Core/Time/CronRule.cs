@@ -104,7 +104,8 @@ public sealed class CronRule
 
         if (SplitFields(expression) is [_, _, _, "?", _, [>= '0' and <= '9', ..]])
         {
-            error = $"\"{expression}\" has a number for the weekday, but Quartz and cron count the days differently: use a name, such as MON";
+            error =
+                $"\"{expression}\" has a number for the weekday, but Quartz and cron count the days differently: use a name, such as MON";
             return false;
         }
 
@@ -164,7 +165,10 @@ public sealed class CronRule
             return false;
         }
 
-        if (times.Length > 0 && Array.TrueForAll(times, static t => t.GetNextOccurrence(DateTimeOffset.UnixEpoch, TimeZoneInfo.Utc) is null))
+        if (
+            times.Length > 0
+            && Array.TrueForAll(times, static t => t.GetNextOccurrence(DateTimeOffset.UnixEpoch, TimeZoneInfo.Utc) is null)
+        )
         {
             error = $"the cron expression \"{expression}\" has no matching day: change its day or its month";
             return false;

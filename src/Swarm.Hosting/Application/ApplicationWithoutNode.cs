@@ -11,7 +11,8 @@ namespace Swarm.Hosting.Internal;
 public static class ApplicationWithoutNode
 {
     /// <summary>Changes the services, before or after <c>AddSwarmNode</c>. Each call that needs the node then throws an error with a text.</summary>
-    public static void Configure(IServiceCollection services, string error) => Configure(services, new InspectionTool("test") { Error = error });
+    public static void Configure(IServiceCollection services, string error) =>
+        Configure(services, new InspectionTool("test") { Error = error });
 
     // The application can run at the same time, and has the lock of the state directory.
     internal static void Configure(IServiceCollection services, InspectionTool tool)

@@ -30,7 +30,8 @@ internal sealed record InspectionTool(string Name)
     public SwarmException CreateError() =>
         new(
             SwarmErrorCode.FailedPrecondition,
-            Error ?? $"the tool {Name} only inspects this application, so no node runs. Skip this call for the tool: "
-                + $"if (Assembly.GetEntryAssembly()?.GetName().Name != \"{Name}\")"
+            Error
+                ?? $"the tool {Name} only inspects this application, so no node runs. Skip this call for the tool: "
+                    + $"if (Assembly.GetEntryAssembly()?.GetName().Name != \"{Name}\")"
         );
 }

@@ -18,7 +18,9 @@ internal static class WorkOptions
     {
         var options = new T();
         IConfigureOptions<T>[] all = [.. services.GetServices<IConfigureOptions<T>>()];
-        foreach (IConfigureOptions<T> setup in all.Where(static s => s is ConfigureNamedOptions<T> { Name: "" } or not IConfigureNamedOptions<T>))
+        foreach (
+            IConfigureOptions<T> setup in all.Where(static s => s is ConfigureNamedOptions<T> { Name: "" } or not IConfigureNamedOptions<T>)
+        )
         {
             setup.Configure(options);
         }
@@ -43,7 +45,8 @@ internal static class WorkOptions
         string[] names = [.. services.GetServices<Name<T>>().Select(static known => known.Text)];
         if (written is { Length: > 0 } && !names.Contains(written, StringComparer.OrdinalIgnoreCase))
         {
-            string problem = $"The application sets {typeof(T).Name} for '{written}', but no work has this name. Use {string.Join(", ", names)}.";
+            string problem =
+                $"The application sets {typeof(T).Name} for '{written}', but no work has this name. Use {string.Join(", ", names)}.";
             throw new OptionsValidationException(written, typeof(T), [problem]);
         }
     }

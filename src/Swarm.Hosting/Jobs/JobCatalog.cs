@@ -55,7 +55,8 @@ public sealed class JobCatalog
 
         string advice = typeof(TJob) switch
         {
-            var type when type.IsAssignableTo(typeof(Delegate)) => "A job is data, and not code: put its arguments into a record, and add a handler",
+            var type when type.IsAssignableTo(typeof(Delegate)) =>
+                "A job is data, and not code: put its arguments into a record, and add a handler",
             var type when type == typeof(object) => "The type of the variable selects the queue, so cast the job to its own type",
             var type when type == typeof(EmptyJob) => "To run a schedule now, call JobSchedules.TriggerAsync",
             _ => "Call AddJobQueue with this type",

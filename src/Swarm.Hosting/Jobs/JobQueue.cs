@@ -49,7 +49,12 @@ public class JobQueue
     public virtual async Task<JobResult> WaitAsync(string id, JobWaitUntil until, CancellationToken cancellationToken = default)
     {
         const string Advice = "To wait for a job, give it an EnqueueOptions.Id, or use EnqueueAndWaitAsync";
-        Claim? job = await _sink.Runner.WaitForEndAsync(_work, ClaimArguments.CheckKey(id), job => IsFleeting(job) || GivesUp(job), cancellationToken);
+        Claim? job = await _sink.Runner.WaitForEndAsync(
+            _work,
+            ClaimArguments.CheckKey(id),
+            job => IsFleeting(job) || GivesUp(job),
+            cancellationToken
+        );
         return job switch
         {
             null => throw new SwarmException(
@@ -63,7 +68,10 @@ public class JobQueue
             { State: State.Succeeded } => new JobResult { Text = job.Data.ToStringUtf8() },
             { State: State.Cancelled } => throw new SwarmException(SwarmErrorCode.Aborted, $"{ClaimIds.Describe(job)} was cancelled"),
             { State: State.Failed } => throw new JobFailedException($"{ClaimIds.Describe(job)} has failed: {job.Error}", JobInfo.Of(job)),
-            _ when GivesUp(job) => throw new JobFailedException($"an attempt of {ClaimIds.Describe(job)} has failed: {job.Error}", JobInfo.Of(job)),
+            _ when GivesUp(job) => throw new JobFailedException(
+                $"an attempt of {ClaimIds.Describe(job)} has failed: {job.Error}",
+                JobInfo.Of(job)
+            ),
             _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(job)} is deleted at its end. {Advice}"),
         };
 
@@ -159,18 +167,25 @@ public class JobQueue
     /// <summary>Pauses the queue on all hosts. Running jobs continue, and new jobs wait. The schedule of <c>AddSchedule</c> skips its planned times.</summary>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
-    public virtual Task PauseAsync(CancellationToken cancellationToken = default) =>
-        SendAsync(ClaimAction.Pause, "", cancellationToken);
+    public virtual Task PauseAsync(CancellationToken cancellationToken = default) => SendAsync(ClaimAction.Pause, "", cancellationToken);
 
     /// <summary>Ends the pause of the queue.</summary>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
-    public virtual Task ResumeAsync(CancellationToken cancellationToken = default) =>
-        SendAsync(ClaimAction.Resume, "", cancellationToken);
+    public virtual Task ResumeAsync(CancellationToken cancellationToken = default) => SendAsync(ClaimAction.Resume, "", cancellationToken);
 
     private Task<Claim?> CallAsync(ClaimAction action, string id, CancellationToken cancellationToken) =>
         SendAsync(action, ClaimArguments.CheckKey(id), cancellationToken);
 
     private async Task<Claim?> SendAsync(ClaimAction action, string key, CancellationToken cancellationToken) =>
-        (await _sink.SendAsync(new ClaimCommand { Action = action, Claim = new Claim { Work = _work, Key = key } }, cancellationToken)).Claim;
+        (
+            await _sink.SendAsync(
+                new ClaimCommand
+                {
+                    Action = action,
+                    Claim = new Claim { Work = _work, Key = key },
+                },
+                cancellationToken
+            )
+        ).Claim;
 }

@@ -77,7 +77,8 @@ public class JobQueues
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
         {
-            string message = $"the job '{added.Id}' of the queue '{added.Queue}' is stored, so do not enqueue it again. Only the wait for it has failed";
+            string message =
+                $"the job '{added.Id}' of the queue '{added.Queue}' is stored, so do not enqueue it again. Only the wait for it has failed";
             throw new SwarmException(SwarmErrorCode.Unavailable, message, e) { Reason = ClaimReasons.JobStored, Arguments = [added.Id] };
         }
 

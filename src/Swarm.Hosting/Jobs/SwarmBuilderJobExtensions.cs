@@ -93,8 +93,11 @@ public static class SwarmBuilderJobExtensions
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
     [RequiresUnreferencedCode(JobJson.NeedsReflection)]
     [RequiresDynamicCode(JobJson.NeedsReflection)]
-    public static ISwarmBuilder AddJobSender<TJob>(this ISwarmBuilder builder, string? name = null, Action<JobQueueOptions>? configure = null) =>
-        builder.AddJobSender(JobJson.Create<TJob>(), name, configure);
+    public static ISwarmBuilder AddJobSender<TJob>(
+        this ISwarmBuilder builder,
+        string? name = null,
+        Action<JobQueueOptions>? configure = null
+    ) => builder.AddJobSender(JobJson.Create<TJob>(), name, configure);
 
     /// <summary>Adds a queue without its handler, and with your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
@@ -164,11 +167,10 @@ public static class SwarmBuilderJobExtensions
     /// <param name="configure">Sets the options of the queue of failures. Default: no changes.</param>
     /// <returns>The builder.</returns>
     /// <exception cref="InvalidOperationException">The application has not added exactly one such queue before this call.</exception>
-    public static ISwarmBuilder AddJobFailureHandler<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
-        this ISwarmBuilder builder,
-        string? queue = null,
-        Action<JobQueueOptions>? configure = null
-    )
+    public static ISwarmBuilder AddJobFailureHandler<
+        TJob,
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
+    >(this ISwarmBuilder builder, string? queue = null, Action<JobQueueOptions>? configure = null)
         where THandler : class, IJobHandler<FailedJob<TJob>>
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -191,7 +193,9 @@ public static class SwarmBuilderJobExtensions
     /// <typeparam name="TMiddleware">The middleware. Its constructor can request scoped services.</typeparam>
     /// <param name="builder">The builder.</param>
     /// <returns>The builder.</returns>
-    public static ISwarmBuilder AddJobMiddleware<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMiddleware>(this ISwarmBuilder builder)
+    public static ISwarmBuilder AddJobMiddleware<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMiddleware
+    >(this ISwarmBuilder builder)
         where TMiddleware : JobMiddleware
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -240,7 +244,9 @@ public static class SwarmBuilderJobExtensions
         services.TryAddScoped<CurrentJob>();
         services.TryAddScoped(static s =>
             s.GetRequiredService<CurrentJob>().Attempt
-            ?? throw new InvalidOperationException("JobAttempt is only available in a job. A service that also runs elsewhere requests CurrentJob.")
+            ?? throw new InvalidOperationException(
+                "JobAttempt is only available in a job. A service that also runs elsewhere requests CurrentJob."
+            )
         );
         services.TryAddSingleton(static s => new JobCatalog(s));
         services.TryAddSingleton<JobSink, ClusterJobSink>();

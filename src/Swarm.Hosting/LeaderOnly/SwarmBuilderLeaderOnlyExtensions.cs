@@ -52,7 +52,12 @@ public static class SwarmBuilderLeaderOnlyExtensions
         {
             ClaimRegistration.RequireNoHostedService<T>(builder.Services, nameof(AddLeaderOnly));
             return new KeyedWork(id, options, (run, runner) =>
-                KeyedWork.RunServiceAsync<T, LeaderContext>(services, new LeaderContext(name, run.Claim.FencingToken) { Run = run }, run, runner)
+                KeyedWork.RunServiceAsync<T, LeaderContext>(
+                    services,
+                    new LeaderContext(name, run.Claim.FencingToken) { Run = run },
+                    run,
+                    runner
+                )
             );
         });
         return builder;

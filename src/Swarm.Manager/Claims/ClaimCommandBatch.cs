@@ -58,7 +58,12 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
     }
 
     private static ClaimResult ToResult(SwarmException error) =>
-        new() { Code = (int)RpcErrors.ToStatusCode(error.Code), Error = error.Message, Reason = error.Reason ?? "" };
+        new()
+        {
+            Code = (int)RpcErrors.ToStatusCode(error.Code),
+            Error = error.Message,
+            Reason = error.Reason ?? "",
+        };
 
     private static ClaimRules Validate(ClaimCommand command)
     {
@@ -80,7 +85,11 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
         new(SwarmErrorCode.FailedPrecondition, $"{ClaimIds.Describe(claim)} {problem}");
 
     private static Claim Require(Claim? stored, Claim sent) =>
-        stored ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{ClaimIds.Describe(sent)} does not exist") { Reason = ClaimReasons.ClaimNotFound };
+        stored
+        ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{ClaimIds.Describe(sent)} does not exist")
+        {
+            Reason = ClaimReasons.ClaimNotFound,
+        };
 
     private ClaimResult Execute(ClaimCommand command)
     {
@@ -157,9 +166,15 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
 
     private static void RequireEnqueueOrRead(ClaimCommand command)
     {
-        if (command.Action is not (Action.Add or Action.CloseBatch or Action.Get) || ClaimIds.GetKind(command.Claim?.Work ?? "") != WorkKind.Queue)
+        if (
+            command.Action is not (Action.Add or Action.CloseBatch or Action.Get)
+            || ClaimIds.GetKind(command.Claim?.Work ?? "") != WorkKind.Queue
+        )
         {
-            throw new SwarmException(SwarmErrorCode.PermissionDenied, "this client may only enqueue jobs, and read their states. Use another client file");
+            throw new SwarmException(
+                SwarmErrorCode.PermissionDenied,
+                "this client may only enqueue jobs, and read their states. Use another client file"
+            );
         }
     }
 
@@ -326,7 +341,10 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
     {
         if (stored is { State: State.Running })
         {
-            throw WrongState(stored, stored.Stop == Stop.Cancel ? "was cancelled, but still runs. Delete it after its end" : "is running. Cancel it first");
+            throw WrongState(
+                stored,
+                stored.Stop == Stop.Cancel ? "was cancelled, but still runs. Delete it after its end" : "is running. Cancel it first"
+            );
         }
 
         if (stored is not null)
@@ -537,7 +555,8 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
 
         Claim sent = command.Claim;
         bool hasFailed = command.Action is Action.Failed or Action.Unreadable;
-        bool isOvertaken = hasFailed && stored.Planned is { RetryUntilMs: > 0 } planned && planned.RetryUntilMs <= claims.NowMs + sent.DelayMs;
+        bool isOvertaken =
+            hasFailed && stored.Planned is { RetryUntilMs: > 0 } planned && planned.RetryUntilMs <= claims.NowMs + sent.DelayMs;
         stored.FailedNodeId = hasFailed ? stored.NodeId : "";
         stored.NodeId = "";
         stored.Failures = sent.Failures;

@@ -16,7 +16,14 @@ internal sealed class ClaimFeature : ManagerFeature
     public override IReadOnlyList<string> ResourceKinds => [.. BackupKinds, ClaimRecords.LeaseKind];
 
     public override IReadOnlyList<string> BackupKinds =>
-        [ClaimRecords.ClaimKind, ClaimRecords.WorkKind, ClaimRecords.CountersKind, ClaimRecords.ScheduleKind, ClaimRecords.BatchKind, ClaimRecords.RateUseKind];
+        [
+            ClaimRecords.ClaimKind,
+            ClaimRecords.WorkKind,
+            ClaimRecords.CountersKind,
+            ClaimRecords.ScheduleKind,
+            ClaimRecords.BatchKind,
+            ClaimRecords.RateUseKind,
+        ];
 
     public override IReadOnlyList<Func<IController>> GetControllers(ServiceAdmission admission) =>
         [() => new ClaimController(admission.Managers)];

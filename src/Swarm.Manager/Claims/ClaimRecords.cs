@@ -75,7 +75,8 @@ internal static class ClaimRecords
 
     public static void Write(IStoreTransaction tx, ClaimCounters counters) => Write(tx, CountersKind, CountersId, counters);
 
-    public static Resource Write(IStoreTransaction tx, JobSchedule schedule) => Write(tx, ScheduleKind, GetScheduleId(schedule.Id), schedule);
+    public static Resource Write(IStoreTransaction tx, JobSchedule schedule) =>
+        Write(tx, ScheduleKind, GetScheduleId(schedule.Id), schedule);
 
     public static void Write(IStoreTransaction tx, JobBatch batch) => Write(tx, BatchKind, GetBatchId(batch.Job), batch);
 

@@ -82,7 +82,8 @@ internal static class ClaimRestore
     // The hosts have already declared or set their schedules.
     private static RestoreMerge Merge(JobSchedule stored, JobSchedule restored)
     {
-        JobSchedule merged = stored.Runs == 0 ? ScheduledJobs.Change(restored, stored.Id, stored.Rule, stored.Job, stored.ChangedMs) : stored.Clone();
+        JobSchedule merged =
+            stored.Runs == 0 ? ScheduledJobs.Change(restored, stored.Id, stored.Rule, stored.Job, stored.ChangedMs) : stored.Clone();
         merged.IsDeclared = stored.IsDeclared;
         merged.IsPaused = stored.IsPaused || restored.IsPaused;
         bool isSame = stored.IsDeclared || (stored.Rule.Equals(restored.Rule) && stored.Job.Equals(restored.Job));

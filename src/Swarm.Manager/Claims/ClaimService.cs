@@ -108,7 +108,12 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
                     context,
                     new ClaimResults
                     {
-                        Results = { results.Results.Select(static r => r.WithClaim(r.Claim is null ? null : new Claim { Work = r.Claim.Work, State = r.Claim.State })) },
+                        Results =
+                        {
+                            results.Results.Select(static r =>
+                                r.WithClaim(r.Claim is null ? null : new Claim { Work = r.Claim.Work, State = r.Claim.State })
+                            ),
+                        },
                     }
                 );
             }

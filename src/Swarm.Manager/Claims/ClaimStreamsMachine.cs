@@ -65,7 +65,11 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
     public void SetProgress(string nodeId, Claim sent)
     {
         string id = ClaimIds.Of(sent);
-        if (sent.Progress is { } progress && _held.GetValueOrDefault(id) is { } held && (held.NodeId, held.FencingToken) == (nodeId, sent.FencingToken))
+        if (
+            sent.Progress is { } progress
+            && _held.GetValueOrDefault(id) is { } held
+            && (held.NodeId, held.FencingToken) == (nodeId, sent.FencingToken)
+        )
         {
             _progress[id] = new() { Fraction = progress.Fraction, Text = ForeignText.Clean(progress.Text) };
         }

@@ -67,7 +67,14 @@ internal sealed partial class ClaimTransaction
     public void OpenBatch(Claim job)
     {
         string id = ClaimIds.Of(job);
-        JobBatch batch = FindBatch(id) ?? new JobBatch { Job = id, Work = job.Work, Position = NextNumber(job.Position), Ended = new() };
+        JobBatch batch = FindBatch(id)
+            ?? new JobBatch
+            {
+                Job = id,
+                Work = job.Work,
+                Position = NextNumber(job.Position),
+                Ended = new(),
+            };
         batch.IsClosed = false;
         batch.SinceMs = NowMs;
         _batches![id] = batch;
@@ -153,7 +160,10 @@ internal sealed partial class ClaimTransaction
         }
 
         long slot = NowMs / Math.Max(1, periodMs / RateUsesPerPeriod);
-        string id = string.Create(CultureInfo.InvariantCulture, $"rate/{work}/{periodMs}/{slot}{(partition is null ? "" : "/")}{partition}");
+        string id = string.Create(
+            CultureInfo.InvariantCulture,
+            $"rate/{work}/{periodMs}/{slot}{(partition is null ? "" : "/")}{partition}"
+        );
         _rateUses ??= new(StringComparer.Ordinal);
         if (!_rateUses.TryGetValue(id, out RateUse? use))
         {
@@ -184,7 +194,12 @@ internal sealed partial class ClaimTransaction
                     Headers = failed.Headers,
                     TraceParent = failed.TraceParent,
                     Partition = failed.Partition,
-                    Failure = new() { Key = failed.Key, Error = failed.Error, ErrorType = failed.ErrorType },
+                    Failure = new()
+                    {
+                        Key = failed.Key,
+                        Error = failed.Error,
+                        ErrorType = failed.ErrorType,
+                    },
                 }
             );
         }

@@ -15,7 +15,8 @@ namespace Swarm.Testing;
 /// <remarks>It has no delays, retries, limits or unique ids. To test these, use <see cref="TestCluster"/>.</remarks>
 public sealed class FakeJobs
 {
-    internal const string NeedsCluster = "this test has fake jobs and no node. To use more than enqueues, batches and SetAsync, use a TestCluster";
+    internal const string NeedsCluster =
+        "this test has fake jobs and no node. To use more than enqueues, batches and SetAsync, use a TestCluster";
 
     private readonly IServiceProvider _services;
     private readonly List<ClaimCommand> _commands = [];
@@ -44,7 +45,14 @@ public sealed class FakeJobs
             {
                 if (Catalog.ReadArguments(command.Claim) is TJob job)
                 {
-                    jobs.Add(new() { Job = job, Options = ReadOptions(command), Cron = command.Rule?.Expression });
+                    jobs.Add(
+                        new()
+                        {
+                            Job = job,
+                            Options = ReadOptions(command),
+                            Cron = command.Rule?.Expression,
+                        }
+                    );
                 }
             }
         }

@@ -81,7 +81,13 @@ public sealed class FaultyCodeTests : IDisposable
     [Fact]
     public void Job_WithoutPublicSetters_KeepsItsValues_AndADerivedOneIsRejected()
     {
-        var job = new TypedQueueWork<Basket>(new(), new(), new ServiceCollection().BuildServiceProvider(), JobJson.Create<Basket>(), getHandler: null);
+        var job = new TypedQueueWork<Basket>(
+            new(),
+            new(),
+            new ServiceCollection().BuildServiceProvider(),
+            JobJson.Create<Basket>(),
+            getHandler: null
+        );
         var sent = new Basket();
         sent.Add(7);
 

@@ -16,7 +16,11 @@ public sealed class FakeJobsTests : IDisposable
     public FakeJobsTests()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.Services.AddSwarmNode(node => node.StateDirectory = _temporary.At("node")).AddJobQueue<Mail, Handler>().AddJobMiddleware<Signature>().AddLocks();
+        builder
+            .Services.AddSwarmNode(node => node.StateDirectory = _temporary.At("node"))
+            .AddJobQueue<Mail, Handler>()
+            .AddJobMiddleware<Signature>()
+            .AddLocks();
         builder.Services.AddSingleton(_ran).AddFakeJobs();
         _host = builder.Build();
     }
@@ -38,11 +42,17 @@ public sealed class FakeJobsTests : IDisposable
         await Get<JobSchedules>().SetAsync("nightly", "@daily", new Mail("b"));
 
         IReadOnlyList<EnqueuedJob<Mail>> mails = Fake.GetEnqueued<Mail>();
-        Assert.True(mails is [{ Job.To: "a", Options: { Delay.Days: 1, Partition: "acme" }, Cron: null }, { Options.Id: "nightly", Cron: "@daily" }]);
+        Assert.True(
+            mails is [{ Job.To: "a", Options: { Delay.Days: 1, Partition: "acme" }, Cron: null }, { Options.Id: "nightly", Cron: "@daily" }]
+        );
         Assert.Equal("yes", mails[0].Options.Headers!["signed"]);
         Assert.Empty(_ran);
         Assert.Empty(Directory.GetFileSystemEntries(_temporary.Root));
-        Assert.Contains("use a TestCluster", (await Assert.ThrowsAsync<SwarmException>(() => Get<IClusterLocks>().AcquireAsync("a"))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "use a TestCluster",
+            (await Assert.ThrowsAsync<SwarmException>(() => Get<IClusterLocks>().AcquireAsync("a"))).Message,
+            StringComparison.Ordinal
+        );
         await _host.StopAsync();
     }
 
@@ -76,7 +86,11 @@ public sealed class FakeJobsTests : IDisposable
 
     private sealed class Signature : JobMiddleware
     {
-        public override Task<EnqueueResult> EnqueueAsync(EnqueueContext context, Func<Task<EnqueueResult>> next, CancellationToken cancellationToken)
+        public override Task<EnqueueResult> EnqueueAsync(
+            EnqueueContext context,
+            Func<Task<EnqueueResult>> next,
+            CancellationToken cancellationToken
+        )
         {
             context.Headers["signed"] = "yes";
             return next();

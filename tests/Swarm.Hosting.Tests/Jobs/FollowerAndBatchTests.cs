@@ -14,7 +14,9 @@ public sealed class FollowerAndBatchTests : IDisposable
     private IEnumerable<string> Started => _world.Mails.Select(static run => run.To);
 
     private (long Succeeded, long Failed, long Cancelled) Result =>
-        Assert.Single(_world.Mails, static run => run.To == "end").Attempt.BatchResult is { } result ? (result.Succeeded, result.Failed, result.Cancelled) : (-1, -1, -1);
+        Assert.Single(_world.Mails, static run => run.To == "end").Attempt.BatchResult is { } result
+            ? (result.Succeeded, result.Failed, result.Cancelled)
+            : (-1, -1, -1);
 
     public void Dispose() => _world.Dispose();
 
@@ -82,7 +84,12 @@ public sealed class FollowerAndBatchTests : IDisposable
         int last = 0;
         _world.Call(0, c => c.Jobs.EnqueueManyAsync(chain, mail => new() { Id = mail.To, After = new JobReference("mail", $"{last++}") }));
 
-        _world.Call(0, c => end switch { "cancel" => c.Mails.CancelAsync("0"), "delete" => c.Mails.DeleteAsync("0"), _ => Task.CompletedTask });
+        _world.Call(0, c => end switch
+            {
+                "cancel" => c.Mails.CancelAsync("0"),
+                "delete" => c.Mails.DeleteAsync("0"),
+                _ => Task.CompletedTask,
+            });
         _world.RunFor(60);
 
         Assert.Equal(300, _world.Claims("queue/mail").Count(static job => job is { State: Claim.Types.State.Cancelled, Key: not "0" }));
@@ -110,7 +117,15 @@ public sealed class FollowerAndBatchTests : IDisposable
         _world.OnMail = static run => run.To == "fails" ? throw new PermanentJobException() : Task.CompletedTask;
         EnqueueResult batch = StartBatch();
         Array.ForEach(["a", "b", "fails"], to => _world.Enqueue(to, new() { Batch = batch }));
-        Array.ForEach(["cancelled", "deleted"], id => _world.Enqueue(id, new() { Id = id, Batch = batch, Delay = TimeSpan.FromDays(1) }));
+        Array.ForEach(["cancelled", "deleted"], id => _world.Enqueue(
+                id,
+                new()
+                {
+                    Id = id,
+                    Batch = batch,
+                    Delay = TimeSpan.FromDays(1),
+                }
+            ));
         _world.Call(0, static c => c.Mails.CancelAsync("cancelled"));
         _world.Call(0, static c => c.Mails.DeleteAsync("deleted"));
         _world.RunFor(10);
@@ -134,7 +149,10 @@ public sealed class FollowerAndBatchTests : IDisposable
         _world.RunFor(1);
 
         Assert.Equal((0, 0, 0), Result);
-        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("a"), new() { Batch = batch })).Code);
+        Assert.Equal(
+            SwarmErrorCode.FailedPrecondition,
+            _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("a"), new() { Batch = batch })).Code
+        );
     }
 
     // sidekiq-batch#69
@@ -231,5 +249,6 @@ public sealed class FollowerAndBatchTests : IDisposable
         Assert.True(other.Mails.Single(static run => run.To == "end").Attempt.BatchResult is { Succeeded: 1, Cancelled: 1 });
     }
 
-    private EnqueueResult StartBatch() => _world.Start(hosts: 1).Call(0, static c => c.Batches.StartAsync(new Mail("end"), new() { Id = "end" }));
+    private EnqueueResult StartBatch() =>
+        _world.Start(hosts: 1).Call(0, static c => c.Batches.StartAsync(new Mail("end"), new() { Id = "end" }));
 }

@@ -23,17 +23,32 @@ public sealed class JobClientWithoutNodeTests : IDisposable
         await host.StartAsync();
         SwarmClient admin = host.Services.GetRequiredService<SwarmClient>();
         ClientFile file = await admin.Clients.CreateForJobsAsync("importer");
-        await using ServiceProvider program = new ServiceCollection().AddSwarmJobClient(file).AddJobSender<Mail>().Services.BuildServiceProvider();
+        await using ServiceProvider program = new ServiceCollection()
+            .AddSwarmJobClient(file)
+            .AddJobSender<Mail>()
+            .Services.BuildServiceProvider();
         IJobClient jobs = program.GetRequiredService<IJobClient>();
         JobQueue mails = program.GetRequiredService<JobQueues>().GetQueue<Mail>();
         await using SwarmClient other = SwarmClient.Connect(file);
 
-        IReadOnlyList<EnqueueResult> results = await jobs.EnqueueManyAsync(Enumerable.Range(0, 50).Select(static i => new Mail($"{i % 49}")), static m => new() { Id = m.To });
+        IReadOnlyList<EnqueueResult> results = await jobs.EnqueueManyAsync(
+            Enumerable.Range(0, 50).Select(static i => new Mail($"{i % 49}")),
+            static m => new() { Id = m.To }
+        );
         await host.Services.GetRequiredService<JobQueues>().GetQueue<Mail>().WaitAsync("7");
 
         Assert.Equal(EnqueueOutcome.AlreadyExists, results[^1].Outcome);
         Assert.Equal(JobState.Succeeded, (await mails.FindAsync("7"))!.State);
-        var get = new ClaimCommands { Commands = { new ClaimCommand { Claim = new Claim { Work = "queue/mail", Key = "7" } } } };
+        var get = new ClaimCommands
+        {
+            Commands =
+            {
+                new ClaimCommand
+                {
+                    Claim = new Claim { Work = "queue/mail", Key = "7" },
+                },
+            },
+        };
         Assert.Empty((await new Api.Ext.Claims.ClaimsClient(other.Invoker).WriteAsync(get)).Results[0].Claim.Data);
         await Assert.ThrowsAsync<InvalidOperationException>(() => mails.WaitAsync("7"));
         await AssertDeniedAsync(() => mails.DeleteAsync("7"));

@@ -205,15 +205,19 @@ public sealed class JobLimitTests : IDisposable
     private void Start(Action<JobLimitOptions> limits, double seconds)
     {
         _world.OnMail = run => run.WorkAsync(seconds);
-        _world.With(queue =>
-        {
-            queue.Concurrency = 50;
-            limits(queue.Limits);
-        }).Start();
+        _world
+            .With(queue =>
+            {
+                queue.Concurrency = 50;
+                limits(queue.Limits);
+            })
+            .Start();
     }
 
     private void EnqueueMany(int count, string? partition) =>
         _world.Call(0, c =>
-            c.Jobs.EnqueueManyAsync(Enumerable.Range(0, count).Select(i => new Mail($"{partition}{i}")), mail => new() { Id = mail.To, Partition = partition })
+            c.Jobs.EnqueueManyAsync(Enumerable.Range(0, count).Select(i => new Mail($"{partition}{i}")), mail =>
+                new() { Id = mail.To, Partition = partition }
+            )
         );
 }

@@ -17,14 +17,15 @@ public sealed class MiddlewareTests : IDisposable
     [Fact]
     public void Tenant_FollowsTheJob_FromTheScopeOfTheCaller_IntoTheServicesOfTheHandler()
     {
-        Start().Call(0, static async c =>
-        {
-            await using AsyncServiceScope request = c.Services.CreateAsyncScope();
-            request.ServiceProvider.GetRequiredService<Session>().Tenant = "acme";
-            Assert.Null(request.ServiceProvider.GetRequiredService<CurrentJob>().Attempt);
-            await request.ServiceProvider.GetRequiredService<JobSchedules>().SetAsync("s", "@every 5s", new Letter("planned"));
-            await request.ServiceProvider.GetRequiredService<IJobClient>().EnqueueAsync(new Letter("a"), CancellationToken.None);
-        });
+        Start()
+            .Call(0, static async c =>
+            {
+                await using AsyncServiceScope request = c.Services.CreateAsyncScope();
+                request.ServiceProvider.GetRequiredService<Session>().Tenant = "acme";
+                Assert.Null(request.ServiceProvider.GetRequiredService<CurrentJob>().Attempt);
+                await request.ServiceProvider.GetRequiredService<JobSchedules>().SetAsync("s", "@every 5s", new Letter("planned"));
+                await request.ServiceProvider.GetRequiredService<IJobClient>().EnqueueAsync(new Letter("a"), CancellationToken.None);
+            });
 
         _world.RunFor(6);
 
@@ -60,7 +61,11 @@ public sealed class MiddlewareTests : IDisposable
     private ClaimWorld Start()
     {
         _world.Application = node =>
-            node.AddJobMiddleware<TenantMiddleware>().AddJobMiddleware<Inner>().AddJobQueue<Letter, LetterHandler>().Services.AddScoped<Session>().AddSingleton(_steps);
+            node.AddJobMiddleware<TenantMiddleware>()
+                .AddJobMiddleware<Inner>()
+                .AddJobQueue<Letter, LetterHandler>()
+                .Services.AddScoped<Session>()
+                .AddSingleton(_steps);
         return _world.Start(hosts: 1);
     }
 
@@ -79,10 +84,18 @@ public sealed class MiddlewareTests : IDisposable
 
     private sealed class TenantMiddleware(Session session, SimulatedMachine host, List<string> steps) : JobMiddleware
     {
-        public override async Task<EnqueueResult> EnqueueAsync(EnqueueContext context, Func<Task<EnqueueResult>> next, CancellationToken cancellationToken)
+        public override async Task<EnqueueResult> EnqueueAsync(
+            EnqueueContext context,
+            Func<Task<EnqueueResult>> next,
+            CancellationToken cancellationToken
+        )
         {
             string to = ((Letter)context.Job).To;
-            await Task.Delay(TimeSpan.FromMilliseconds(to == "rejected" ? throw new InvalidDataException() : 'z' - to[^1]), host.Host.Time, cancellationToken);
+            await Task.Delay(
+                TimeSpan.FromMilliseconds(to == "rejected" ? throw new InvalidDataException() : 'z' - to[^1]),
+                host.Host.Time,
+                cancellationToken
+            );
             context.Headers["tenant"] = session.Tenant;
             context.Options = context.Options with { Partition = session.Tenant };
             return await next();
@@ -111,6 +124,10 @@ public sealed class MiddlewareTests : IDisposable
         private readonly string _tenant = session.Tenant;
 
         public Task HandleAsync(Letter job, JobAttempt attempt, CancellationToken cancellationToken) =>
-            new MailHandler(world, host).HandleAsync(new Mail($"{job.To} for {_tenant} in {current.Attempt!.Partition}"), attempt, cancellationToken);
+            new MailHandler(world, host).HandleAsync(
+                new Mail($"{job.To} for {_tenant} in {current.Attempt!.Partition}"),
+                attempt,
+                cancellationToken
+            );
     }
 }

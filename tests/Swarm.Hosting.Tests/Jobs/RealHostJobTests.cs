@@ -31,14 +31,17 @@ public sealed class RealHostJobTests : IDisposable
     {
         const int Count = 60;
         using var allRun = new CountdownEvent(Count);
-        using IHost host = Build(node => node
-            .AddJobQueue<Work, Blocker>(static queue => (queue.UsesOwnThreads, queue.Concurrency) = (true, Count))
-            .AddJobMiddleware<Yielder>()
-            .Services.AddSingleton(allRun));
+        using IHost host = Build(node =>
+            node.AddJobQueue<Work, Blocker>(static queue => (queue.UsesOwnThreads, queue.Concurrency) = (true, Count))
+                .AddJobMiddleware<Yielder>()
+                .Services.AddSingleton(allRun)
+        );
         await host.StartAsync();
         JobQueues queues = host.Services.GetRequiredService<JobQueues>();
 
-        JobResult[] results = await Task.WhenAll(Enumerable.Range(0, Count).Select(i => queues.EnqueueAndWaitAsync(new Work(), new() { Id = $"{i}" })));
+        JobResult[] results = await Task.WhenAll(
+            Enumerable.Range(0, Count).Select(i => queues.EnqueueAndWaitAsync(new Work(), new() { Id = $"{i}" }))
+        );
 
         Assert.All(results, static result => Assert.Equal("pool: False, ambient: ", result.Text));
         Assert.Contains("JobQueue=work JobId=7 JobAttempt=1", _log.Scopes);
@@ -51,10 +54,11 @@ public sealed class RealHostJobTests : IDisposable
     [InlineData("")]
     public void NamedOptions_IgnoreCase_AndThoseWithoutANameAreDefaults(string name)
     {
-        using IHost host = Build(node => node
-            .AddJobQueue<Work, Blocker>(static queue => queue.MaxJobs = 5)
-            .Services.Configure<JobQueueOptions>(name, static queue => queue.Concurrency = 1)
-            .Configure<JobQueueOptions>(static queue => queue.MaxJobs = 9));
+        using IHost host = Build(node =>
+            node.AddJobQueue<Work, Blocker>(static queue => queue.MaxJobs = 5)
+                .Services.Configure<JobQueueOptions>(name, static queue => queue.Concurrency = 1)
+                .Configure<JobQueueOptions>(static queue => queue.MaxJobs = 9)
+        );
 
         Assert.True(GetOptions(host) is { Concurrency: 1, MaxJobs: 5 });
     }
@@ -62,9 +66,15 @@ public sealed class RealHostJobTests : IDisposable
     [Fact]
     public void NamedOptions_ForAnUnknownName_StopTheStart()
     {
-        using IHost host = Build(static node => node.AddJobQueue<Work, Blocker>("payments").Services.Configure<JobQueueOptions>("Work", static _ => { }));
+        using IHost host = Build(static node =>
+            node.AddJobQueue<Work, Blocker>("payments").Services.Configure<JobQueueOptions>("Work", static _ => { })
+        );
 
-        Assert.EndsWith("Use payments.", Assert.Throws<OptionsValidationException>(() => GetOptions(host)).Message, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "Use payments.",
+            Assert.Throws<OptionsValidationException>(() => GetOptions(host)).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -84,9 +94,24 @@ public sealed class RealHostJobTests : IDisposable
     {
         JobQueueOptions options = Read(("timeout", "30s"), ("Retry:Delays", "1s,00:02:00"), ("Limits:RatePerPartition", "5/1m"));
 
-        Assert.Equal([30, 1, 120, 60], new[] { options.Timeout!.Value, options.Retry.Delays[0], options.Retry.Delays[1], options.Limits.RatePerPartition!.Period }.Select(static t => t.TotalSeconds));
-        IEnumerable<string> paths = new[] { ("", typeof(JobQueueOptions)), ("Retry:", typeof(JobRetryOptions)), ("Limits:", typeof(JobLimitOptions)) }
-            .SelectMany(static group => group.Item2.GetProperties().Where(static p => p.SetMethod!.IsPublic).Select(p => group.Item1 + p.Name));
+        Assert.Equal(
+            [30, 1, 120, 60],
+            new[]
+            {
+                options.Timeout!.Value,
+                options.Retry.Delays[0],
+                options.Retry.Delays[1],
+                options.Limits.RatePerPartition!.Period,
+            }.Select(static t => t.TotalSeconds)
+        );
+        IEnumerable<string> paths = new[]
+        {
+            ("", typeof(JobQueueOptions)),
+            ("Retry:", typeof(JobRetryOptions)),
+            ("Limits:", typeof(JobLimitOptions)),
+        }.SelectMany(static group =>
+            group.Item2.GetProperties().Where(static p => p.SetMethod!.IsPublic).Select(p => group.Item1 + p.Name)
+        );
         Assert.All(paths.Except(["Retry:DelayGenerator"]), static path =>
             Assert.DoesNotContain("is unknown", Assert.Throws<SwarmException>(() => Read((path, "?"))).Message, StringComparison.Ordinal)
         );
@@ -108,7 +133,11 @@ public sealed class RealHostJobTests : IDisposable
         builder.Services.AddSwarmNode(builder.Configuration.GetSection("Swarm")).AddLocks();
         using IHost host = builder.Build();
 
-        Assert.Contains("Write Swarm__Peers", Assert.Throws<SwarmException>(host.Services.GetRequiredService<SwarmNode>).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "Write Swarm__Peers",
+            Assert.Throws<SwarmException>(host.Services.GetRequiredService<SwarmNode>).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -116,7 +145,11 @@ public sealed class RealHostJobTests : IDisposable
     {
         using IHost host = Build(static node => node.AddLeaderOnly<Billing>().Services.AddHostedService<Billing>());
 
-        Assert.EndsWith("Remove AddHostedService.", Assert.Throws<InvalidOperationException>(() => GetOptions(host)).Message, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "Remove AddHostedService.",
+            Assert.Throws<InvalidOperationException>(() => GetOptions(host)).Message,
+            StringComparison.Ordinal
+        );
     }
 
     private static JobQueueOptions GetOptions(IHost host) => host.Services.GetServices<ClaimWork>().OfType<QueueWork>().Single().Options;
@@ -124,7 +157,9 @@ public sealed class RealHostJobTests : IDisposable
     private static JobQueueOptions Read(params (string Key, string Value)[] keys)
     {
         var options = new JobQueueOptions();
-        options.Read(new ConfigurationBuilder().AddInMemoryCollection(keys.ToDictionary(static k => k.Key, static k => (string?)k.Value)).Build());
+        options.Read(
+            new ConfigurationBuilder().AddInMemoryCollection(keys.ToDictionary(static k => k.Key, static k => (string?)k.Value)).Build()
+        );
         return options;
     }
 
@@ -132,7 +167,11 @@ public sealed class RealHostJobTests : IDisposable
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddProvider(_log);
-        add(builder.Services.AddSingleton<CertificateIssuer>(TestIssuer.Instance).AddSwarmNode(node => node.StateDirectory = _temporary.At("node")));
+        add(
+            builder
+                .Services.AddSingleton<CertificateIssuer>(TestIssuer.Instance)
+                .AddSwarmNode(node => node.StateDirectory = _temporary.At("node"))
+        );
         return builder.Build();
     }
 
@@ -180,10 +219,21 @@ public sealed class RealHostJobTests : IDisposable
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) =>
             _scopes?.ForEachScope(
                 static (scope, lines) =>
-                    lines.Enqueue(string.Join(' ', (scope as IEnumerable<KeyValuePair<string, object?>> ?? []).Select(static p => $"{p.Key}={p.Value}"))),
+                    lines.Enqueue(
+                        string.Join(
+                            ' ',
+                            (scope as IEnumerable<KeyValuePair<string, object?>> ?? []).Select(static p => $"{p.Key}={p.Value}")
+                        )
+                    ),
                 Scopes
             );
 

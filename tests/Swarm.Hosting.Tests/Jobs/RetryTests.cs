@@ -14,7 +14,8 @@ public sealed class RetryTests : IDisposable
 
     public void Dispose() => _world.Dispose();
 
-    private IEnumerable<double> Gaps => _world.Mails.Zip(_world.Mails.Skip(1), static (a, b) => Math.Round((b.Started - a.Started).TotalSeconds));
+    private IEnumerable<double> Gaps =>
+        _world.Mails.Zip(_world.Mails.Skip(1), static (a, b) => Math.Round((b.Started - a.Started).TotalSeconds));
 
     [Fact]
     public void DefaultRetries_LastAboutADay()
@@ -50,12 +51,13 @@ public sealed class RetryTests : IDisposable
             queue.Retry.UseJitter = false;
             queue.Retry.MaxRetries = 5;
             queue.Retry.Delays = [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(7)];
-            queue.Retry.DelayGenerator = static failed => failed.RetryNumber switch
-            {
-                2 => TimeSpan.FromSeconds(failed.Exception.Message.Length),
-                4 => throw new InvalidOperationException(),
-                _ => null,
-            };
+            queue.Retry.DelayGenerator = static failed =>
+                failed.RetryNumber switch
+                {
+                    2 => TimeSpan.FromSeconds(failed.Exception.Message.Length),
+                    4 => throw new InvalidOperationException(),
+                    _ => null,
+                };
         });
 
         _world.Start(hosts: 1).Enqueue("a");
@@ -84,12 +86,13 @@ public sealed class RetryTests : IDisposable
     [Fact]
     public void Deferrals_UseNoRetry_KeepTheHeaders_AndDoNotLengthenTheBackoff()
     {
-        _world.OnMail = _ => _world.Mails.Count switch
-        {
-            <= 3 => throw new JobDeferredException(TimeSpan.FromSeconds(20)),
-            4 => throw new IOException(),
-            _ => Task.CompletedTask,
-        };
+        _world.OnMail = _ =>
+            _world.Mails.Count switch
+            {
+                <= 3 => throw new JobDeferredException(TimeSpan.FromSeconds(20)),
+                4 => throw new IOException(),
+                _ => Task.CompletedTask,
+            };
         _world.With(static queue => (queue.Retry.MaxRetries, queue.Retry.UseJitter) = (1, false)).Start(hosts: 1);
 
         _world.Enqueue("a", new() { Headers = new Dictionary<string, string> { ["tenant"] = "x" } });
@@ -111,9 +114,13 @@ public sealed class RetryTests : IDisposable
         };
         _world.Start();
 
-        SwarmException error = _world.Fails(1, static c => c.Queues.EnqueueAndWaitAsync(new Mail("a"), new() { Id = "a" }, JobWaitUntil.FirstFailure));
+        SwarmException error = _world.Fails(1, static c =>
+            c.Queues.EnqueueAndWaitAsync(new Mail("a"), new() { Id = "a" }, JobWaitUntil.FirstFailure)
+        );
 
-        Assert.True(error is JobFailedException { Job: { State: JobState.Waiting, Failures: 1, Error.ExceptionType: "System.IO.IOException" } });
+        Assert.True(
+            error is JobFailedException { Job: { State: JobState.Waiting, Failures: 1, Error.ExceptionType: "System.IO.IOException" } }
+        );
         _world.Call(1, static c => c.Mails.WaitAsync("a"));
     }
 
@@ -142,12 +149,15 @@ public sealed class RetryTests : IDisposable
     {
         _world.Application = static node =>
             node.AddJobQueue<Mail, MailHandler>(static queue => queue.Retry.MaxRetries = 1).AddJobFailureHandler<Mail, Alarm>();
-        _world.OnMail = static run => run.To switch
-        {
-            "throws" => throw new IOException("busy"),
-            "poison" => run.WorkAsync(1_000),
-            _ => run.To.StartsWith("alarm", StringComparison.Ordinal) && run.Attempt.Number == 1 ? throw new IOException() : Task.CompletedTask,
-        };
+        _world.OnMail = static run =>
+            run.To switch
+            {
+                "throws" => throw new IOException("busy"),
+                "poison" => run.WorkAsync(1_000),
+                _ => run.To.StartsWith("alarm", StringComparison.Ordinal) && run.Attempt.Number == 1
+                    ? throw new IOException()
+                    : Task.CompletedTask,
+            };
         _world.Start(hosts: 1).Enqueue("fine");
         _world.Enqueue("throws");
         _world.RunFor(30);
@@ -161,7 +171,10 @@ public sealed class RetryTests : IDisposable
         }
 
         _world.RunFor(30);
-        string[] alarms = [.. _world.Mails.Where(static run => run.Attempt is { Queue: "mail.failed", Number: 2 }).Select(static run => run.To)];
+        string[] alarms =
+        [
+            .. _world.Mails.Where(static run => run.Attempt is { Queue: "mail.failed", Number: 2 }).Select(static run => run.To),
+        ];
         Assert.Equal(["alarm throws throws System.IO.IOException", "alarm poison poison "], alarms);
         Assert.Equal(JobState.Failed, _world.Find("throws").State);
     }
@@ -212,6 +225,10 @@ public sealed class RetryTests : IDisposable
     private sealed class Alarm(ClaimWorld world, SimulatedMachine host) : IJobHandler<FailedJob<Mail>>
     {
         public Task HandleAsync(FailedJob<Mail> job, JobAttempt attempt, CancellationToken cancellationToken) =>
-            new MailHandler(world, host).HandleAsync(new Mail($"alarm {job.Id} {job.Job.To} {job.Error.ExceptionType}"), attempt, cancellationToken);
+            new MailHandler(world, host).HandleAsync(
+                new Mail($"alarm {job.Id} {job.Job.To} {job.Error.ExceptionType}"),
+                attempt,
+                cancellationToken
+            );
     }
 }

@@ -109,7 +109,13 @@ public sealed class ScheduleTests : IDisposable
 
         _world.RunFor(250);
 
-        Assert.Equal(expected, string.Join(',', _world.Mails.Select(static run => $"{run.Attempt.PlannedTime:mm} at {(int)run.Started.TimeOfDay.TotalSeconds}")));
+        Assert.Equal(
+            expected,
+            string.Join(
+                ',',
+                _world.Mails.Select(static run => $"{run.Attempt.PlannedTime:mm} at {(int)run.Started.TimeOfDay.TotalSeconds}")
+            )
+        );
         Assert.Equal(overlap == ScheduleOverlap.Replace, _world.Mails[0].Stop.IsCancellationRequested);
     }
 
@@ -135,7 +141,11 @@ public sealed class ScheduleTests : IDisposable
 
         _world.RunFor(110);
         Assert.Equal(JobState.Failed, _world.Find("a@2026-01-01T00:01Z").State);
-        Assert.Contains("the schedule 'a': ", _world.Call(0, static c => c.Node.Client.Work.ResolveAsync("mail")).Problem, StringComparison.Ordinal);
+        Assert.Contains(
+            "the schedule 'a': ",
+            _world.Call(0, static c => c.Node.Client.Work.ResolveAsync("mail")).Problem,
+            StringComparison.Ordinal
+        );
         Assert.Equal("schedule", Assert.Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now)).Key.Kind);
         _world.RunFor(20);
 
@@ -225,7 +235,11 @@ public sealed class ScheduleTests : IDisposable
     {
         _world.Start(hosts: 1);
 
-        Assert.Contains(expected, Assert.Throws<ArgumentException>(() => Set("a", cron, new() { TimeZone = zone })).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            expected,
+            Assert.Throws<ArgumentException>(() => Set("a", cron, new() { TimeZone = zone })).Message,
+            StringComparison.Ordinal
+        );
     }
 
     // quartznet#2475, #2349
@@ -237,10 +251,14 @@ public sealed class ScheduleTests : IDisposable
     {
         Assert.True(CronRule.TryCreateForJobs(cron, "America/Chicago", default, out CronRule? rule, out _));
 
-        Assert.Equal(DateTimeOffset.Parse(expected, CultureInfo.InvariantCulture), rule.GetNext(DateTimeOffset.Parse(after, CultureInfo.InvariantCulture)));
+        Assert.Equal(
+            DateTimeOffset.Parse(expected, CultureInfo.InvariantCulture),
+            rule.GetNext(DateTimeOffset.Parse(after, CultureInfo.InvariantCulture))
+        );
     }
 
-    private void Set(string id, string cron, JobScheduleOptions? options = null) => _world.Call(0, c => c.Schedules.SetAsync(id, cron, new Mail(id), options));
+    private void Set(string id, string cron, JobScheduleOptions? options = null) =>
+        _world.Call(0, c => c.Schedules.SetAsync(id, cron, new Mail(id), options));
 
     private JobScheduleInfo? Find(string id) => _world.Call(0, c => c.Schedules.FindAsync(id));
 

@@ -150,9 +150,14 @@ public sealed class ScheduledJobTests : IDisposable
         _world.Application = static node => node.AddSchedule<Invoices>("Invoices", EachMinute).AddJobSender<Mail>();
         _world.Start(hosts: 1).Call(0, static c => c.Schedules.PauseAsync("INVOICES"));
 
-        Assert.True(Assert.Single(_world.Call(0, static c => c.Schedules.ListAsync())) is { Id: "invoices", IsDeclared: true, IsPaused: true });
+        Assert.True(
+            Assert.Single(_world.Call(0, static c => c.Schedules.ListAsync())) is { Id: "invoices", IsDeclared: true, IsPaused: true }
+        );
         Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Schedules.RemoveAsync("invoices")).Code);
-        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Schedules.SetAsync("invoices", "@daily", new Mail("a"))).Code);
+        Assert.Equal(
+            SwarmErrorCode.FailedPrecondition,
+            _world.Fails(0, static c => c.Schedules.SetAsync("invoices", "@daily", new Mail("a"))).Code
+        );
     }
 
     [Fact]

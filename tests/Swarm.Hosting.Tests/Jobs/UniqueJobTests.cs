@@ -27,7 +27,10 @@ public sealed class UniqueJobTests : IDisposable
         _world.Start(hosts: 1);
         foreach (JobState state in states)
         {
-            _world.Enqueue($"{state}", new() { Id = $"{state}", Delay = TimeSpan.FromSeconds(state is JobState.Waiting or JobState.Cancelled ? 5 : 0) });
+            _world.Enqueue(
+                $"{state}",
+                new() { Id = $"{state}", Delay = TimeSpan.FromSeconds(state is JobState.Waiting or JobState.Cancelled ? 5 : 0) }
+            );
         }
 
         _world.Call(0, static c => c.Mails.CancelAsync("Cancelled"));
@@ -36,7 +39,10 @@ public sealed class UniqueJobTests : IDisposable
         EnqueueResult[] results = [.. states.Select(state => _world.Enqueue($"new {state}", new() { Id = $"{state}", IfExists = rule }))];
         _world.RunFor(10);
 
-        Assert.Equal(expected, string.Join(' ', results.Select(static r => r.Outcome == EnqueueOutcome.AlreadyExists ? "kept" : $"{r.Outcome}")));
+        Assert.Equal(
+            expected,
+            string.Join(' ', results.Select(static r => r.Outcome == EnqueueOutcome.AlreadyExists ? "kept" : $"{r.Outcome}"))
+        );
         Assert.All(results, result =>
         {
             bool isKept = result.Outcome == EnqueueOutcome.AlreadyExists;
@@ -52,7 +58,15 @@ public sealed class UniqueJobTests : IDisposable
         _world.Start(hosts: 1);
         for (int i = 0; i < 10; i++)
         {
-            _world.Enqueue($"{i}", new() { Id = "index", IfExists = ExistingJob.Replace, Delay = TimeSpan.FromSeconds(3) });
+            _world.Enqueue(
+                $"{i}",
+                new()
+                {
+                    Id = "index",
+                    IfExists = ExistingJob.Replace,
+                    Delay = TimeSpan.FromSeconds(3),
+                }
+            );
             _world.RunFor(2);
         }
 
@@ -124,7 +138,13 @@ public sealed class UniqueJobTests : IDisposable
         {
             Action = ClaimCommand.Types.Action.Add,
             IfExists = ClaimCommand.Types.IfExists.Replace,
-            Claim = new Claim { Work = "queue/mail", Key = "a", AddId = 7, Data = ByteString.CopyFromUtf8("""{"To":"a"}""") },
+            Claim = new Claim
+            {
+                Work = "queue/mail",
+                Key = "a",
+                AddId = 7,
+                Data = ByteString.CopyFromUtf8("""{"To":"a"}"""),
+            },
         };
 
         ClaimResult first = _world.Call(0, c => c.Runner.SendAsync(command, default));
@@ -237,7 +257,12 @@ public sealed class UniqueJobTests : IDisposable
             new() { RunAt = DateTimeOffset.UnixEpoch, Delay = TimeSpan.FromSeconds(1) },
             new() { Priority = (JobPriority)2 },
             new() { Partition = "" },
-            new() { Id = "a", IfExists = ExistingJob.Replace, After = new JobReference("mail", "b") },
+            new()
+            {
+                Id = "a",
+                IfExists = ExistingJob.Replace,
+                After = new JobReference("mail", "b"),
+            },
             new() { Headers = new Dictionary<string, string> { ["large"] = new('x', 5_000) } },
         ];
         _world.Start(hosts: 1);

@@ -16,5 +16,10 @@ public sealed class JobBatchResult
     public long Cancelled { get; init; }
 
     internal static JobBatchResult Of(JobBatch.Types.Counts counts) =>
-        new() { Succeeded = counts.Succeeded, Failed = counts.Failed, Cancelled = counts.Cancelled };
+        new()
+        {
+            Succeeded = counts.Succeeded,
+            Failed = counts.Failed,
+            Cancelled = counts.Cancelled,
+        };
 }

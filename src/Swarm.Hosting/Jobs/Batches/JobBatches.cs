@@ -28,11 +28,18 @@ public class JobBatches
     /// <param name="cancellationToken">Ends the wait. The batch can still be stored.</param>
     /// <returns>The result of its enqueue, which also names the batch.</returns>
     /// <remarks>If a batch is not closed, has no open job, and got its last job an hour ago, this job fails without running.</remarks>
-    public virtual Task<EnqueueResult> StartAsync<TJob>(TJob then, EnqueueOptions? options = null, CancellationToken cancellationToken = default)
+    public virtual Task<EnqueueResult> StartAsync<TJob>(
+        TJob then,
+        EnqueueOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
     {
         if (options is { After: not null } or { IfExists: >= ExistingJob.KeepWhileWaiting })
         {
-            throw new ArgumentException("The job of a batch can neither follow another job, nor replace one that has not ended.", nameof(options));
+            throw new ArgumentException(
+                "The job of a batch can neither follow another job, nor replace one that has not ended.",
+                nameof(options)
+            );
         }
 
         return _client.EnqueueAsync(then, options, static command => command.Claim.WaitsForBatch = true, cancellationToken);

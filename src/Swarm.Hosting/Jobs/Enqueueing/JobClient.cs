@@ -21,8 +21,11 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
 
     public JobSink Sink => sink;
 
-    public Task<EnqueueResult> EnqueueAsync<TJob>(TJob job, EnqueueOptions? options = null, CancellationToken cancellationToken = default) =>
-        EnqueueAsync(job, options, change: null, cancellationToken);
+    public Task<EnqueueResult> EnqueueAsync<TJob>(
+        TJob job,
+        EnqueueOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => EnqueueAsync(job, options, change: null, cancellationToken);
 
     public async Task<IReadOnlyList<EnqueueResult>> EnqueueManyAsync<TJob>(
         IEnumerable<TJob> jobs,

@@ -76,7 +76,8 @@ internal static class JobJson
             return false;
         }
 
-        return Rune.TryCreate(first, out letter) || (ReadEscape(json[EscapeLength..]) is { } second && Rune.TryCreate(first, second, out letter));
+        return Rune.TryCreate(first, out letter)
+            || (ReadEscape(json[EscapeLength..]) is { } second && Rune.TryCreate(first, second, out letter));
     }
 
     private static char? ReadEscape(ReadOnlySpan<byte> json) =>

@@ -11,7 +11,9 @@ public abstract class JobSink
     /// <summary>Gets the runner, for calls that wait or list.</summary>
     /// <exception cref="InvalidOperationException">This program has no node.</exception>
     internal virtual ClaimRunner Runner =>
-        throw new InvalidOperationException("To wait for jobs, or to list jobs or schedules, a program needs a running node. Use FindAsync.");
+        throw new InvalidOperationException(
+            "To wait for jobs, or to list jobs or schedules, a program needs a running node. Use FindAsync."
+        );
 
     /// <summary>Waits until commands are received in the order of their calls.</summary>
     public virtual Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

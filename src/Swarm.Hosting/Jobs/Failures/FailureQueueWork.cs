@@ -6,8 +6,12 @@ using Swarm.Api.Ext;
 namespace Swarm.Hosting;
 
 /// <summary>The queue to which the leader adds a job for each failed job of another queue.</summary>
-internal sealed class FailureQueueWork<TJob, THandler>(WorkOffer offer, JobQueueOptions options, IServiceProvider services, JsonTypeInfo<TJob> json)
-    : QueueWork(offer, options, services)
+internal sealed class FailureQueueWork<TJob, THandler>(
+    WorkOffer offer,
+    JobQueueOptions options,
+    IServiceProvider services,
+    JsonTypeInfo<TJob> json
+) : QueueWork(offer, options, services)
     where THandler : class, IJobHandler<FailedJob<TJob>>
 {
     public override object Read(Claim job)

@@ -28,5 +28,11 @@ public sealed class JobLimitOptions
     internal QueueLimits? ToMessage() =>
         (Total, PerPartition, Rate, RatePerPartition) is (null, null, null, null)
             ? null
-            : new QueueLimits { Total = (uint)(Total ?? 0), PerPartition = (uint)(PerPartition ?? 0), Rate = Rate?.ToMessage(), RatePerPartition = RatePerPartition?.ToMessage() };
+            : new QueueLimits
+            {
+                Total = (uint)(Total ?? 0),
+                PerPartition = (uint)(PerPartition ?? 0),
+                Rate = Rate?.ToMessage(),
+                RatePerPartition = RatePerPartition?.ToMessage(),
+            };
 }

@@ -37,6 +37,9 @@ public sealed class EnqueueContext
             headers[name] = value;
         }
 
-        return Options with { Headers = headers };
+        return Options with
+        {
+            Headers = headers,
+        };
     }
 }

@@ -12,7 +12,11 @@ public abstract class JobMiddleware
     /// <param name="next">Calls the next middleware, and then stores the job.</param>
     /// <param name="cancellationToken">The token of the caller.</param>
     /// <returns>The result of <paramref name="next"/>.</returns>
-    public virtual Task<EnqueueResult> EnqueueAsync(EnqueueContext context, Func<Task<EnqueueResult>> next, CancellationToken cancellationToken)
+    public virtual Task<EnqueueResult> EnqueueAsync(
+        EnqueueContext context,
+        Func<Task<EnqueueResult>> next,
+        CancellationToken cancellationToken
+    )
     {
         ArgumentNullException.ThrowIfNull(next);
         return next();

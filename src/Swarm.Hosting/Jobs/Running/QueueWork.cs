@@ -118,7 +118,9 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
             }
 
             // Middleware that waits would leave the thread, so only the handler gets it.
-            return options.UsesOwnThreads && attempt.Holder is var (run, runner) ? runner.RunBlockingCodeAsync(run, StartAsync) : StartAsync();
+            return options.UsesOwnThreads && attempt.Holder is var (run, runner)
+                ? runner.RunBlockingCodeAsync(run, StartAsync)
+                : StartAsync();
         }
 
         async Task StartAsync()
@@ -146,7 +148,12 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
             ? Math.Min(permit.PeriodMs, permit.PartitionPeriodMs)
             : permit.PeriodMs + permit.PartitionPeriodMs;
         var delay = TimeSpan.FromMilliseconds(Math.Min(shortestPeriodMs / 4.0, MaxStartTime.TotalMilliseconds));
-        return runner.ApplicationTime.CreateTimer(_ => runner.Report(run.CreateReport(ClaimAction.Started)), null, delay, Timeout.InfiniteTimeSpan);
+        return runner.ApplicationTime.CreateTimer(
+            _ => runner.Report(run.CreateReport(ClaimAction.Started)),
+            null,
+            delay,
+            Timeout.InfiniteTimeSpan
+        );
     }
 
     private static ClaimCommand CreateSuccess(ClaimRun run, JobResult result)
@@ -236,7 +243,11 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
     {
         uint failures = run.Claim.Failures + 1;
         bool isFinal = !canRetry || failures > options.Retry.MaxRetries;
-        ClaimCommand report = run.CreateFailure(error, failures, isFinal ? TimeSpan.Zero : GetRetryDelay(run, error, (int)failures, logger));
+        ClaimCommand report = run.CreateFailure(
+            error,
+            failures,
+            isFinal ? TimeSpan.Zero : GetRetryDelay(run, error, (int)failures, logger)
+        );
         report.IsFinal = isFinal;
         return report;
     }

@@ -59,7 +59,8 @@ internal sealed class TypedQueueWork<TJob>(
         // An EmptyJob accepts any JSON, so the schedule would silently use up the jobs of a former queue with its name.
         if (Offer.Schedule is not null && !job.Data.IsEmpty && !job.Data.Span.SequenceEqual("{}"u8))
         {
-            const string Message = "This job has arguments, but this host has a schedule with the name of its queue. Give the schedule another name.";
+            const string Message =
+                "This job has arguments, but this host has a schedule with the name of its queue. Give the schedule another name.";
             throw new UnreadableJobException(new JsonException(Message));
         }
 

@@ -38,11 +38,15 @@ public sealed record JobScheduleOptions
         string? error = this switch
         {
             { MaxMissed: < 1 or > ClaimLimits.MaxMissedTimes } => $"set MaxMissed from 1 to {ClaimLimits.MaxMissedTimes}",
-            { Missed: MissedTimes.RunAll, Overlap: ScheduleOverlap.Replace } => "with RunAll, the missed times would replace each other: use another Overlap",
+            { Missed: MissedTimes.RunAll, Overlap: ScheduleOverlap.Replace } =>
+                "with RunAll, the missed times would replace each other: use another Overlap",
             _ when !Enum.IsDefined(Missed) || !Enum.IsDefined(Overlap) => "use defined values for Missed and Overlap",
             _ => null,
         };
-        if (error is not null || !CronRule.TryCreateForJobs(ClaimArguments.CheckKey(cron), ClaimArguments.CheckKey(TimeZone), default, out _, out error))
+        if (
+            error is not null
+            || !CronRule.TryCreateForJobs(ClaimArguments.CheckKey(cron), ClaimArguments.CheckKey(TimeZone), default, out _, out error)
+        )
         {
             throw new ArgumentException($"The schedule '{id}' is not valid: {error}.");
         }

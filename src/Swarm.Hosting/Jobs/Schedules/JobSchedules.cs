@@ -87,7 +87,12 @@ public class JobSchedules
         options ??= new JobScheduleListOptions();
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Limit, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Limit, ClaimLimits.MaxBatch);
-        var request = new ListSchedulesRequest { Prefix = options.Prefix, After = options.After ?? "", Limit = (uint)options.Limit };
+        var request = new ListSchedulesRequest
+        {
+            Prefix = options.Prefix,
+            After = options.After ?? "",
+            Limit = (uint)options.Limit,
+        };
         return [.. (await _client.Sink.Runner.ListAsync(request, cancellationToken)).Schedules.Select(JobScheduleInfo.Of)];
     }
 
@@ -99,7 +104,12 @@ public class JobSchedules
     public virtual async Task<EnqueueResult> TriggerAsync(string id, CancellationToken cancellationToken = default)
     {
         var job = new Claim { Key = _client.Catalog.CreateId(), KeepMs = (long)JobClient.ShortRetention.TotalMilliseconds };
-        var command = new ClaimCommand { Action = ClaimAction.TriggerSchedule, ScheduleId = CheckId(id), Claim = job };
+        var command = new ClaimCommand
+        {
+            Action = ClaimAction.TriggerSchedule,
+            ScheduleId = CheckId(id),
+            Claim = job,
+        };
         ClaimResult result = await _client.Sink.SendAsync(command, cancellationToken);
         return new EnqueueResult { Id = job.Key, Queue = ClaimIds.GetName(result.Claim?.Work ?? "") };
     }

@@ -119,7 +119,10 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         {
             string? own = context.Options.Cluster.CanVote ? await WaitForOwnEntryAsync(linked.Token) : null;
             var delay = new ExponentialBackoff(context.Time, RoundDelay, MaxJoinDelay);
-            while (await (own is null ? WaitForManagerAsync(linked.Token) : AskUntilDecidedAsync(own, linked.Token)) is FirstStartStep.Join join)
+            while (
+                await (own is null ? WaitForManagerAsync(linked.Token) : AskUntilDecidedAsync(own, linked.Token))
+                    is FirstStartStep.Join join
+            )
             {
                 // The error of the previous attempt stays visible, because it says what to do.
                 if (!_showsJoinError)
@@ -225,7 +228,10 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
 
             if (await list.FindOwnAsync(context.Addresses, context.Options.NodeName, cancellationToken) is { } own)
             {
-                Report($"this node cannot vote, but it is the peer {own.Entry}, for which the others wait. Remove it from Peers", isMistake: true);
+                Report(
+                    $"this node cannot vote, but it is the peer {own.Entry}, for which the others wait. Remove it from Peers",
+                    isMistake: true
+                );
             }
             else
             {

@@ -58,7 +58,10 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
 
     private void Check(ICallerIdentity caller)
     {
-        if (caller.Role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.JobClient && !IsAllowed(caller, manager.Writer.Committed))
+        if (
+            caller.Role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.JobClient
+            && !IsAllowed(caller, manager.Writer.Committed)
+        )
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,

@@ -29,7 +29,10 @@ internal sealed class SecuredServices(SwarmManager manager, IEnumerable<ServerSe
     // None means that the table does not contain the method.
     private static bool NeedsRules(AllowedCallers callers) =>
         callers == AllowedCallers.None
-        || ((callers & (AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.JobClient)) != 0 && !callers.HasFlag(AllowedCallers.Anyone));
+        || (
+            (callers & (AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.JobClient)) != 0
+            && !callers.HasFlag(AllowedCallers.Anyone)
+        );
 
     private sealed class MethodList : ServiceBinderBase
     {

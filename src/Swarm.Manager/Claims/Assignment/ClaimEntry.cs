@@ -27,7 +27,8 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
     );
 
     public static readonly IComparer<ClaimEntry> ByFailingSince = Comparer<ClaimEntry>.Create(
-        static (a, b) => a.FailingSinceMs != b.FailingSinceMs ? a.FailingSinceMs.CompareTo(b.FailingSinceMs) : string.CompareOrdinal(a.Id, b.Id)
+        static (a, b) =>
+            a.FailingSinceMs != b.FailingSinceMs ? a.FailingSinceMs.CompareTo(b.FailingSinceMs) : string.CompareOrdinal(a.Id, b.Id)
     );
 
     public static readonly IComparer<ClaimEntry> ByDue = Comparer<ClaimEntry>.Create(

@@ -11,8 +11,11 @@ internal static class ClaimWrites
         context.TryUpdate(tx => ClaimTransaction.Run(tx, update));
 
     /// <summary>Changes claims in as many transactions as they need. The change must remove each claim from the selection.</summary>
-    public static bool TryChangeAll(this IControllerContext context, IEnumerable<ClaimEntry> selection, Action<ClaimTransaction, Claim> change) =>
-        context.TryProcessAll(selection, (claims, entry) => change(claims, claims.Find(entry.Id)!));
+    public static bool TryChangeAll(
+        this IControllerContext context,
+        IEnumerable<ClaimEntry> selection,
+        Action<ClaimTransaction, Claim> change
+    ) => context.TryProcessAll(selection, (claims, entry) => change(claims, claims.Find(entry.Id)!));
 
     /// <summary>Does the same for any entries of an index.</summary>
     public static bool TryProcessAll<T>(this IControllerContext context, IEnumerable<T> selection, Action<ClaimTransaction, T> change)

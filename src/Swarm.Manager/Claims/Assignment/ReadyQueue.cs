@@ -15,7 +15,9 @@ internal sealed class ReadyQueue : IEnumerable<ClaimEntry>
     private static readonly QueueLimits NoLimits = new();
 
     private readonly Dictionary<string, Partition> _partitions = new(StringComparer.Ordinal);
-    private readonly SortedSet<Partition> _permitted = new(Comparer<Partition>.Create(static (a, b) => a.Rank!.Value.CompareTo(b.Rank!.Value)));
+    private readonly SortedSet<Partition> _permitted = new(
+        Comparer<Partition>.Create(static (a, b) => a.Rank!.Value.CompareTo(b.Rank!.Value))
+    );
     private long _lastTurn;
     private long _running;
     private long _starts;

@@ -143,7 +143,13 @@ internal static class LeaseWrites
     private static QueueLimits? Copy(QueueLimits? limits) =>
         limits is null
             ? null
-            : new QueueLimits { Total = limits.Total, PerPartition = limits.PerPartition, Rate = Copy(limits.Rate), RatePerPartition = Copy(limits.RatePerPartition) };
+            : new QueueLimits
+            {
+                Total = limits.Total,
+                PerPartition = limits.PerPartition,
+                Rate = Copy(limits.Rate),
+                RatePerPartition = Copy(limits.RatePerPartition),
+            };
 
     private static QueueLimits.Types.Rate? Copy(QueueLimits.Types.Rate? rate) =>
         rate is null ? null : new() { Count = rate.Count, PeriodMs = rate.PeriodMs };
@@ -185,20 +191,20 @@ internal static class LeaseWrites
                 KeepFailedMs = offer.KeepFailedMs,
             }
         );
-        if (!known.ContainsKey(offer.Work))
+        if (!known.TryGetValue(offer.Work, out WorkStatus? work))
         {
-            known[offer.Work] = new WorkStatus
+            known[offer.Work] = work = new WorkStatus
             {
                 Work = offer.Work,
                 Shards = offer.Shards,
                 Creator = lease.NodeId,
             };
-            ClaimRecords.Write(tx, known[offer.Work]);
+            ClaimRecords.Write(tx, work);
         }
 
-        if (offer.HandlesFailures && !known[offer.Work].HandlesFailures)
+        if (offer.HandlesFailures && !work.HandlesFailures)
         {
-            ClaimRecords.Write(tx, known[offer.Work].WithHandlesFailures(true));
+            ClaimRecords.Write(tx, work.WithHandlesFailures(true));
         }
     }
 

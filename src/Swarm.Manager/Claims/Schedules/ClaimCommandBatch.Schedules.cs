@@ -10,7 +10,10 @@ namespace Swarm.Manager;
 internal sealed partial class ClaimCommandBatch
 {
     private static SwarmException Declared(JobSchedule schedule) =>
-        new(SwarmErrorCode.FailedPrecondition, $"the code of the hosts has the schedule '{schedule.Id}'. Change it there, or use another id");
+        new(
+            SwarmErrorCode.FailedPrecondition,
+            $"the code of the hosts has the schedule '{schedule.Id}'. Change it there, or use another id"
+        );
 
     private ClaimResult ChangeSchedule(ClaimCommand command)
     {
@@ -40,7 +43,10 @@ internal sealed partial class ClaimCommandBatch
                 claims.Write(stored);
                 return Success;
             default:
-                throw new SwarmException(SwarmErrorCode.NotFound, $"the schedule '{id}' does not exist. Its id is case-sensitive") { Reason = ClaimReasons.ScheduleNotFound };
+                throw new SwarmException(SwarmErrorCode.NotFound, $"the schedule '{id}' does not exist. Its id is case-sensitive")
+                {
+                    Reason = ClaimReasons.ScheduleNotFound,
+                };
         }
     }
 
@@ -51,7 +57,10 @@ internal sealed partial class ClaimCommandBatch
         ScheduleRule rule = ScheduledJobs.Validate(command.Rule);
         if (!CronRule.TryCreateForJobs(rule.Expression, rule.TimeZone, default, out _, out string? error))
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the leader cannot read the schedule '{command.ScheduleId}': {error}");
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"the leader cannot read the schedule '{command.ScheduleId}': {error}"
+            );
         }
 
         Claim sent = ReadJob(command.Claim);

@@ -22,7 +22,9 @@ internal static class JobScheduler
         }
 
         // A host without the schedule must not switch it off, while another host has it.
-        HostIndex? newest = hosts.Where(host => host.Offers(work)).MaxBy(host => (host.GetOffer(work).Schedule is not null, host.Lease.Position));
+        HostIndex? newest = hosts
+            .Where(host => host.Offers(work))
+            .MaxBy(host => (host.GetOffer(work).Schedule is not null, host.Lease.Position));
         if (newest?.GetOffer(work) is not { } offer)
         {
             return true;

@@ -142,7 +142,9 @@ public sealed class PeersTests : IDisposable
             await Task.Delay(TimeSpan.FromMinutes(10), _world.Time);
 
             Assert.All(workers, static worker => Assert.True(worker is { Role: NodeRole.Worker, Status.IsReady: true }));
-            Assert.All(workers, static worker => Assert.Equal(HealthStatus.Healthy, SwarmNodeHealthCheck.Check(worker.Status, default).Status));
+            Assert.All(workers, static worker =>
+                Assert.Equal(HealthStatus.Healthy, SwarmNodeHealthCheck.Check(worker.Status, default).Status)
+            );
             await workers[0].StopAsync();
             await workers[1].StopAsync();
             await first.Client.Configs.ShareAsync("still", "{}", cancellationToken: TestContext.Current.CancellationToken);
@@ -163,7 +165,11 @@ public sealed class PeersTests : IDisposable
             SwarmNode again = Start(1, Peers(2), directory, configure: NoVote);
             await HasSessionAsync(again);
 
-            Assert.Contains("although CanVote is false", SwarmNodeHealthCheck.Check(again.Status, default).Description, StringComparison.Ordinal);
+            Assert.Contains(
+                "although CanVote is false",
+                SwarmNodeHealthCheck.Check(again.Status, default).Description,
+                StringComparison.Ordinal
+            );
         });
 
     [Fact]

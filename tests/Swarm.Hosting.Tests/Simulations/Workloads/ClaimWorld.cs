@@ -82,7 +82,8 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
     public string Enqueue(string id, string? group = null, int host = 0) =>
         Call(host, c => c.Jobs.EnqueueAsync(new Mail(id), new() { Id = id, Group = group })).Id;
 
-    public EnqueueResult Enqueue(string to, EnqueueOptions options) => Call(Machines.IndexOf(Leader), c => c.Jobs.EnqueueAsync(new Mail(to), options));
+    public EnqueueResult Enqueue(string to, EnqueueOptions options) =>
+        Call(Machines.IndexOf(Leader), c => c.Jobs.EnqueueAsync(new Mail(to), options));
 
     public JobInfo Find(string id) => Call(Machines.IndexOf(Leader), c => c.Queues.GetQueue<Mail>().FindAsync(id))!;
 

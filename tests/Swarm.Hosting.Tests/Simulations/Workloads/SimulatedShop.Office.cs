@@ -64,7 +64,11 @@ internal sealed partial class SimulatedShop
     private string? FindOfficeProblem(StoreView state)
     {
         // A job that was beside three crashes fails, and so does what waits for it. The rule for orders checks that this has a reason.
-        if (ListClaims("queue/step/").Concat(ListClaims("queue/call.failed/")).Any(static job => job.State == Claim.Types.State.Failed && job.Deaths > 0))
+        if (
+            ListClaims("queue/step/")
+                .Concat(ListClaims("queue/call.failed/"))
+                .Any(static job => job.State == Claim.Types.State.Failed && job.Deaths > 0)
+        )
         {
             return null;
         }
@@ -84,7 +88,8 @@ internal sealed partial class SimulatedShop
     private bool IsCalmSince(DateTimeOffset time)
     {
         int count =
-            _allRunners.Sum(static runner => runner.LostLeases) + _stops.Count(static stop => stop.Key.Crashed || stop.Value.IsCancellationRequested);
+            _allRunners.Sum(static runner => runner.LostLeases)
+            + _stops.Count(static stop => stop.Key.Crashed || stop.Value.IsCancellationRequested);
         _disturbances = count == _disturbances.Count ? _disturbances : (count, loop.Now);
         return time - _disturbances.Last > 2 * ClaimLimits.MaxLeaseDuration;
     }
@@ -95,12 +100,18 @@ internal sealed partial class SimulatedShop
         _runningCalls.Add((attempt, branch));
         List<JobAttempt> holders = [.. _runningCalls.Select(static other => other.Attempt).Where(static other => other.IsHeld)];
         Require(holders.Count <= MaxCalls, $"{holders.Count} calls run");
-        Require(holders.Count(other => other.Partition == attempt.Partition) <= MaxCallsOfPartition, $"too many calls of {attempt.Partition} run");
+        Require(
+            holders.Count(other => other.Partition == attempt.Partition) <= MaxCallsOfPartition,
+            $"too many calls of {attempt.Partition} run"
+        );
 
         _callStarts.RemoveAll(start => start.Time <= loop.Now - CallPeriod);
         _callStarts.Add((loop.Now, attempt.Partition));
         Require(_callStarts.Count <= CallRate, $"{_callStarts.Count} calls have started in one period");
-        Require(_callStarts.Count(start => start.Partition == attempt.Partition) <= CallRateOfPartition, $"{attempt.Partition} has exceeded its rate");
+        Require(
+            _callStarts.Count(start => start.Partition == attempt.Partition) <= CallRateOfPartition,
+            $"{attempt.Partition} has exceeded its rate"
+        );
 
         // Positions and fencing tokens come from one counter of the leader.
         if (attempt.Partition == BigTenant)
@@ -137,7 +148,10 @@ internal sealed partial class SimulatedShop
                 HashSet<string> members = _membersOfBatch[attempt.JobId];
                 JobBatchResult result = attempt.BatchResult!;
                 Require(result.Failed > 0 || members.IsSubsetOf(_done), $"{attempt.JobId} has ended before its jobs");
-                Require(result.Failed > 0 || result.Succeeded == members.Count, $"{attempt.JobId} counts {result.Succeeded} of {members.Count} jobs");
+                Require(
+                    result.Failed > 0 || result.Succeeded == members.Count,
+                    $"{attempt.JobId} counts {result.Succeeded} of {members.Count} jobs"
+                );
                 break;
         }
     }
@@ -148,7 +162,11 @@ internal sealed partial class SimulatedShop
 
     private sealed class Signature(Branch branch) : JobMiddleware
     {
-        public override Task<EnqueueResult> EnqueueAsync(EnqueueContext context, Func<Task<EnqueueResult>> next, CancellationToken cancellationToken)
+        public override Task<EnqueueResult> EnqueueAsync(
+            EnqueueContext context,
+            Func<Task<EnqueueResult>> next,
+            CancellationToken cancellationToken
+        )
         {
             context.Headers["signed"] = "yes";
             return next();
@@ -156,7 +174,10 @@ internal sealed partial class SimulatedShop
 
         public override Task HandleAsync(object job, JobAttempt attempt, Func<Task> next, CancellationToken cancellationToken)
         {
-            branch.Shop.Require(job is not (Call or Step or FailedJob<Call>) || attempt.Headers.ContainsKey("signed"), $"{job} has lost its header");
+            branch.Shop.Require(
+                job is not (Call or Step or FailedJob<Call>) || attempt.Headers.ContainsKey("signed"),
+                $"{job} has lost its header"
+            );
             return next();
         }
     }
@@ -222,8 +243,13 @@ internal sealed partial class SimulatedShop
         }
     }
 
-    private sealed class Clerk(Branch branch, IJobClient jobs, JobBatches batches, JobSchedules schedules, IHostApplicationLifetime lifetime)
-        : SimulatedService
+    private sealed class Clerk(
+        Branch branch,
+        IJobClient jobs,
+        JobBatches batches,
+        JobSchedules schedules,
+        IHostApplicationLifetime lifetime
+    ) : SimulatedService
     {
         private readonly SimulatedShop _shop = branch.Shop;
 
@@ -235,11 +261,16 @@ internal sealed partial class SimulatedShop
                 await branch.WorkAsync(12, lifetime.ApplicationStopping);
                 try
                 {
-                    await (_shop.IsOpen ? actions[_shop._random.Next(actions.Length)]($"office-{++_shop._lastNumber}") : Task.CompletedTask);
+                    await (
+                        _shop.IsOpen ? actions[_shop._random.Next(actions.Length)]($"office-{++_shop._lastNumber}") : Task.CompletedTask
+                    );
                 }
                 catch (Exception e)
                 {
-                    _shop.Require(e is SwarmException { Code: SwarmErrorCode.Unavailable } or OperationCanceledException, $"the clerk got {e}");
+                    _shop.Require(
+                        e is SwarmException { Code: SwarmErrorCode.Unavailable } or OperationCanceledException,
+                        $"the clerk got {e}"
+                    );
                 }
             }
         }
@@ -247,10 +278,15 @@ internal sealed partial class SimulatedShop
         private async Task CallAsync(string id)
         {
             string[] ids = [.. Enumerable.Range(0, 6).Select(number => $"{id}-{number}")];
-            var options = new Queue<EnqueueOptions>(ids.Select(each => new EnqueueOptions { Id = each, Partition = each == ids[^1] ? id : BigTenant }));
+            var options = new Queue<EnqueueOptions>(
+                ids.Select(each => new EnqueueOptions { Id = each, Partition = each == ids[^1] ? id : BigTenant })
+            );
             Call[] calls = [.. ids.Select(_ => new Call(Fails: branch.OneIn(10), branch.Host.Loop.Now))];
             IReadOnlyList<EnqueueResult> results = await jobs.EnqueueManyAsync(calls, _ => options.Dequeue());
-            _shop.Require(results.All(static result => result.Outcome == EnqueueOutcome.Added), $"a repeated call has changed the outcome of {id}");
+            _shop.Require(
+                results.All(static result => result.Outcome == EnqueueOutcome.Added),
+                $"a repeated call has changed the outcome of {id}"
+            );
             _shop._promised.UnionWith(ids);
         }
 
@@ -280,13 +316,26 @@ internal sealed partial class SimulatedShop
         {
             DateTimeOffset requested = branch.Host.Loop.Now;
             ExistingJob rule = branch.OneIn(2) ? ExistingJob.Replace : ExistingJob.KeepWhileWaiting;
-            await jobs.EnqueueAsync(new Step(StepKind.Sync), new() { Id = "sync", IfExists = rule, Delay = branch.UpTo(1) });
+            await jobs.EnqueueAsync(
+                new Step(StepKind.Sync),
+                new()
+                {
+                    Id = "sync",
+                    IfExists = rule,
+                    Delay = branch.UpTo(1),
+                }
+            );
             _shop._syncRequested = requested > _shop._syncRequested.GetValueOrDefault() ? requested : _shop._syncRequested;
         }
 
         private Task ScheduleAsync(string id) =>
             branch.OneIn(2)
                 ? schedules.SetAsync("cron", "*/20 * * * * *", new Step(StepKind.Planned), new() { Overlap = ScheduleOverlap.Allow })
-                : schedules.SetAsync("interval", "@every 25s", new Step(StepKind.Planned), new() { Missed = MissedTimes.RunAll, MaxMissed = 3 });
+                : schedules.SetAsync(
+                    "interval",
+                    "@every 25s",
+                    new Step(StepKind.Planned),
+                    new() { Missed = MissedTimes.RunAll, MaxMissed = 3 }
+                );
     }
 }

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting;
+
+namespace Swarm.Samples.Shop;
+
+/// <summary>The job of the schedule of a tenant.</summary>
+internal sealed record StartBilling(string Tenant);
+
+/// <summary>One call to the payment provider.</summary>
+internal sealed record Charge(int Customer);
+
+/// <summary>The job that runs after all charges of a billing.</summary>
+internal sealed record EndBilling;
+
+/// <summary>Charges the customers of a tenant as a batch. It prints lines instead of calling a payment provider.</summary>
+internal sealed class Billing(IJobClient jobs, JobBatches batches) : IJobHandler<StartBilling>, IJobHandler<Charge>, IJobHandler<EndBilling>
+{
+    private const int Customers = 5;
+
+    // With these ids, a further attempt continues the same batch.
+    public async Task HandleAsync(StartBilling job, JobAttempt attempt, CancellationToken cancellationToken)
+    {
+        Console.WriteLine($"billing {attempt.JobId}");
+        EnqueueResult batch = await batches.StartAsync(new EndBilling(), new() { Id = attempt.JobId }, cancellationToken);
+        await jobs.EnqueueManyAsync(
+            Enumerable.Range(1, Customers).Select(static customer => new Charge(customer)),
+            charge =>
+                new()
+                {
+                    Id = $"{attempt.JobId}/{charge.Customer}",
+                    Partition = job.Tenant,
+                    Batch = batch,
+                },
+            cancellationToken
+        );
+        await batches.CloseAsync(batch, cancellationToken);
+    }
+
+    public Task HandleAsync(Charge job, JobAttempt attempt, CancellationToken cancellationToken) =>
+        Task.Delay(TimeSpan.FromMilliseconds(20), cancellationToken);
+
+    public Task HandleAsync(EndBilling job, JobAttempt attempt, CancellationToken cancellationToken)
+    {
+        Console.WriteLine($"billed {attempt.JobId} {Customers - attempt.BatchResult!.Succeeded}");
+        return Task.CompletedTask;
+    }
+}

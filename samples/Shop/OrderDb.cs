@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.EntityFrameworkCore;
+using Swarm.EntityFrameworkCore;
+
+namespace Swarm.Samples.Shop;
+
+/// <summary>An order that the shop has accepted.</summary>
+internal sealed record Order(int Id);
+
+/// <summary>The orders, and the outbox for their mails.</summary>
+internal sealed class OrderDb(DbContextOptions<OrderDb> options, JobOutbox outbox) : DbContext(options)
+{
+    /// <summary>Stores an order and its mail in one transaction, unless the order exists.</summary>
+    public async Task<string> PlaceAsync(int order, CancellationToken stop)
+    {
+        string id = $"mail-{order}";
+        if (await FindAsync<Order>([order], stop) is null)
+        {
+            Add(new Order(order));
+            await outbox.For(this).EnqueueAsync(new SendMail(order), new() { Id = id }, stop);
+            await SaveChangesAsync(stop);
+        }
+
+        return id;
+    }
+
+    protected override void OnModelCreating(ModelBuilder modelBuilder) =>
+        modelBuilder.AddJobOutbox().Entity<Order>().Property(static order => order.Id).ValueGeneratedNever();
+}
