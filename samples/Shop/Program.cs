@@ -2,6 +2,7 @@
 // './run.sh --embedded' starts this application three times. On your machines, set the variables Swarm__Peers and Swarm__Secret.
 using Microsoft.EntityFrameworkCore;
 using Swarm.Hosting;
+using Swarm.Runtime;
 using Swarm.Samples.Shop;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);

@@ -190,9 +190,9 @@ public sealed class CronRule
     {
         rule = null;
         if (
-            !GoDuration.TryParse(expression[Every.Length..].Trim(), out TimeSpan length)
+            LabelValues.ParseDuration(expression[Every.Length..].Trim()) is not { } length
             || length <= TimeSpan.Zero
-            || length > ClaimLimits.MaxDelay
+            || length > TimeSpan.FromDays(366)
             || length.Ticks % TimeSpan.TicksPerSecond != 0
         )
         {

@@ -18,9 +18,10 @@ internal static class WorkOptions
     {
         var options = new T();
         IConfigureOptions<T>[] all = [.. services.GetServices<IConfigureOptions<T>>()];
-        foreach (
-            IConfigureOptions<T> setup in all.Where(static s => s is ConfigureNamedOptions<T> { Name: "" } or not IConfigureNamedOptions<T>)
-        )
+        IEnumerable<IConfigureOptions<T>> defaults = all.Where(static s =>
+            s is ConfigureNamedOptions<T> { Name: "" } or not IConfigureNamedOptions<T>
+        );
+        foreach (IConfigureOptions<T> setup in defaults)
         {
             setup.Configure(options);
         }

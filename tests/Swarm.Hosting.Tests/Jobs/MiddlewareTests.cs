@@ -91,11 +91,9 @@ public sealed class MiddlewareTests : IDisposable
         )
         {
             string to = ((Letter)context.Job).To;
-            await Task.Delay(
-                TimeSpan.FromMilliseconds(to == "rejected" ? throw new InvalidDataException() : 'z' - to[^1]),
-                host.Host.Time,
-                cancellationToken
-            );
+            TimeSpan delay = TimeSpan.FromMilliseconds(to == "rejected" ? throw new InvalidDataException() : 'z' - to[^1]);
+            TimeProvider time = host.Host.Time;
+            await Task.Delay(delay, time, cancellationToken);
             context.Headers["tenant"] = session.Tenant;
             context.Options = context.Options with { Partition = session.Tenant };
             return await next();

@@ -173,17 +173,17 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         CancellationToken cancellationToken
     )
     {
-        (CallerRole role, string unit) = request switch
+        string unit = request switch
         {
-            { EnqueueOnly: true } => (CallerRole.JobClient, SwarmRoleNames.JobClient),
-            { ReadOnly: true } => (CallerRole.ReadOnlyClient, SwarmRoleNames.ReadOnlyClient),
-            _ => (CallerRole.Client, SwarmRoleNames.Client),
+            { EnqueueOnly: true } => SwarmRoleNames.JobClient,
+            { ReadOnly: true } => SwarmRoleNames.ReadOnlyClient,
+            _ => SwarmRoleNames.Client,
         };
         if (ExternalSigner.GetAddresses(cluster).Count == 0)
         {
             return _authority
                 .Get(cluster, FormerRoots.Read(_writer.Committed))
-                .IssueClientCertificate(request.Csr, id, role, cluster.Id, validity, now);
+                .IssueClientCertificate(request.Csr, id, unit, cluster.Id, validity, now);
         }
 
         // The external authority decides how long the certificate is valid.

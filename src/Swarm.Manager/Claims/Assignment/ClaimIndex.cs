@@ -81,9 +81,9 @@ internal sealed class ClaimIndex(KeySpreading spreading)
                 _unloaded.Dispose();
                 _unloaded = null;
             }
-            else if (_unloaded.Current is var resource && !Claims.ContainsKey(resource.Id) && !Records.ContainsKey(resource.Id))
+            else if (!Claims.ContainsKey(_unloaded.Current.Id) && !Records.ContainsKey(_unloaded.Current.Id))
             {
-                Set(resource, head.Get<Resource>(resource.Id), time);
+                Set(_unloaded.Current, head.Get<Resource>(_unloaded.Current.Id), time);
             }
         }
 

@@ -120,7 +120,7 @@ public sealed class ClusterCa
     /// <summary>Issues a client certificate. A client is a program that may call the control API but is not a node.</summary>
     /// <param name="requestPem">The client's certificate request.</param>
     /// <param name="clientId">The id of the client.</param>
-    /// <param name="role">One of the roles of clients.</param>
+    /// <param name="unit">One of the <see cref="SwarmRoleNames"/> of clients.</param>
     /// <param name="organization">The id of the cluster.</param>
     /// <param name="validity">How long the certificate is valid from now. It ends at the latest with the root certificate.</param>
     /// <param name="now">The current time. The validity starts <see cref="Backdate"/> earlier.</param>
@@ -131,7 +131,7 @@ public sealed class ClusterCa
     public ByteString IssueClientCertificate(
         ByteString requestPem,
         string clientId,
-        CallerRole role,
+        string unit,
         string organization,
         TimeSpan validity,
         DateTimeOffset now
@@ -139,7 +139,11 @@ public sealed class ClusterCa
     {
         ArgumentException.ThrowIfNullOrEmpty(clientId);
         ArgumentException.ThrowIfNullOrEmpty(organization);
-        string unit = role.IsClient() ? role.ToOrganizationalUnit() : throw new ArgumentOutOfRangeException(nameof(role));
+        if (unit is not (SwarmRoleNames.Client or SwarmRoleNames.ReadOnlyClient or SwarmRoleNames.JobClient))
+        {
+            throw new ArgumentOutOfRangeException(nameof(unit));
+        }
+
         return Issue(requestPem, new CertificateSubject(organization, unit, clientId), validity, now);
     }
 
@@ -175,8 +179,8 @@ public sealed class ClusterCa
     )
     {
         CertificateKeyPair request = _issuer.CreateRequest();
-        CallerRole role = isReadOnly ? CallerRole.ReadOnlyClient : CallerRole.Client;
-        ByteString certificate = IssueClientCertificate(request.CertificatePem, clientId, role, organization, validity, now);
+        string unit = isReadOnly ? SwarmRoleNames.ReadOnlyClient : SwarmRoleNames.Client;
+        ByteString certificate = IssueClientCertificate(request.CertificatePem, clientId, unit, organization, validity, now);
         return ClientCredentials.Create(_issuer, new CertificateKeyPair(certificate, request.KeyPem), CertificatePem);
     }
 
