@@ -26,7 +26,7 @@ public class JobOutbox
     /// commit, they never run. The client is not thread-safe, like the context.
     /// </summary>
     /// <param name="context">The context.</param>
-    /// <returns>The client. It does not ask the cluster, so its outcome is always <see cref="EnqueueOutcome.Added"/>.</returns>
+    /// <returns>The client. It does not ask the cluster, so its outcome is always <see cref="EnqueueOutcome.Added"/>. It rejects jobs of a batch.</returns>
     /// <exception cref="InvalidOperationException">The application or the model has no outbox for this context.</exception>
     public virtual IJobClient For(DbContext context)
     {
@@ -46,20 +46,47 @@ public class JobOutbox
             );
         }
 
-        return _services.GetRequiredService<JobCatalog>().CreateClient(_services, new RowSink(context));
+        return _services
+            .GetRequiredService<JobCatalog>()
+            .CreateClient(_services, new RowSink(context, _services.GetRequiredService<JobSink>()));
     }
 
-    private sealed class RowSink(DbContext context) : JobSink
+    private sealed class RowSink(DbContext context, JobSink cluster) : JobSink
     {
         // The relay can end between the enqueue and the deletion of the row. The id of the job must still be known when another one repeats it.
         private const long MinKeepMs = 5 * TimeSpan.MillisecondsPerMinute;
 
+        public override bool StoresLater => true;
+
         public override Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
         {
+            if (command.Claim.Batch.Length > 0)
+            {
+                throw new InvalidOperationException(
+                    "The batch could end while this job waits in the outbox. Put one job into the outbox, and let its handler add the jobs of the batch."
+                );
+            }
+
             command.Claim.KeepMs = Math.Max(command.Claim.KeepMs, MinKeepMs);
             command.Claim.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : "";
-            context.Add(new OutboxRow { Queue = ClaimIds.GetName(command.Claim.Work), Command = command.ToByteArray() });
+            var row = new OutboxRow { Queue = ClaimIds.GetName(command.Claim.Work), Command = command.ToByteArray() };
+            context.Add(row);
+            if (cluster.IsFake)
+            {
+                context.SavedChanges += OnSaved;
+            }
+
             return Task.FromResult(new ClaimResult());
+
+            // No relay runs in such a test.
+            void OnSaved(object? sender, SavedChangesEventArgs e)
+            {
+                context.SavedChanges -= OnSaved;
+                if (context.Entry(row).State != EntityState.Detached)
+                {
+                    _ = cluster.SendAsync(command, CancellationToken.None);
+                }
+            }
         }
     }
 }

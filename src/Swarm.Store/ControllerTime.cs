@@ -13,6 +13,12 @@ public readonly record struct ControllerTime
     /// <summary>Gets how far the clock was set forward at <see cref="Since"/>. Negative if it was set back, otherwise zero.</summary>
     public TimeSpan Step { get; init; }
 
+    /// <summary>
+    /// Gets how far <see cref="Now"/> has run ahead of the elapsed time, through steps of the clock that are too small to be a <see cref="Step"/>.
+    /// A wait that must never end early adds the growth of this value.
+    /// </summary>
+    public TimeSpan Drift { get; init; }
+
     /// <summary>Gets the time of a past event on the present clock. Use it to compute the end of a delay or a timeout.</summary>
     /// <param name="stamp">The stored time of the event. It can be from a clock that was wrong.</param>
     /// <returns>A time that is not later than <see cref="Now"/>.</returns>

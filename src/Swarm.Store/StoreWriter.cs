@@ -300,7 +300,7 @@ public sealed class StoreWriter : IAsyncDisposable
         if (_machine.HasWork(now))
         {
             long started = _mailbox.Time.GetTimestamp();
-            _machine.RunTurn(now);
+            _machine.RunTurn(now, drift: now - _clock.Now);
             StoreMeter.TurnDuration.Measure(_mailbox.Time.GetElapsedTime(started).TotalSeconds);
         }
 

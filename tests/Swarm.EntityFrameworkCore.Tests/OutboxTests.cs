@@ -124,6 +124,34 @@ public abstract class OutboxTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task JobThatHasNotLeftTheOutbox_CannotBeOvertaken_ByItsFollowerOrItsBatch()
+    {
+        await _host.StartAsync();
+        EnqueueResult? rolledBack = null;
+        await UseAsync(async (_, jobs) => rolledBack = await jobs.EnqueueAsync(new Mail("first")));
+
+        Task follower = _host.Services.GetRequiredService<IJobClient>().EnqueueAsync(new Mail("second"), new() { After = rolledBack });
+
+        Assert.Equal(Core.SwarmErrorCode.NotFound, (await Assert.ThrowsAsync<Core.SwarmException>(() => follower)).Code);
+        await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            CommitAsync(jobs => jobs.EnqueueAsync(new Mail("a"), new() { Batch = rolledBack }))
+        );
+    }
+
+    [Fact]
+    public async Task FakeJobs_GetTheSavedJobs()
+    {
+        _host.Dispose();
+        _host = Build(static services => services.AddFakeJobs());
+
+        await UseAsync(static (_, jobs) => jobs.EnqueueAsync(new Mail("not saved")));
+        await CommitAsync(static jobs => jobs.EnqueueAsync(new Mail("saved")));
+
+        Assert.Equal(1, await _host.Services.GetRequiredService<Testing.FakeJobs>().RunAllAsync());
+        Assert.Equal(["saved"], _sent);
+    }
+
+    [Fact]
     public async Task ContextWithoutAnOutbox_IsAnError()
     {
         await using var other = new DbContext(new DbContextOptionsBuilder().Options);
@@ -139,7 +167,7 @@ public abstract class OutboxTests : IAsyncLifetime
 
     protected abstract Task StopDatabaseAsync();
 
-    private IHost Build()
+    private IHost Build(Action<IServiceCollection>? change = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         builder
@@ -149,6 +177,7 @@ public abstract class OutboxTests : IAsyncLifetime
             .AddJobQueue<Mail, MailHandler>(static queue => queue.Concurrency = 1)
             .AddJobSender<Parcel>(configure: static queue => queue.MaxJobs = 1)
             .AddJobOutbox<Shop>(static outbox => outbox.PollInterval = TimeSpan.FromMilliseconds(50));
+        change?.Invoke(builder.Services);
         return builder.Build();
     }
 

@@ -102,6 +102,12 @@ public sealed class CronRule
             return TryCreateInterval(expression, timeZoneName, start, zone, out rule, out error);
         }
 
+        if (SplitFields(expression).Length == 7)
+        {
+            error = $"\"{expression}\" has seven fields: remove the last one, which is the year";
+            return false;
+        }
+
         if (SplitFields(expression) is [_, _, _, "?", _, [>= '0' and <= '9', ..]])
         {
             error =
@@ -196,7 +202,8 @@ public sealed class CronRule
             || length.Ticks % TimeSpan.TicksPerSecond != 0
         )
         {
-            error = $"\"{expression}\" is not an interval: use whole seconds up to 366 days, such as \"@every 90s\" or \"@every 1h30m\"";
+            error =
+                $"\"{expression}\" is not an interval: use whole seconds up to 366 days, such as \"@every 90s\", \"@every 1h30m\" or \"@every 48h\"";
             return false;
         }
 

@@ -79,7 +79,13 @@ internal sealed class LongWaits
         Claim own = caller.Claim;
         if (wanted.Work != ClaimIds.Locks)
         {
-            return wanted.Work == own.Work && (wanted.Key == own.Key || (own.Group.Length > 0 && wanted.Group == own.Group));
+            bool hasOnlyPlace =
+                wanted.WaitReason == WaitReason.Limit
+                && caller.Work.Offer.Limits is { } limits
+                && (limits.Total == 1 || (limits.PerPartition == 1 && wanted.Partition == own.Partition));
+            bool isInSameGroup = own.Group.Length > 0 && wanted.Group == own.Group;
+            return wanted.After == ClaimIds.Of(own)
+                || (wanted.Work == own.Work && (wanted.Key == own.Key || isInSameGroup || hasOnlyPlace));
         }
 
         var seen = new HashSet<ClaimRun>();

@@ -46,6 +46,10 @@ public sealed class JobCatalog
         return attempt;
     }
 
+    /// <summary>Creates the job of a schedule of the code. Returns null if there is no such schedule.</summary>
+    public Claim? CreateScheduledJob(string id) =>
+        FindQueue(id) is { Offer.Schedule: not null } queue ? new Claim { Work = queue.Offer.Work } : null;
+
     internal TypedQueueWork<TJob> GetQueue<TJob>()
     {
         if (_byType.GetValueOrDefault(typeof(TJob)) is TypedQueueWork<TJob> queue)

@@ -2,6 +2,7 @@
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc;
 using IfExists = Swarm.Api.Ext.ClaimCommand.Types.IfExists;
 using State = Swarm.Api.Ext.Claim.Types.State;
 using Stop = Swarm.Api.Ext.Claim.Types.Stop;
@@ -12,6 +13,7 @@ namespace Swarm.Manager;
 internal sealed partial class ClaimCommandBatch
 {
     private const int MaxTraceParentLength = 64;
+    private const int MaxCycleLength = 32;
 
     private static readonly ClaimResult Replaced = new() { HasReplaced = true };
 
@@ -76,13 +78,23 @@ internal sealed partial class ClaimCommandBatch
             State state = GetEffectiveState(stored);
             if (Keeps(command.IfExists, state))
             {
+                if (state is State.Waiting or State.Running && sent.WaitsForBatch && stored is { WaitsForBatch: false, BatchCounts: null })
+                {
+                    throw WrongState(stored, "exists, and is not the job of a batch. Use another id");
+                }
+
+                if (state is State.Waiting or State.Running && sent.Batch.Length > 0 && sent.Batch != stored.Batch)
+                {
+                    AddToBatch(stored, sent);
+                }
+
                 return Keep(stored, state, command.IfExists);
             }
 
             job.HasReplaced = state != State.Running;
         }
 
-        work.Limit = command.Limit > 0 ? command.Limit : work.Limit;
+        work.Limit = command.Limit > 0 && caller.Role != CallerRole.JobClient ? command.Limit : work.Limit;
         bool isOneMore = stored?.State is null or State.Succeeded or State.Cancelled;
         if ((isOneMore ? FindLimit(work, ClaimRules.Of(work.Work)) : FindLimitOfChange(work, stored!, job)) is { } limit)
         {
@@ -162,6 +174,11 @@ internal sealed partial class ClaimCommandBatch
         job.FencingToken = ended?.FencingToken ?? 0;
         Claim? predecessor = FindPredecessor(command, job);
         JobBatch? batch = FindOpenBatch(sent);
+        if (batch is not null)
+        {
+            RequireNoCycle(batch.Job, predecessor);
+        }
+
         if (predecessor is not null)
         {
             job.After = sent.After;
@@ -174,7 +191,16 @@ internal sealed partial class ClaimCommandBatch
         if (batch is not null)
         {
             job.Batch = batch.Job;
-            batch.Open++;
+            if (ended is { State: State.Failed or State.Cancelled } && ended.Batch == batch.Job && batch.Position < ended.Position)
+            {
+                // It counts instead of the job that it replaces.
+                claims.ReturnToBatch(ended);
+            }
+            else
+            {
+                batch.Open++;
+            }
+
             batch.SinceMs = claims.NowMs;
         }
 
@@ -204,7 +230,7 @@ internal sealed partial class ClaimCommandBatch
         {
             throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"{ClaimIds.Describe(job)} cannot follow '{ForeignText.Clean(sent.After)}': there is no such job. Enqueue it first"
+                $"{ClaimIds.Describe(job)} cannot follow '{ForeignText.Clean(sent.After)}': there is no such job. It was not added yet, was deleted, or is older than its retention"
             );
         }
 
@@ -214,6 +240,56 @@ internal sealed partial class ClaimCommandBatch
             State.Cancelled => throw WrongState(predecessor, "was cancelled, so no job can follow it"),
             _ => predecessor,
         };
+    }
+
+    private void FollowAgain(Claim cancelled)
+    {
+        if (cancelled.After.Length == 0)
+        {
+            return;
+        }
+
+        Claim predecessor = claims.Find(cancelled.After)
+            ?? throw WrongState(cancelled, "follows a job that no longer exists. To run it anyway, delete it and enqueue it");
+        switch (predecessor.State)
+        {
+            case State.Cancelled:
+                throw WrongState(predecessor, "was cancelled, so no job can follow it. Retry it first");
+            case State.Succeeded:
+                cancelled.After = "";
+                break;
+            default:
+                claims.Write(predecessor.WithHasFollowers(true));
+                break;
+        }
+    }
+
+    private void RequireNoCycle(string batch, Claim? predecessor)
+    {
+        for (int step = 0; step < MaxCycleLength && predecessor is not null; step++)
+        {
+            LabelValues.Require(
+                ClaimIds.Of(predecessor) != batch,
+                "this job follows the end of its own batch, so it would wait for itself"
+            );
+            predecessor = predecessor.After.Length == 0 ? null : claims.Find(predecessor.After);
+        }
+    }
+
+    // Otherwise the batch would end before a job that its creator has put into it.
+    private void AddToBatch(Claim existing, Claim sent)
+    {
+        if (existing.Batch.Length > 0)
+        {
+            throw WrongState(existing, "is in another batch, and has not ended. Use another id");
+        }
+
+        JobBatch batch = FindOpenBatch(sent)!;
+        RequireNoCycle(batch.Job, existing);
+        existing.Batch = batch.Job;
+        batch.Open++;
+        batch.SinceMs = claims.NowMs;
+        claims.Write(existing);
     }
 
     private JobBatch? FindOpenBatch(Claim sent)

@@ -167,13 +167,17 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
     private static void RequireEnqueueOrRead(ClaimCommand command)
     {
         if (
-            command.Action is not (Action.Add or Action.CloseBatch or Action.Get)
+            command.Action is not (Action.Add or Action.Get)
+            || command
+                is { IfExists: >= ClaimCommand.Types.IfExists.KeepWhileWaiting }
+                    or { Claim.WaitsForBatch: true }
+                    or { Claim.Batch.Length: > 0 }
             || ClaimIds.GetKind(command.Claim?.Work ?? "") != WorkKind.Queue
         )
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                "this client may only enqueue jobs, and read their states. Use another client file"
+                "this client may only enqueue jobs, and read their states. It cannot change a waiting job or a batch. Use another client file"
             );
         }
     }
@@ -379,6 +383,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
         }
         else if (stored.State != State.Running)
         {
+            FollowAgain(stored);
             claims.ReturnToBatch(stored);
             stored.RunAtMs = 0;
             stored.Failures = 0;

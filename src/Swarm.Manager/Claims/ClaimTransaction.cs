@@ -266,8 +266,13 @@ internal sealed partial class ClaimTransaction
         claim.DeadLeaseIds.Clear();
         claim.WasAcquitted = false;
         claim.UnreadableBy.Clear();
-        claim.After = "";
-        claim.WaitsForBatch = false;
+        if (state != State.Cancelled)
+        {
+            // A cancelled job waits for them again after a retry.
+            claim.After = "";
+            claim.WaitsForBatch = false;
+        }
+
         claim.FailingSinceMs = 0;
         Write(claim);
     }

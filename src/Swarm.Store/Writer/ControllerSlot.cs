@@ -106,9 +106,9 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
     /// <returns>
     /// The error to log: the exception that ended this run, or the first error that the controller reported. Null if there is none.
     /// </returns>
-    public SwarmException? Reconcile(DateTimeOffset now)
+    public SwarmException? Reconcile(DateTimeOffset now, TimeSpan drift)
     {
-        Time = Time with { Now = now };
+        Time = Time with { Now = now, Drift = drift };
         DueTimers = _timers.TakeDue(now);
         _stream = new(_seeds.NextUInt64());
         _random = null;

@@ -111,7 +111,7 @@ internal sealed class LeaderSession
         !IsDraining && !IsFull && (_inTurn || hasCommands || ControllersHaveWork(now));
 
     /// <summary>Runs a turn, or continues a turn that stopped because too many entries were in flight.</summary>
-    public void RunTurn(Queue<WriterCommand> commands, DateTimeOffset now)
+    public void RunTurn(Queue<WriterCommand> commands, DateTimeOffset now, TimeSpan drift)
     {
         if (!_inTurn)
         {
@@ -141,7 +141,7 @@ internal sealed class LeaderSession
                 return;
             }
 
-            RunController(_controllers[_nextController++], now);
+            RunController(_controllers[_nextController++], now, drift);
         }
 
         if (!_entry.HasChanges || TryPropose(null))
@@ -331,7 +331,7 @@ internal sealed class LeaderSession
         return TryPropose(payload);
     }
 
-    private void RunController(ControllerSlot controller, DateTimeOffset now)
+    private void RunController(ControllerSlot controller, DateTimeOffset now, TimeSpan drift)
     {
         if (!controller.HasWork(now))
         {
@@ -339,7 +339,7 @@ internal sealed class LeaderSession
         }
 
         _observer.Started();
-        SwarmException? error = controller.Reconcile(now);
+        SwarmException? error = controller.Reconcile(now, drift);
         _observer.Ended(controller.Name);
         _counters.CountWrites(controller.Name, controller.Writes);
         if (error is not null)

@@ -144,7 +144,7 @@ internal sealed class WriterMachine
     }
 
     /// <summary>Runs one turn. Call it while <see cref="HasWork"/> returns true.</summary>
-    public void RunTurn(DateTimeOffset now)
+    public void RunTurn(DateTimeOffset now, TimeSpan drift = default)
     {
         if (_session is not { } session)
         {
@@ -153,7 +153,7 @@ internal sealed class WriterMachine
 
         try
         {
-            session.RunTurn(_queue, now);
+            session.RunTurn(_queue, now, drift);
         }
         catch (ControllerFailedException e)
         {

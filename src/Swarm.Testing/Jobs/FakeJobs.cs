@@ -16,11 +16,12 @@ namespace Swarm.Testing;
 public sealed class FakeJobs
 {
     internal const string NeedsCluster =
-        "this test has fake jobs and no node. To use more than enqueues, batches and SetAsync, use a TestCluster";
+        "this test has fake jobs and no node. To use more than enqueues, batches and changes of schedules, use a TestCluster";
 
     private readonly IServiceProvider _services;
     private readonly List<ClaimCommand> _commands = [];
     private readonly List<Claim> _waiting = [];
+    private readonly HashSet<string> _closedBatches = [];
     private readonly Dictionary<string, uint> _succeededOfBatch = [];
 
     internal FakeJobs(IServiceProvider services)
@@ -75,7 +76,7 @@ public sealed class FakeJobs
 
     /// <summary>
     /// Runs each enqueued job that has not run yet, once, in their order. So do the jobs that these add. A job waits for its predecessor and
-    /// for the other jobs of its batch.
+    /// for its batch, which must be closed.
     /// </summary>
     /// <param name="cancellationToken">The token of the handlers.</param>
     /// <returns>The number of jobs. The task has the first exception of a handler: that job does not run again, and the others still wait.</returns>
@@ -114,12 +115,24 @@ public sealed class FakeJobs
 
     private static JobReference? ReadReference(string claimId) => claimId.Split('/', 3) is [_, var queue, var id] ? new(queue, id) : null;
 
+    private Claim Trigger(string scheduleId, string jobId)
+    {
+        Claim job = _commands.Find(command => command.ScheduleId == scheduleId)?.Claim.Clone()
+            ?? Catalog.CreateScheduledJob(scheduleId)
+            ?? throw new Core.SwarmException(Core.SwarmErrorCode.NotFound, $"there is no schedule '{scheduleId}'");
+        job.Key = jobId;
+        job.Planned = new() { ScheduleId = scheduleId };
+        _waiting.Add(job);
+        return job;
+    }
+
     private Claim? TakeNext()
     {
         lock (_commands)
         {
             Claim? next = _waiting.Find(job =>
-                !_waiting.Exists(other => other.Batch == ClaimIds.Of(job) || (job.After.Length > 0 && job.After == ClaimIds.Of(other)))
+                (!job.WaitsForBatch || _closedBatches.Contains(ClaimIds.Of(job)))
+                && !_waiting.Exists(other => other.Batch == ClaimIds.Of(job) || (job.After.Length > 0 && job.After == ClaimIds.Of(other)))
             );
             if (next is not null)
             {
@@ -133,6 +146,8 @@ public sealed class FakeJobs
 
     private sealed class ListSink(FakeJobs jobs) : JobSink
     {
+        public override bool IsFake => true;
+
         public override Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
         {
             lock (jobs._commands)
@@ -144,9 +159,18 @@ public sealed class FakeJobs
                         jobs._waiting.Add(command.Claim.WithFencingToken(jobs._commands.Count));
                         break;
                     case ClaimAction.SetSchedule:
+                        jobs._commands.RemoveAll(other => other.ScheduleId == command.ScheduleId);
                         jobs._commands.Add(command);
                         break;
-                    case not ClaimAction.CloseBatch:
+                    case ClaimAction.RemoveSchedule:
+                        jobs._commands.RemoveAll(other => other.ScheduleId == command.ScheduleId);
+                        break;
+                    case ClaimAction.TriggerSchedule:
+                        return Task.FromResult(new ClaimResult { Claim = jobs.Trigger(command.ScheduleId, command.Claim.Key) });
+                    case ClaimAction.CloseBatch:
+                        jobs._closedBatches.Add(ClaimIds.Of(command.Claim));
+                        break;
+                    default:
                         throw new InvalidOperationException($"The call cannot work, because {NeedsCluster}.");
                 }
             }

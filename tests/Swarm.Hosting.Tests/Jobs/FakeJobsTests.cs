@@ -19,6 +19,7 @@ public sealed class FakeJobsTests : IDisposable
         builder
             .Services.AddSwarmNode(node => node.StateDirectory = _temporary.At("node"))
             .AddJobQueue<Mail, Handler>()
+            .AddSchedule<Nightly>("nightly", "@daily")
             .AddJobMiddleware<Signature>()
             .AddLocks();
         builder.Services.AddSingleton(_ran).AddFakeJobs();
@@ -72,17 +73,57 @@ public sealed class FakeJobsTests : IDisposable
         EnqueueResult batch = await Get<JobBatches>().StartAsync(new Mail("end"));
         await Get<IJobClient>().EnqueueAsync(new Mail("follower"), new() { After = batch });
         await Get<IJobClient>().EnqueueAsync(new Mail("parent"), new() { Batch = batch });
-        await Get<JobBatches>().CloseAsync(batch);
+        Assert.Equal(2, await Fake.RunAllAsync());
 
-        Assert.Equal(4, await Fake.RunAllAsync());
+        await Get<JobBatches>().CloseAsync(batch);
+        Assert.Equal(2, await Fake.RunAllAsync());
 
         Assert.Equal(["parent", "child", "end2", "follower"], _ran);
+    }
+
+    [Fact]
+    public async Task Schedules_AreTriggered_ReplacedAndRemoved()
+    {
+        JobSchedules schedules = Get<JobSchedules>();
+        await schedules.SetAsync("digest", "@daily", new Mail("old"));
+        await schedules.SetAsync("digest", "@daily", new Mail("new"));
+        await schedules.TriggerAsync("digest");
+        await schedules.TriggerAsync("Nightly");
+        await schedules.RemoveAsync("digest");
+
+        await Fake.RunAllAsync();
+
+        Assert.Equal(["new", "nightly"], _ran);
+        Assert.Empty(Fake.GetEnqueued<Mail>());
+    }
+
+    [Fact]
+    public async Task MemberOfADerivedType_IsAnError_AndNotLost()
+    {
+        Exception error = await Assert.ThrowsAsync<ArgumentException>(() =>
+            Get<IJobClient>().EnqueueAsync(new Mail("a", new Picture(Width: 7)))
+        );
+
+        Assert.Contains("Add [JsonDerivedType] to Attachment", error.Message, StringComparison.Ordinal);
     }
 
     private T Get<T>()
         where T : notnull => _host.Services.GetRequiredService<T>();
 
-    private sealed record Mail(string To);
+    private record Attachment;
+
+    private sealed record Picture(int Width) : Attachment;
+
+    private sealed record Mail(string To, Attachment? Attachment = null);
+
+    private sealed class Nightly(List<string> ran) : IJobHandler<EmptyJob>
+    {
+        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken)
+        {
+            ran.Add(attempt.ScheduleId!);
+            return Task.CompletedTask;
+        }
+    }
 
     private sealed class Signature : JobMiddleware
     {

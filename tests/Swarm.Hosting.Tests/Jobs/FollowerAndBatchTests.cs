@@ -110,6 +110,95 @@ public sealed class FollowerAndBatchTests : IDisposable
             _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("b"), new() { Id = "follower", After = first })).Code;
     }
 
+    [Fact]
+    public void Predecessor_WithAnId_WasDeleted_IsAnError()
+    {
+        EnqueueResult first = _world.Start(hosts: 1).Enqueue("a", new() { Id = "a", Delay = TimeSpan.FromDays(1) });
+        _world.Call(0, static c => c.Mails.DeleteAsync("a"));
+        _world.RunFor(1);
+
+        Assert.Equal(SwarmErrorCode.NotFound, _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("b"), new() { After = first })).Code);
+    }
+
+    [Fact]
+    public void CancelledFollower_IsRetried_AndWaitsAgain()
+    {
+        _world.OnMail = static run => run.WorkAsync(5);
+        EnqueueResult first = _world.Start(hosts: 1).Enqueue("a", new() { Id = "a", Delay = TimeSpan.FromDays(1) });
+        _world.Enqueue("b", new() { Id = "b", After = first });
+        _world.Call(0, static c => c.Mails.CancelAsync("a"));
+        _world.RunFor(1);
+
+        Assert.Contains("Retry it first", _world.Fails(0, static c => c.Mails.RetryAsync("b")).Message, StringComparison.Ordinal);
+        _world.Call(0, static c => c.Mails.RetryAsync("a"));
+        _world.Call(0, static c => c.Mails.RetryAsync("b"));
+        _world.RunFor(2);
+        Assert.Equal(["a"], Started);
+
+        _world.RunFor(10);
+        Assert.Equal(["a", "b"], Started);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(10)]
+    public void CancelledJobOfABatch_IsRetried_AndRunsAfterTheBatch(int retryAfterSeconds)
+    {
+        _world.OnMail = static run => run.WorkAsync(5);
+        EnqueueResult batch = StartBatch();
+        _world.Enqueue("a", new() { Batch = batch });
+        _world.Call(0, c => c.Batches.CloseAsync(batch));
+        _world.Call(0, static c => c.Mails.CancelAsync("end"));
+        _world.RunFor(retryAfterSeconds);
+        Assert.DoesNotContain("end", Started);
+
+        _world.Call(0, static c => c.Mails.RetryAsync("end"));
+        _world.RunFor(10);
+
+        Assert.Equal((1, 0, 0), Result);
+    }
+
+    [Fact]
+    public void Member_ExistsOrReplacesAFailedOne_CountsOnce()
+    {
+        _world.OnMail = static run => run.To == "fails" ? throw new PermanentJobException() : run.WorkAsync(5);
+        EnqueueResult batch = StartBatch();
+        _world.Enqueue("a");
+        _world.Enqueue("fails", new() { Id = "b", Batch = batch });
+        _world.RunFor(1);
+
+        _world.Enqueue("a", new() { Id = "a", Batch = batch });
+        _world.Enqueue(
+            "b",
+            new()
+            {
+                Id = "b",
+                Batch = batch,
+                IfExists = ExistingJob.ReplaceFailed,
+            }
+        );
+        _world.Call(0, c => c.Batches.CloseAsync(batch));
+        _world.RunFor(10);
+
+        Assert.Equal((2, 0, 0), Result);
+    }
+
+    [Fact]
+    public void Batch_ThatCouldNeverEnd_OrThatWouldNotExist_IsAnError()
+    {
+        EnqueueResult batch = StartBatch();
+        EnqueueResult follower = _world.Enqueue("a", new() { Id = "a", After = batch });
+
+        Assert.Equal(SwarmErrorCode.InvalidArgument, Fail(new() { Batch = batch, After = follower }));
+        Assert.Equal(SwarmErrorCode.InvalidArgument, Fail(new() { Batch = batch, Id = "a" }));
+        Assert.Equal(
+            SwarmErrorCode.FailedPrecondition,
+            _world.Fails(0, static c => c.Batches.StartAsync(new Mail("b"), new() { Id = "a" })).Code
+        );
+
+        SwarmErrorCode Fail(EnqueueOptions options) => _world.Fails(0, c => c.Jobs.EnqueueAsync(new Mail("b"), options)).Code;
+    }
+
     // bullmq#800, Hangfire#2536
     [Fact]
     public void Batch_CountsEachEnd_AndRunsItsJobOnceAfterTheClose()

@@ -66,6 +66,28 @@ public sealed class FullQueueTests : IDisposable
     }
 
     [Fact]
+    public void AMillionPartitions_WithALongRate_FillOnlyTheirQueue_WhichContinuesAfterThePeriod()
+    {
+        Start(static queue => queue.Limits.RatePerPartition = new JobRate(1, TimeSpan.FromMinutes(10)));
+        SwarmException? error = null;
+        for (int first = 0; first < 1_000_000 && error is null; first += 500)
+        {
+            IEnumerable<Mail> mails = Enumerable.Range(first, 500).Select(static i => new Mail($"{i}"));
+            Task call = _world.Begin(0, c => c.Jobs.EnqueueManyAsync(mails, static mail => new() { Partition = mail.To }));
+            _world.Until(() => call.IsCompleted);
+            error = (SwarmException?)call.Exception?.InnerException;
+        }
+
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, error?.Code);
+        Assert.InRange(Used, 1, Space.GetPool(WorkKind.Queue) * 1.1);
+        RequireOtherWork();
+
+        _world.RunFor(25 * 60);
+        Assert.InRange(Used, 0, 1_000);
+        Assert.Null(TryEnqueue(count: 1, bytes: 1));
+    }
+
+    [Fact]
     public void BesideAFullQueue_AJobWithoutResultsRunsAllThatItHasAccepted()
     {
         Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Other>().PauseAsync());

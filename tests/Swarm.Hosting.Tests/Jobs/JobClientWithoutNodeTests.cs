@@ -52,6 +52,8 @@ public sealed class JobClientWithoutNodeTests : IDisposable
         Assert.Empty((await new Api.Ext.Claims.ClaimsClient(other.Invoker).WriteAsync(get)).Results[0].Claim.Data);
         await Assert.ThrowsAsync<InvalidOperationException>(() => mails.WaitAsync("7"));
         await AssertDeniedAsync(() => mails.DeleteAsync("7"));
+        await AssertDeniedAsync(() => jobs.EnqueueAsync(new Mail("a"), new() { Id = "7", IfExists = ExistingJob.Replace }));
+        await AssertDeniedAsync(() => program.GetRequiredService<JobBatches>().CloseAsync(new JobReference("mail", "7")));
         await AssertDeniedAsync(() => program.GetRequiredService<JobSchedules>().SetAsync("a", "@daily", new Mail("a")));
         await AssertDeniedAsync(() => other.Nodes.ListAsync());
         await AssertDeniedAsync(() => other.Work.ListAsync());

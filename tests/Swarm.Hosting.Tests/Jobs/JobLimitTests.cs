@@ -104,6 +104,20 @@ public sealed class JobLimitTests : IDisposable
         Assert.Equal(3, MaxInAnyWindow(_world.Mails, seconds: 60));
     }
 
+    [Fact]
+    public void Rate_HoldsIfTheClockOfTheLeaderMakesASmallStep()
+    {
+        Start(static limits => limits.Rate = new JobRate(3, TimeSpan.FromSeconds(5)), seconds: 0.1);
+        EnqueueMany(6, partition: null);
+        _world.RunFor(1);
+
+        _world.Machines.ForEach(static host => host.ClockOffset = TimeSpan.FromSeconds(4.5));
+        _world.Enqueue("wakes the leader");
+        _world.Until(() => _world.Mails.Count == 7);
+
+        Assert.Equal(3, MaxInAnyWindow(_world.Mails, seconds: 5));
+    }
+
     // oban#1477, #792
     [Fact]
     public void RatePerPartition_EachHasItsOwn()

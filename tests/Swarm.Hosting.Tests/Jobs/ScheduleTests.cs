@@ -229,6 +229,7 @@ public sealed class ScheduleTests : IDisposable
     [InlineData("nightly", "UTC", "is not a cron expression")]
     [InlineData("0 0 30 2 *", "UTC", "has no matching day")]
     [InlineData("0 0 12 ? * 2", "UTC", "use a name, such as MON")]
+    [InlineData("0 15 0/1 1/1 * ? *", "UTC", "which is the year")]
     [InlineData("@every 500ms", "UTC", "use whole seconds")]
     [InlineData("@every 1m", "Mars", "is unknown on this machine")]
     public void InvalidRule_SaysWhatToDo(string cron, string zone, string expected)

@@ -173,6 +173,18 @@ public sealed class ScheduledJobTests : IDisposable
         Assert.Equal([.. Enumerable.Repeat("mail", 6), "00:01"], Started);
     }
 
+    [Fact]
+    public void AnotherHostHasAQueueWithItsName_WhoseJobNeedsNoArguments_ItTakesNoRun()
+    {
+        Start(EachMinute);
+        _world.Application = static node => node.AddJobQueue<EmptyJob, OtherHandler>("invoices");
+        _world.AddHost();
+
+        _world.RunFor(4 * 60);
+
+        Assert.Equal(["00:01", "00:02", "00:03", "00:04"], Started);
+    }
+
     [Theory]
     [InlineData("invoices", "nightly", "UTC", "is not a cron expression")]
     [InlineData("invoices", EachMinute, "Mars", "is unknown on this machine")]
@@ -204,6 +216,11 @@ public sealed class ScheduledJobTests : IDisposable
         _world.RunFor(offSeconds);
         _world.Start(_world.Machines[0]);
         _world.RunFor(10);
+    }
+
+    private sealed class OtherHandler : IJobHandler<EmptyJob>
+    {
+        public Task HandleAsync(EmptyJob job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     private sealed class Invoices(ClaimWorld world, SimulatedMachine host) : IJobHandler<EmptyJob>

@@ -147,6 +147,20 @@ public sealed class WaitingJobTests : IDisposable
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Handler_WaitsForItsFollower_OrForTheOnlyPlaceOfItsPartition_IsReported(bool follows)
+    {
+        var options = new EnqueueOptions { After = follows ? new JobReference("mail", "a") : null };
+        _world.OnMail = run => run.Caller.Queues.EnqueueAndWaitAsync(new Mail("child"), options, run.Stop);
+        _world.With(queue => queue.Limits.PerPartition = follows ? null : 1).Start(hosts: 1).Enqueue("a");
+
+        _world.RunFor(15);
+
+        Assert.Contains("which cannot end before it does", _world.Machines[0].Health.Description, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("child", 2, "all 2 handlers of the queue 'mail' on this host wait for jobs that need their places")]
     [InlineData("child", 3, null)]
     [InlineData("group", 9, "waits for the job 'child-a' of the queue 'mail', which cannot end before it does")]

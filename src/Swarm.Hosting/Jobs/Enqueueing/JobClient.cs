@@ -95,6 +95,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
                 Queue = queue.Name,
                 Outcome = existing is null ? added : EnqueueOutcome.AlreadyExists,
                 ExistingState = existing,
+                IsDeletedAtSuccess = final.Id is null && !sink.StoresLater,
             };
         }
     }
@@ -206,6 +207,8 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
 
     private sealed class ObservedSink(JobSink inner, TaskCompletionSource begun) : JobSink
     {
+        public override bool StoresLater => inner.StoresLater;
+
         public override Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
         {
             Task<ClaimResult> call = inner.SendAsync(command, cancellationToken);

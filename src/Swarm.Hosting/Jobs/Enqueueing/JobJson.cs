@@ -61,7 +61,7 @@ internal static class JobJson
         {
             IncludeFields = true,
             RespectRequiredConstructorParameters = true,
-            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { AddSetters } },
+            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { AddSetters, RejectDerivedTypes } },
         };
         options.MakeReadOnly();
         return options;
@@ -86,6 +86,26 @@ internal static class JobJson
         && ushort.TryParse(json[2..EscapeLength], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ushort code)
             ? (char)code
             : null;
+
+    private static void RejectDerivedTypes(JsonTypeInfo type)
+    {
+        if (type is not { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null, Type.IsSealed: false } || type.Type == typeof(object))
+        {
+            return;
+        }
+
+        Action<object>? own = type.OnSerializing;
+        type.OnSerializing = value =>
+        {
+            own?.Invoke(value);
+            if (value.GetType() != type.Type)
+            {
+                throw new ArgumentException(
+                    $"A {value.GetType().Name} would arrive as a {type.Type.Name}, without its own members. Add [JsonDerivedType] to {type.Type.Name}."
+                );
+            }
+        };
+    }
 
     // JSON writes members without a public setter, but does not read them.
     [RequiresUnreferencedCode(NeedsReflection)]

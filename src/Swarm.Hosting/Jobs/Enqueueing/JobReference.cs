@@ -46,13 +46,13 @@ public sealed class JobReference
     [return: NotNullIfNotNull(nameof(result))]
     public static implicit operator JobReference?(EnqueueResult? result) => result is null ? null : FromEnqueueResult(result);
 
-    /// <summary>Names the job of an enqueue. If the cluster no longer has this job, it counts as succeeded.</summary>
+    /// <summary>Names the job of an enqueue. A job without an id that the cluster no longer has counts as succeeded.</summary>
     /// <param name="result">The result of the enqueue.</param>
     /// <returns>The reference.</returns>
     public static JobReference FromEnqueueResult(EnqueueResult result)
     {
         ArgumentNullException.ThrowIfNull(result);
-        return new(result.Queue, result.Id, hasExisted: true);
+        return new(result.Queue, result.Id, result.IsDeletedAtSuccess);
     }
 
     internal static JobReference? Parse(string claimId) =>

@@ -8,12 +8,16 @@ namespace Swarm.Hosting.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class JobSink
 {
+    /// <summary>Gets whether a job may never reach the cluster, although this sink has received it.</summary>
+    public virtual bool StoresLater => false;
+
+    /// <summary>Gets whether this sink belongs to a test, and no node runs.</summary>
+    public virtual bool IsFake => false;
+
     /// <summary>Gets the runner, for calls that wait or list.</summary>
     /// <exception cref="InvalidOperationException">This program has no node.</exception>
     internal virtual ClaimRunner Runner =>
-        throw new InvalidOperationException(
-            "To wait for jobs, or to list jobs or schedules, a program needs a running node. Use FindAsync."
-        );
+        throw new InvalidOperationException("To wait for jobs, to list them, or to read schedules, a program needs a running node.");
 
     /// <summary>Waits until commands are received in the order of their calls.</summary>
     public virtual Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -64,6 +64,14 @@ internal sealed class TypedQueueWork<TJob>(
             throw new UnreadableJobException(new JsonException(Message));
         }
 
+        // A job whose members all have defaults accepts the empty job of such a schedule.
+        if (Offer.Schedule is null && job is { Planned: not null, Data.IsEmpty: true })
+        {
+            const string Message =
+                "This job is a run of a schedule, but this host has a queue with its name. Give the schedule another name.";
+            throw new UnreadableJobException(new JsonException(Message));
+        }
+
         return Deserialize(job.Data, json)!;
     }
 

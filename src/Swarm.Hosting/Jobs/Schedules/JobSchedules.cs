@@ -111,7 +111,12 @@ public class JobSchedules
             Claim = job,
         };
         ClaimResult result = await _client.Sink.SendAsync(command, cancellationToken);
-        return new EnqueueResult { Id = job.Key, Queue = ClaimIds.GetName(result.Claim?.Work ?? "") };
+        return new EnqueueResult
+        {
+            Id = job.Key,
+            Queue = ClaimIds.GetName(result.Claim?.Work ?? ""),
+            IsDeletedAtSuccess = true,
+        };
     }
 
     /// <summary>Pauses a schedule. Its planned times are skipped. Jobs that it has added continue.</summary>

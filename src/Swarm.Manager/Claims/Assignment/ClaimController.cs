@@ -129,8 +129,9 @@ internal sealed class ClaimController : IController
             && !_index.EndedPredecessors.Contains(entry.Id);
     }
 
-    private static bool TryExpire(IControllerContext context, WorkIndex work)
+    private bool TryExpire(IControllerContext context, WorkIndex work)
     {
+        _index.PostponeRateUses(work, context.Time);
         while (work.Expiring.Min is { } first && first.Due <= context.Now)
         {
             if (!context.TryUpdateClaims(ExpireSome))

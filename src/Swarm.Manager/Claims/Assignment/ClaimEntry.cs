@@ -54,10 +54,11 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
     public int Priority { get; } = claim.Priority;
 
     /// <summary>Gets the id of the claim for whose success this job waits. Empty if there is none.</summary>
-    public string After { get; } = claim.After;
+    public string After { get; } = claim.State == State.Waiting ? claim.After : "";
 
     /// <summary>Gets whether the job is not in its queue or its group yet, because it waits for other jobs.</summary>
-    public bool IsHeldBack { get; } = claim.After.Length > 0 || claim.WaitsForBatch || IsCancelledButWaits(claim);
+    public bool IsHeldBack { get; } =
+        (claim.State == State.Waiting && (claim.After.Length > 0 || claim.WaitsForBatch)) || IsCancelledButWaits(claim);
 
     /// <summary>Gets whether a backup has taken the job from its host after its cancellation. The controller must end it.</summary>
     public bool MustEnd { get; } = IsCancelledButWaits(claim);

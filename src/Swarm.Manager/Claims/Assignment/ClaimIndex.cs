@@ -90,6 +90,23 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         return _unloaded is null;
     }
 
+    /// <summary>Moves the ends of the periods that only seem to have passed, because the clock was set forward.</summary>
+    public void PostponeRateUses(WorkIndex work, ControllerTime time)
+    {
+        if (!(work.Expiring.Min?.Due <= time.Now))
+        {
+            return;
+        }
+
+        List<RecordEntry.RateUse> due = [.. work.Expiring.TakeWhile(record => record.Due <= time.Now).OfType<RecordEntry.RateUse>()];
+        foreach (RecordEntry.RateUse use in due.Where(use => time.Drift - use.Drift > TimeSpan.FromMilliseconds(1)))
+        {
+            Records[use.Id] = use with { Due = use.Due + (time.Drift - use.Drift), Drift = time.Drift };
+            work.Expiring.Remove(use);
+            work.Expiring.Add(Records[use.Id]);
+        }
+    }
+
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         if (change.Subject is Node node)
@@ -189,7 +206,14 @@ internal sealed class ClaimIndex(KeySpreading spreading)
             var period = TimeSpan.FromMilliseconds(use.PeriodMs + 1);
             DateTimeOffset byStamp = GetStart(use.SinceMs).After(period);
             DateTimeOffset earliest = time.Since + (period < MaxClockSkew ? period : MaxClockSkew);
-            return new RecordEntry.RateUse(resource.Id, GetChangedWork(use.Work), bytes, use.HasPartition ? use.Partition : null, use.Count)
+            return new RecordEntry.RateUse(
+                resource.Id,
+                GetChangedWork(use.Work),
+                bytes,
+                use.HasPartition ? use.Partition : null,
+                use.Count,
+                time.Drift
+            )
             {
                 Due = byStamp > earliest ? byStamp : earliest,
             };

@@ -36,6 +36,12 @@ internal static class JobLinks
 
         job.WaitsForBatch = false;
         job.BatchCounts = batch.Ended;
+        if (job.State == State.Cancelled)
+        {
+            claims.Write(job);
+            return;
+        }
+
         if (batch.IsClosed)
         {
             claims.Enqueue(job);

@@ -18,5 +18,6 @@ internal abstract record RecordEntry(string Id, WorkIndex Work, int Bytes)
 
     public sealed record Batch(string Id, WorkIndex Work, int Bytes) : RecordEntry(Id, Work, Bytes);
 
-    public sealed record RateUse(string Id, WorkIndex Work, int Bytes, string? Partition, uint Count) : RecordEntry(Id, Work, Bytes);
+    public sealed record RateUse(string Id, WorkIndex Work, int Bytes, string? Partition, uint Count, TimeSpan Drift)
+        : RecordEntry(Id, Work, Bytes);
 }

@@ -80,6 +80,7 @@ public sealed class ClaimProtocolTests
                     any.Pause(duration);
                     break;
                 case Fault.SetClock:
+                    world.Shop.WasClockSet = true;
                     any.ClockOffset = TimeSpan.FromSeconds(Math.Pow(duration.TotalSeconds - 6, 7));
                     break;
                 case Fault.Election:

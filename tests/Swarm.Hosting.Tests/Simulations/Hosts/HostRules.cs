@@ -39,6 +39,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         ObserveManagers();
         string? problem = FindFailedStart()
             ?? FindFalseHealth()
+            ?? FindUnwantedVote()
             ?? FindRepeatedToken()
             ?? ObserveSchedule()
             ?? FindStorageViolation()
@@ -84,6 +85,13 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     private string? FindFailedStart() =>
         hosts.Machines.FirstOrDefault(static m => m.Started.IsFaulted || m.Started.IsCanceled) is { } failed
             ? $"the start of {failed.Name} has thrown: {failed.Started.Exception}"
+            : null;
+
+    private string? FindUnwantedVote() =>
+        hosts.NonVoter is { IsOff: false } machine
+        && hosts.FindLeader()?.Node.Manager!.Writer.Committed is { } state
+        && state.All<Node>().Any(node => node.Description?.Hostname == machine.Name && node.Spec.DesiredRole == NodeRole.Manager)
+            ? $"{machine.Name} was promoted, although it cannot vote"
             : null;
 
     private string? FindLackOfMemory() =>

@@ -45,6 +45,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         Sharing = new SimulatedSharing(this);
         _rules = new HostRules(this, _managers);
         HasVolumes = seed % 4 != 2;
+        NonVoter = seed % 5 is 1 or 4 && Machines.Count > _managers ? Machines[^1] : null;
         _longLease = TimeSpan.FromSeconds(seed % 3 == 0 ? 45 : (seed % 3 == 1 ? 15 : 90));
         _supervisor = Loop.AddHost("supervisor");
         Shop.Crash = CrashAndRestart;
@@ -56,6 +57,9 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
 
     /// <summary>Gets whether the directories outlive their processes. If not, only one machine fails at a time.</summary>
     public bool HasVolumes { get; }
+
+    /// <summary>Gets the machine that declines to vote, and is not among the peers. Null if there is none.</summary>
+    public HostMachine? NonVoter { get; }
 
     public SimulatedApplication Application { get; } = new();
 
@@ -106,6 +110,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         Note($"- {fault}");
         CountEffect(fault.Kind);
         Shop.Open();
+        Shop.WasClockSet |= fault.ClockOffset != TimeSpan.Zero;
         Sharing.Change();
         Application.Load += Random.Next(SimulatedApplication.LoadPerReplica / 2);
         switch (fault.Kind)
@@ -211,7 +216,8 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         TimeSpan lease = TimeSpan.FromSeconds(Pick(6, 10, 15));
         node.Services.Configure<SwarmNodeOptions>(options =>
         {
-            options.Peers = [.. Machines.Select(static m => m.Name)];
+            options.Peers = [.. Machines.Where(m => m != NonVoter).Select(static m => m.Name)];
+            options.Cluster.CanVote = machine != NonVoter;
             options.Secret = "0123456789abcdef0123456789abcdef";
             options.Cluster.Managers = _managers;
             options.Leases.Duration = lease;

@@ -46,6 +46,11 @@ internal sealed partial class SimulatedShop
         Planned,
     }
 
+    /// <summary>Gets or sets whether a clock was set. A job that has ended by a wrong clock can lose its retention.</summary>
+    public bool WasClockSet { get; set; }
+
+    private bool IsForgottenEarly(Exception error) => WasClockSet && error is SwarmException { Code: SwarmErrorCode.NotFound };
+
     private static void AddOffice(ISwarmBuilder node)
     {
         node.AddJobQueue<Call, CallHandler>(static queue =>
@@ -118,7 +123,7 @@ internal sealed partial class SimulatedShop
         {
             _tokensOfBigTenant.Add(attempt.FencingToken);
         }
-        else if (IsCalmSince(call.Enqueued) && attempt.Number == 1)
+        else if (IsCalmSince(call.Enqueued) && attempt is { Number: 1, Run.Claim.LostLeaseIds: [] })
         {
             int turns = _tokensOfBigTenant.Count(token => attempt.Run!.Claim.Position < token && token < attempt.FencingToken);
             Require(turns <= MaxTurnsOfOthers, $"{attempt.Partition} has waited for {turns} jobs of the big tenant");
@@ -268,7 +273,7 @@ internal sealed partial class SimulatedShop
                 catch (Exception e)
                 {
                     _shop.Require(
-                        e is SwarmException { Code: SwarmErrorCode.Unavailable } or OperationCanceledException,
+                        e is SwarmException { Code: SwarmErrorCode.Unavailable } or OperationCanceledException || _shop.IsForgottenEarly(e),
                         $"the clerk got {e}"
                     );
                 }

@@ -463,7 +463,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
                 // FindProblem checks whether the job has failed with good reason.
                 bool isExpected =
                     e is SwarmException { Code: SwarmErrorCode.Unavailable } or OperationCanceledException or JobFailedException;
-                _shop.Require(isExpected, $"a customer who waited got {e}");
+                _shop.Require(isExpected || (_shop.IsForgottenEarly(e) && _shop._completed.Contains(id)), $"a customer who waited got {e}");
             }
             finally
             {
