@@ -102,8 +102,14 @@ internal sealed class OutboxRelay<TContext>(
         List<Task<string?>> calls = rows.ConvertAll(row => SendAsync(row, stop));
         foreach (Task call in calls)
         {
-            // Each call must have ended before an error leaves this method.
-            await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            try
+            {
+                await call;
+            }
+            catch (Exception)
+            {
+                // It is thrown below, after all calls have ended.
+            }
         }
 
         await DeleteSentAsync(table, stop);

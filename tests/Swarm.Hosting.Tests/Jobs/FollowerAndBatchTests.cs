@@ -318,6 +318,20 @@ public sealed class FollowerAndBatchTests : IDisposable
     }
 
     [Fact]
+    public void OpenBatch_TheNextLeaderHasALaterClock_CanStillBeClosed()
+    {
+        EnqueueResult batch = _world.Start().Call(0, static c => c.Batches.StartAsync(new Mail("end")));
+        _world.Machines.Except([_world.Leader]).ToList().ForEach(static host => host.ClockOffset = TimeSpan.FromHours(5));
+        _world.Kill(_world.Leader);
+        _world.RunFor(60);
+
+        _world.Call(_world.Machines.IndexOf(_world.Leader), c => c.Batches.CloseAsync(batch));
+        _world.RunFor(10);
+
+        Assert.Equal((0, 0, 0), Result);
+    }
+
+    [Fact]
     public void Backup_KeepsBatchesFollowersAndSuccessors()
     {
         _world.OnMail = static run => run.HangAsync(1_000);

@@ -17,6 +17,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
     // A rate with a period up to this one holds with any clocks.
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromSeconds(61);
+    private static readonly TimeSpan MinOpenBatchTime = TimeSpan.FromMinutes(10);
 
     private readonly HashSet<string> _nodesOfHosts = new(StringComparer.Ordinal);
     private readonly Dictionary<string, SortedSet<ClaimEntry>> _followers = new(StringComparer.Ordinal);
@@ -196,7 +197,10 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
         if (ClaimRecords.ReadBatch(resource) is { Ended: not null } batch)
         {
-            DateTimeOffset? end = batch.IsClosed ? DateTimeOffset.MinValue : GetStart(batch.SinceMs).After(ClaimLimits.MaxOpenBatchTime);
+            // The clock of the former leader can have been behind.
+            DateTimeOffset timeout = GetStart(batch.SinceMs).After(ClaimLimits.MaxOpenBatchTime);
+            timeout = timeout > time.Since + MinOpenBatchTime ? timeout : time.Since + MinOpenBatchTime;
+            DateTimeOffset? end = batch.IsClosed ? DateTimeOffset.MinValue : timeout;
             return new RecordEntry.Batch(resource.Id, GetChangedWork(batch.Work), bytes) { Due = batch.Open == 0 ? end : null };
         }
 

@@ -54,6 +54,7 @@ public sealed class ClaimProtocolTests
             SimulatedHost host = world.Hosts[index].Process;
             (SimulatedHost any, SimulatedHost other) = random.Next(3) == 0 ? (world.Leader.Host, host) : (host, world.Leader.Host);
             world.Log.Add($"{world.Loop.Now:HH:mm:ss.fff} - {fault} {host.Name} or {any.Name}, {duration.TotalSeconds:0.0} s");
+            world.Shop.NoteHolders(world.Leader.Writer.Committed);
             switch (fault)
             {
                 case Fault.Kill:
