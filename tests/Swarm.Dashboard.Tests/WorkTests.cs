@@ -83,7 +83,7 @@ public sealed class WorkTests : IAsyncLifetime
     [InlineData("retry", "queue/mail", "refund-1", "waiting")]
     [InlineData("retryFailed", "queue/mail", "refund-2", "waiting")]
     [InlineData("deleteFailed", "queue/mail", "refund-2", null)]
-    [InlineData("cancel", "queue/mail", "order-219", null)]
+    [InlineData("cancel", "queue/mail", "order-219", "cancelled")]
     [InlineData("cancel", "key/tenant", "acme.com/eu", "stopping")]
     [InlineData("delete", "queue/mail", "refund-1", null)]
     [InlineData("revoke", "queue/mail", "order-100", "failed")]

@@ -115,13 +115,23 @@ public sealed class WorkCommandTests
     public async Task WorkRun_Twice_AddsTwoJobsToTheGroupOfTheSchedule()
     {
         await using TestManager manager = await StartWithScheduleAsync();
+        var report = new JobSchedule
+        {
+            Id = "report",
+            IsDeclared = true,
+            Rule = new() { Expression = "0 0 29 2 *", TimeZone = "UTC" },
+            Job = new() { Work = "queue/report", KeepMs = 3_600_000 },
+            Status = new(),
+            ChangedMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+        };
+        await manager.WriteAsync(tx => ClaimRecords.Write(tx, report));
 
         string first = (await manager.CtlAsync("work", "run", "report")).Succeeded().Output.Trim();
         string second = (await manager.CtlAsync("work", "run", "report")).Succeeded().Output.Trim();
 
         Assert.NotEqual(first, second);
         Claim request = await manager.Client.Work.GetClaimAsync("report", second, TestContext.Current.CancellationToken);
-        Assert.Equal(("schedule", 3_600_000L, 0), (request.Group, request.KeepMs, request.Data.Length));
+        Assert.Equal(("schedule/report", 3_600_000L, 0), (request.Group, request.KeepMs, request.Data.Length));
     }
 
     [Theory]
@@ -150,7 +160,7 @@ public sealed class WorkCommandTests
 
     [Theory]
     [InlineData("retry mail b", "mail", "c:FAILED\na:WAITING\nb:WAITING\n")]
-    [InlineData("cancel mail a", "mail", "b:FAILED\nc:FAILED\n")]
+    [InlineData("cancel mail a", "mail", "b:FAILED\nc:FAILED\na:CANCELLED\n")]
     [InlineData("delete mail b c", "mail", "a:WAITING\n")]
     [InlineData("revoke locks import", "lock/", "import:WAITING\n")]
     [InlineData("revoke leader/billing", "leader/billing", ":WAITING\n")]

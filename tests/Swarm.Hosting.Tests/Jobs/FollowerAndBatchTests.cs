@@ -308,7 +308,7 @@ public sealed class FollowerAndBatchTests : IDisposable
         _world.Stop(_world.Machines[0]);
         _world.RunFor(TimeSpan.FromDays(7));
         _world.Start(_world.Machines[0]);
-        _world.RunFor(10);
+        _world.RunFor(TimeSpan.FromMinutes(11));
 
         Assert.Contains("nobody has closed it", _world.Find("end").Error!.Message, StringComparison.Ordinal);
         _world.Call(0, static c => c.Mails.RetryAsync("end"));

@@ -45,6 +45,16 @@ internal static class SampleWork
 
         ClaimRecords.Write(tx, lease);
         ClaimRecords.Write(tx, new WorkStatus { Work = "queue/report" });
+        var report = new JobSchedule
+        {
+            Id = "report",
+            IsDeclared = true,
+            Rule = new() { Expression = "0 0 29 2 *", TimeZone = "UTC" },
+            Job = new() { Work = "queue/report", KeepMs = 3_600_000 },
+            Status = new(),
+            ChangedMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+        };
+        ClaimRecords.Write(tx, report);
         long position = 0;
         Add("key/tenant", "acme.com/eu", new Claim());
         Add(
@@ -89,7 +99,7 @@ internal static class SampleWork
         }
     }
 
-    // A real schedule would depend on the time of the test.
+    // The status of the real schedule would depend on the time of the test.
     private sealed class FixedSchedule : Interceptor
     {
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(

@@ -291,6 +291,9 @@ internal sealed class AgentRunner(
             context.Addresses.Advertise.Length > 0 || !context.Membership.SelectsAddresses
                 ? context.Addresses.Advertise
                 : context.Addresses.Listen;
+
+        // A node that cannot vote has no entry. The others use the address from which it reaches its manager.
+        configured = context.Options.Cluster.CanVote ? configured : (context.Configured.Addresses.Advertise ?? "");
         if (IPEndPoint.TryParse(configured, out IPEndPoint? advertised) && !NodeAddresses.IsWildcard(advertised.Address))
         {
             options.EngineLabels[AdvertisedAddress.Label] = advertised.Address.ToString();

@@ -54,7 +54,6 @@ public sealed class ClaimProtocolTests
             SimulatedHost host = world.Hosts[index].Process;
             (SimulatedHost any, SimulatedHost other) = random.Next(3) == 0 ? (world.Leader.Host, host) : (host, world.Leader.Host);
             world.Log.Add($"{world.Loop.Now:HH:mm:ss.fff} - {fault} {host.Name} or {any.Name}, {duration.TotalSeconds:0.0} s");
-            world.Shop.NoteHolders(world.Leader.Writer.Committed);
             switch (fault)
             {
                 case Fault.Kill:
@@ -105,6 +104,12 @@ public sealed class ClaimProtocolTests
             }
         }
 
+        private static void NoteHolders(ProtocolWorld world)
+        {
+            world.Shop.NoteHolders(world.Leader.Writer.Committed);
+            world.After(TimeSpan.FromSeconds(1), () => NoteHolders(world));
+        }
+
         private static void RestartEnded(ProtocolWorld world)
         {
             for (int i = 0; i < world.Hosts.Length; i++)
@@ -119,6 +124,7 @@ public sealed class ClaimProtocolTests
         private string? Run(ProtocolWorld world, Dictionary<string, int> effects)
         {
             world.Shop.Open();
+            NoteHolders(world);
             world.Loop.RunFor(TimeSpan.FromSeconds(2));
             DateTimeOffset end = world.Loop.Now;
             foreach (int step in Kept)

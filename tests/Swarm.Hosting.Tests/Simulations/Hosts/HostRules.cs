@@ -171,7 +171,10 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             Node? stored = leader.Writer.Committed.Get<Node>(machine.Node.NodeId);
             if (
                 stored?.Status?.State != NodeStatus.Types.State.Ready
-                || stored.Description?.Engine.Labels.GetValueOrDefault(AdvertisedAddress.Label) != machine.Address.ToString()
+                || stored.Description?.Engine.Labels.GetValueOrDefault(
+                    AdvertisedAddress.Label,
+                    machine == hosts.NonVoter ? stored.Status.Addr : ""
+                ) != machine.Address.ToString()
             )
             {
                 return $"{machine.Name} is not a ready node with the address {machine.Address}: {stored}";
