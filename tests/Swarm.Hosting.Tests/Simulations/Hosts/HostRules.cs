@@ -168,13 +168,12 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
 
         foreach (HostMachine machine in hosts.Machines)
         {
+            // Without a label, the others use the source of its session.
+            string? advertised = machine == hosts.NonVoter ? null : machine.Address.ToString();
             Node? stored = leader.Writer.Committed.Get<Node>(machine.Node.NodeId);
             if (
                 stored?.Status?.State != NodeStatus.Types.State.Ready
-                || stored.Description?.Engine.Labels.GetValueOrDefault(
-                    AdvertisedAddress.Label,
-                    machine == hosts.NonVoter ? stored.Status.Addr : ""
-                ) != machine.Address.ToString()
+                || stored.Description?.Engine.Labels.GetValueOrDefault(AdvertisedAddress.Label) != advertised
             )
             {
                 return $"{machine.Name} is not a ready node with the address {machine.Address}: {stored}";
