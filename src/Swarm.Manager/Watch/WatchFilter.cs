@@ -33,7 +33,14 @@ internal sealed class WatchFilter
 
     /// <summary>Creates the filter of a request.</summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.InvalidArgument"/>: the request is invalid.</exception>
-    public WatchFilter(WatchRequest request) => _entries = [.. request.Entries.Select(ParseEntry)];
+    public WatchFilter(WatchRequest request)
+    {
+        _entries = [.. request.Entries.Select(ParseEntry)];
+        Kinds = _entries.Count == 0 ? Enum.GetValues<ObjectKind>() : [.. request.Entries.Select(ParseKind)];
+    }
+
+    /// <summary>Gets the kinds of the objects that the filter can select.</summary>
+    public IReadOnlyCollection<ObjectKind> Kinds { get; }
 
     /// <summary>Checks whether the filter selects a change. A request without entries selects all changes.</summary>
     public bool Matches(WatchActionKind action, IStoreObject o) => _entries.Count == 0 || _entries.Exists(e => e(action, o));
@@ -59,8 +66,7 @@ internal sealed class WatchFilter
             throw Rejected("each watch entry must have an object kind, for example 'service'");
         }
 
-        // Every unknown name is a kind of custom resources.
-        ObjectKind kind = Array.IndexOf(KindNames, entry.Kind) is >= 0 and var known ? (ObjectKind)known : ObjectKind.Resource;
+        ObjectKind kind = ParseKind(entry);
         string? resourceKind = kind == ObjectKind.Resource && entry.Kind != "resource" ? entry.Kind : null;
         Func<IStoreObject, bool>[] filters = [.. entry.Filters.Select(f => ParseFilter(f, kind))];
         return (action, o) =>
@@ -69,6 +75,10 @@ internal sealed class WatchFilter
             && (resourceKind is null || ((Resource)o).Kind == resourceKind)
             && Array.TrueForAll(filters, f => f(o));
     }
+
+    // Every unknown name is a kind of custom resources.
+    private static ObjectKind ParseKind(WatchRequest.Types.WatchEntry entry) =>
+        Array.IndexOf(KindNames, entry.Kind) is >= 0 and var known ? (ObjectKind)known : ObjectKind.Resource;
 
     private static Func<IStoreObject, bool> ParseFilter(SelectBy by, ObjectKind kind) =>
         by.ByCase switch

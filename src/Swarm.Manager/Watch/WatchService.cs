@@ -73,7 +73,7 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
                 );
             }
 
-            using FeedReader feed = _writer.Feed.Subscribe(_options.MaxWaiting);
+            using FeedReader feed = _writer.Feed.Subscribe(_options.MaxWaiting, filter.Kinds);
             using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, _stopping.Token);
             await SendChangesAsync(request, filter, feed, responseStream, ending.Token);
         }

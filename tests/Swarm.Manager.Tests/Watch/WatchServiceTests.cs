@@ -224,6 +224,23 @@ public sealed class WatchServiceTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Watch_OfOneKind_IsNotTooSlowForChangesOfOtherKinds()
+    {
+        await StartAsync(new WatchOptions { MaxWaiting = 3 });
+        var secrets = new WatchRequest.Types.WatchEntry { Kind = "secret", Action = WatchActionKind.WatchActionCreate };
+        (WatchStream stream, Task call) = Watch(new WatchRequest { Entries = { secrets } });
+        await stream.WaitUntilAsync(static m => m.Count > 0);
+
+        _log.Commit([.. Enumerable.Range(0, 6).Select(static i => Create(Config("c" + i, "n" + i)))]);
+        var spec = new SecretSpec { Annotations = new Annotations { Name = "pw" } };
+        var secret = new Secret { Id = "s", Spec = spec };
+        _log.Commit(new StoreAction { Action = StoreActionKind.StoreActionCreate, Secret = secret });
+
+        await Task.WhenAny(call, stream.WaitUntilAsync(_log.Last));
+        Assert.False(call.IsCompleted);
+    }
+
+    [Fact]
     public async Task Watch_TellsOldObjects_AndNeitherKeysNorTheDataOfSecrets()
     {
         await StartAsync();
