@@ -231,7 +231,10 @@ public sealed class RaftNode : IAsyncDisposable
     /// this member can lack committed entries of its own term.
     /// </summary>
     /// <param name="term">A term that <see cref="LeadingTerm"/> had before this call.</param>
-    /// <param name="maxDelay">If the interval of heartbeats is not longer than this, the check travels with the next one, and needs no messages.</param>
+    /// <param name="maxDelay">
+    /// If the interval of heartbeats is not longer than this, the check travels with the next one, and needs no messages. Default: zero, so the check
+    /// starts at once.
+    /// </param>
     /// <returns>Completes if no other member was elected before this call.</returns>
     /// <exception cref="RaftException">
     /// NotLeader: the term has ended, or no quorum responded within two election timeouts. Busy: too many requests are waiting. Stopped: the member

@@ -6,7 +6,7 @@ public sealed class RaftSimulationTests(ITestOutputHelper output)
 {
     [Fact]
     public void Seeds_WhatRaftPromises_Holds() =>
-        Run(TestSeeds.Of(fast: 30, all: 300), static seed => new RaftSimulationOptions { Seed = seed });
+        Run(TestSeeds.Of(fast: 30, all: 300), static seed => new RaftSimulationOptions { Seed = seed, DelayedRequests = seed % 2 == 0 });
 
     [Fact]
     public void Seeds_WithLostDirectories_KeepAllAcknowledgedWrites() => Run(TestSeeds.Of(fast: 20, all: 200), WithLostDirectories);

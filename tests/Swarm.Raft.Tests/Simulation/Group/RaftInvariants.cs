@@ -15,6 +15,8 @@ internal sealed class RaftInvariants
 
     internal ulong LastLeader => _newestLedTerm == 0 ? 0 : _leaders[_newestLedTerm];
 
+    internal ulong NewestLedTerm => _newestLedTerm;
+
     internal int LeaderCount => _leaders.Count;
 
     internal ulong LastCommitted => (ulong)_committed.Count - 1;

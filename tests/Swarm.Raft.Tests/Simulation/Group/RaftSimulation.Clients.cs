@@ -17,6 +17,7 @@ public sealed partial class RaftSimulation
     private readonly HistoryRecorder<RegisterInput, long> _history = new();
     private readonly List<Operation> _pending = [];
     private readonly Dictionary<(int, string), long> _lastSeen = [];
+    private readonly List<(Task Check, ulong Term)> _checksOfFormerLeaders = [];
     private long _nextValue;
     private ulong _hint;
     private int _acknowledged;
@@ -28,6 +29,11 @@ public sealed partial class RaftSimulation
         if (_recovering)
         {
             return;
+        }
+
+        if (_options.DelayedRequests && Chance(50) && AnyUp() is { Node.LeadingTerm: > 0 } leader)
+        {
+            RequestWithDelay(leader.Id, leader.Node);
         }
 
         if (!Begin(client))
@@ -74,8 +80,35 @@ public sealed partial class RaftSimulation
         return true;
     }
 
+    private void RequestWithDelay(ulong id, RaftNode leader)
+    {
+        ulong term = leader.LeadingTerm;
+        if (_invariants.LogOf(id) is { } log)
+        {
+            leader.ProposeAt(term, log.LastIndex + 1, "not urgent"u8.ToArray(), EntryType.Normal, static _ => { }, isUrgent: false);
+        }
+
+        Task check = leader.ConfirmLeadershipAsync(term, maxDelay: TimeSpan.MaxValue);
+        if (term < _invariants.NewestLedTerm)
+        {
+            _checksOfFormerLeaders.Add((check, term));
+        }
+    }
+
     private void CompleteOperations()
     {
+        foreach ((Task check, ulong term) in _checksOfFormerLeaders)
+        {
+            if (check.IsCompletedSuccessfully)
+            {
+                throw new RaftSimulationException(
+                    "a former leader gets no confirmation",
+                    $"term {term} was confirmed after a later election"
+                );
+            }
+        }
+
+        _checksOfFormerLeaders.RemoveAll(static waiting => waiting.Check.IsCompleted);
         for (int i = _pending.Count - 1; i >= 0; i--)
         {
             Operation operation = _pending[i];

@@ -36,6 +36,9 @@ public sealed class RaftSimulationOptions
     /// </summary>
     internal bool LostMajority { get; set; }
 
+    /// <summary>Gets or sets whether leaders also get entries and checks that can wait for the next heartbeat. False by default.</summary>
+    internal bool DelayedRequests { get; set; }
+
     /// <summary>Gets or sets the average time between two operations of a client.</summary>
     internal TimeSpan ThinkTime { get; set; } = TimeSpan.FromMilliseconds(400);
 
