@@ -17,7 +17,7 @@ internal sealed class ManagerProcess : IDisposable
 
     public ManagerProcess(ScaleOptions options, string name, string[] joinArguments)
     {
-        string folder = ServerProcess.CreateFolder($"{options.Kind}-{name}");
+        string folder = ServerProcess.CreateFolder($"{options.Name}-{name}");
         string socket = Path.Combine(folder, "control");
         _state = Path.Combine(folder, "state");
         _isGrpcOnly = options.Kind == ProgramKind.GrpcOnly;

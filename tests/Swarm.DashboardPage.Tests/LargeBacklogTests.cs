@@ -12,8 +12,8 @@ namespace Swarm.DashboardPage.Tests;
 public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int Chunk = 10_000;
-
-    private static readonly TimeSpan Round = TimeSpan.FromSeconds(10);
+    private const int Rounds = 192;
+    private const int JobsInRound = 10_000;
 
     private static readonly string[] Pages =
     [
@@ -110,22 +110,69 @@ public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Empty(tab.Errors);
     }
 
+    // The browser would take the CPUs of the hosts, so its requests are repeated without it. A round is much shorter than the five seconds
+    // between them, so it shows more than their real cost. The speed of a machine drifts, so many short rounds take turns.
     private async Task CompareRatesAsync()
     {
-        await CountJobsAsync();
-        for (int i = 0; i < 5; i++)
+        string[] requests = await FindRequestsAsync();
+        using var http = new HttpClient(
+            new SocketsHttpHandler
+            {
+                UseProxy = false,
+                MaxResponseDrainSize = 0,
+                ResponseDrainTimeout = TimeSpan.Zero,
+            }
+        )
         {
-            int closed = await CountJobsAsync();
-            await using Tab tab = await _shop.OpenAsync();
-            await tab.SeeAsync("[aria-label='What fails'] tr");
-            output.WriteLine($"jobs in {Round.TotalSeconds} s: {closed} without a page, {await CountJobsAsync()} with the first page");
+            BaseAddress = new Uri($"{_shop.Address}/swarm/"),
+        };
+        var closed = new List<double>();
+        var open = new List<double>();
+        await RunJobsAsync(20 * JobsInRound);
+        for (uint round = 0; round < Rounds; round++)
+        {
+            // The sequence of Thue and Morse has no period, so snapshots and garbage collections prefer neither side.
+            bool isOpen = uint.PopCount(round) % 2 == 1;
+            await using Stream live = isOpen ? await http.GetStreamAsync("api/live") : Stream.Null;
+            (isOpen ? open : closed).Add(await MeasureAsync(http, isOpen ? requests : []));
         }
+
+        output.WriteLine($"jobs per second without a page: {Describe(closed)}");
+        output.WriteLine($"jobs per second with the first page: {Describe(open)}");
     }
 
-    private async Task<int> CountJobsAsync()
+    private static string Describe(List<double> rates)
     {
-        int count = 0;
-        for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < Round; count += 500)
+        double mean = rates.Average();
+        double standardError = Math.Sqrt(rates.Sum(rate => Math.Pow(rate - mean, 2)) / (rates.Count - 1) / rates.Count);
+        return $"median {rates.Order().ElementAt(rates.Count / 2):0}, mean {mean:0} ± {standardError:0}";
+    }
+
+    private async Task<string[]> FindRequestsAsync()
+    {
+        await using Tab tab = await _shop.OpenAsync();
+        await tab.SeeAsync("[aria-label='What fails'] tr");
+        await tab.SeeAsync("[aria-label='Queues'] tr");
+        await tab.SeeAsync("[aria-label='Hosts'] tr");
+        string[] requests = await tab.RunAsync<string[]>(
+            "() => [...new Set(performance.getEntriesByType('resource').map(r => r.name).filter(name => name.includes('/api/')))]"
+        );
+        Assert.Contains(requests, static request => request.Contains("/api/report", StringComparison.Ordinal));
+        return requests;
+    }
+
+    private async Task<double> MeasureAsync(HttpClient http, string[] requests)
+    {
+        // The live stream has just begun or ended. That is no cost of an open page.
+        await RunJobsAsync(JobsInRound / 5);
+        long start = Stopwatch.GetTimestamp();
+        await Task.WhenAll([RunJobsAsync(JobsInRound), .. requests.Select(request => http.GetStringAsync(request))]);
+        return JobsInRound / Stopwatch.GetElapsedTime(start).TotalSeconds;
+    }
+
+    private async Task RunJobsAsync(int count)
+    {
+        for (int done = 0; done < count; done += 500)
         {
             await _shop.Jobs.EnqueueManyAsync(Enumerable.Repeat(new Ping(), 500));
             for (int i = 0; i < 500; i++)
@@ -133,8 +180,6 @@ public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
                 await _pings.WaitAsync();
             }
         }
-
-        return count;
     }
 
     private sealed record Ping;
