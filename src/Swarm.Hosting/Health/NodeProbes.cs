@@ -27,7 +27,7 @@ internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifeti
 
         if (_wasReady)
         {
-            return node.Status.OtherCluster is { Wins: true } other ? other.Problem : FindLivenessProblem();
+            return FindStopOfCluster() ?? FindLivenessProblem();
         }
 
         string problem = FindStartProblem() ?? await FindClusterProblemAsync(cancellationToken);
@@ -37,6 +37,16 @@ internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifeti
         }
 
         return problem;
+    }
+
+    private string? FindStopOfCluster()
+    {
+        if (node.Status.OtherCluster is { Wins: true } other)
+        {
+            return other.Problem;
+        }
+
+        return node.Manager?.SecondCluster.Problem is { Length: > 0 } problem ? problem : null;
     }
 
     private string? FindStartProblem()

@@ -78,7 +78,10 @@ internal sealed class ClaimFeature : ManagerFeature
             manager.CreateVitalMailbox("leases"),
             manager.Group.ConfirmLeadershipAsync,
             logger
-        );
+        )
+        {
+            SecondCluster = manager.SecondCluster,
+        };
         var service = new ClaimService(
             manager.Writer,
             leases,

@@ -50,6 +50,9 @@ internal sealed class LeaseRenewals : IStartable
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, output => End((LeaseExpiryMachine.EndLease)output));
     }
 
+    /// <summary>Gets the guard that can stop the work of a new cluster. Default: none.</summary>
+    public SecondClusterGuard? SecondCluster { get; init; }
+
     public void Start() => _runner.Start();
 
     public ValueTask DisposeAsync() => _runner.DisposeAsync();
@@ -69,7 +72,7 @@ internal sealed class LeaseRenewals : IStartable
         StoreView state = _writer.Committed;
         return leaseId == _ownLeaseId
             && state.Count<Node>() == 1
-            && state.FindOtherCluster() is not { Wins: true }
+            && FindStop(state).Length == 0
             && ClaimRecords.FindLease(state, leaseId) is { HasEnded: false };
     }
 
@@ -97,6 +100,10 @@ internal sealed class LeaseRenewals : IStartable
         lease.IsReleased = request.Release;
     }
 
+    // Returns why this cluster has stopped for another one, or an empty text.
+    private string FindStop(StoreView state) =>
+        state.FindOtherCluster() is { Wins: true } other ? other.Problem : SecondCluster?.Problem ?? "";
+
     private async Task<RenewLeaseResponse> RenewInMailboxAsync(
         RenewLeaseRequest request,
         ICallerIdentity caller,
@@ -105,9 +112,9 @@ internal sealed class LeaseRenewals : IStartable
     {
         ulong term = _runner.Term;
         RequireTerm(term);
-        if (!request.Release && _writer.Committed.FindOtherCluster() is { Wins: true } other)
+        if (!request.Release && FindStop(_writer.Committed) is { Length: > 0 } stop)
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable, other.Problem) { Reason = OtherCluster.StoppedReason };
+            throw new SwarmException(SwarmErrorCode.Unavailable, stop) { Reason = OtherCluster.StoppedReason };
         }
 
         if (request.Create is not null && ClaimRecords.FindLease(_writer.Committed, request.LeaseId) is null)
