@@ -53,6 +53,11 @@ public static class HandoverRules
             }
         }
 
+        if (ManagerCandidates.IsCandidate(own) && nodes.Any(node => IsAbsentManagerOfSameMachine(node, own)))
+        {
+            return "this node replaces a manager whose state directory is lost, and cannot vote yet";
+        }
+
         int managers = nodes.Count(ManagerCandidates.IsManager);
         int target = GetTarget(wanted, managers + nodes.Count(ManagerCandidates.IsCandidate));
         return managers < target ? $"the cluster has only {managers} of {target} managers yet" : "";
@@ -81,7 +86,15 @@ public static class HandoverRules
             return "is becoming a manager, and cannot vote yet";
         }
 
-        bool isPresent = node is { Status.State: NodeState.Ready, ManagerStatus.Reachability: Reachability.Reachable };
-        return node.IsEphemeral() && !isPresent ? "stops or is lost, and is still a manager" : null;
+        return node.IsEphemeral() && !IsPresent(node) ? "stops or is lost, and is still a manager" : null;
     }
+
+    private static bool IsAbsentManagerOfSameMachine(Node node, Node own) =>
+        ManagerCandidates.IsManager(node)
+        && !IsPresent(node)
+        && ManagerSite.GetMachine(node) is { Length: > 0 } machine
+        && machine == ManagerSite.GetMachine(own);
+
+    private static bool IsPresent(Node manager) =>
+        manager is { Status.State: NodeState.Ready, ManagerStatus.Reachability: Reachability.Reachable };
 }

@@ -280,6 +280,20 @@ public sealed class RolloutTests : IDisposable
     }
 
     [Fact]
+    public void StatefulSet_APodLosesItsDirectory_IsReadyOnlyWhenItVotesAgain()
+    {
+        Platform.HasVolumes = true;
+        Start(replicas: 3);
+        SimulatedPod pod = Platform.Pods.First(pod => pod != Platform.FindLeader());
+
+        Platform.Crash(pod, keepsDirectory: false);
+        pod.Directory = MachineDirectory.Create();
+        _world.Until(() => pod.IsReady, "the pod is ready");
+
+        Assert.Equal(Api.NodeRole.Manager, pod.Node.Role);
+    }
+
+    [Fact]
     public void StatefulSet_StartsItsPodsInOrder_TheFirstPodNamesTheSetting()
     {
         Platform.HasVolumes = true;
@@ -343,7 +357,7 @@ public sealed class RolloutTests : IDisposable
 
         Platform.Template = next;
         _world.RunFor(TimeSpan.FromSeconds(10));
-        Assert.Contains("set PreviousSecret", Platform.Pods[^1].Health.Description, StringComparison.Ordinal);
+        Assert.Contains("set Cluster.PreviousSecret", Platform.Pods[^1].Health.Description, StringComparison.Ordinal);
         _world.RunFor(TimeSpan.FromMinutes(1));
         Assert.DoesNotContain("empty directories", Platform.History, StringComparison.Ordinal);
 
