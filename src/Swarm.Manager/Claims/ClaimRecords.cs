@@ -28,6 +28,9 @@ internal static class ClaimRecords
     // The kind, the type of the payload, the version and the times.
     private const int ResourceBytes = 100;
 
+    // Each job can have a group and a partition of its own. The leader needs about 350 bytes of memory for each of them.
+    private const int IndexBytes = 128;
+
     public static Claim? ReadClaim(Resource? resource) => Read(resource, ClaimKind, Claim.Parser);
 
     public static WorkStatus? ReadWork(Resource? resource) => Read(resource, WorkKind, WorkStatus.Parser);
@@ -66,6 +69,10 @@ internal static class ClaimRecords
 
     /// <summary>Gets the approximate size of a resource in the log, in bytes.</summary>
     public static int GetSize(Resource resource) => ResourceBytes + (2 * resource.Id.Length) + resource.Payload.Value.Length;
+
+    /// <summary>Gets the bytes with which a claim counts for the limits.</summary>
+    public static int GetSize(Resource resource, Claim claim) =>
+        GetSize(resource) + (claim.Group.Length > 0 ? IndexBytes : 0) + (claim.Partition.Length > 0 ? IndexBytes : 0);
 
     public static Resource Write(IStoreTransaction tx, Claim claim) => Write(tx, ClaimKind, ClaimIds.Of(claim), claim);
 

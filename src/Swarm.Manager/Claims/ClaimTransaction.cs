@@ -62,7 +62,7 @@ internal sealed partial class ClaimTransaction
     /// <returns>Its size in bytes.</returns>
     public int Write(Claim claim)
     {
-        int size = ClaimRecords.GetSize(ClaimRecords.Write(Store, claim));
+        int size = ClaimRecords.GetSize(ClaimRecords.Write(Store, claim), claim);
         _bytes += size;
         HasWrites = true;
         return size;

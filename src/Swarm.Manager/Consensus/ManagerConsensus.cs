@@ -73,7 +73,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         Proposer = new RaftProposer(Members, random.NextUInt64(), loggers.CreateLogger<RaftProposer>());
         Node = new RaftNode(
             node,
-            disk.Initial,
+            disk.TakeInitial(),
             new RaftNodeParts
             {
                 Storage = _storage,
@@ -135,6 +135,8 @@ public sealed class ManagerConsensus : IAsyncDisposable
     internal bool IsStarted => _isStarted;
 
     internal ManagerConsensusOptions Options { get; }
+
+    internal ManagerDisk Disk => _disk;
 
     internal IRpcConnector Connector { get; }
 
@@ -312,6 +314,9 @@ public sealed class ManagerConsensus : IAsyncDisposable
             // The log since the last snapshot is in memory, too.
             node.SnapshotBytes = Math.Min(node.SnapshotBytes, space.Bytes / 2);
             node.KeepBytes = Math.Min(node.KeepBytes, space.Bytes / 8);
+
+            // The entries for a silent follower stay in memory, also after a snapshot.
+            node.Core.MaxInflightBytes = Math.Min(node.Core.MaxInflightBytes, space.Bytes / 8);
         }
 
         return node;

@@ -40,8 +40,8 @@ public sealed class ChangeFeed
 
     /// <summary>Creates a reader for some kinds of objects. Its first item is a reset with the current state.</summary>
     /// <remarks>
-    /// Log entries that change no such object do not end a wait. <see cref="FeedReader.TryRead"/> returns all of them as one item without
-    /// changes.
+    /// <see cref="FeedReader.TryRead"/> returns all log entries that change no such object as one item without changes. They end a wait only
+    /// after they have replaced about 1 MiB of objects, so that the consumer can release its older state.
     /// </remarks>
     /// <param name="capacity">The maximum number of buffered changes, at least 1.</param>
     /// <param name="kinds">The kinds of objects.</param>

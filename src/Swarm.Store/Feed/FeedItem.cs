@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 
 namespace Swarm.Store;
 
@@ -7,6 +8,8 @@ namespace Swarm.Store;
 public sealed class FeedItem
 {
     internal const uint AllKinds = uint.MaxValue;
+
+    private const int ObjectBytes = 256;
 
     internal FeedItem(StoreView view, IReadOnlyList<StoreChange> changes, bool isReset)
     {
@@ -16,6 +19,10 @@ public sealed class FeedItem
         foreach (StoreChange change in changes)
         {
             Kinds |= Bit(change.Subject.Kind);
+            if (change.Old is { } old)
+            {
+                ReplacedBytes += ObjectBytes + ((old as Resource)?.Payload?.Value.Length ?? 0);
+            }
         }
     }
 
@@ -37,6 +44,9 @@ public sealed class FeedItem
 
     /// <summary>The kinds of the changed objects. Each kind is one bit.</summary>
     internal uint Kinds { get; }
+
+    /// <summary>Roughly the memory of the objects that the entry has replaced or removed.</summary>
+    internal long ReplacedBytes { get; }
 
     internal static uint Bit(ObjectKind kind) => 1u << (int)kind;
 }

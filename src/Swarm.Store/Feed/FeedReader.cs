@@ -5,6 +5,9 @@ namespace Swarm.Store;
 /// <remarks>If the consumer runs in a mailbox, it continues in the same mailbox after <see cref="WaitAsync"/>.</remarks>
 public sealed class FeedReader : IDisposable
 {
+    // A consumer keeps its last state, and with it all objects that were replaced or removed since then.
+    private const long MaxSkippedBytes = 1024 * 1024;
+
     private readonly Lock _lock = new();
     private readonly Queue<FeedItem> _items = new();
     private readonly ChangeFeed _feed;
@@ -12,6 +15,7 @@ public sealed class FeedReader : IDisposable
     private readonly uint _kinds;
     private StoreView? _resetView;
     private StoreView? _skippedView;
+    private long _skippedBytes;
     private int _buffered;
     private bool _completed;
     private TaskCompletionSource<bool>? _waiter;
@@ -46,6 +50,7 @@ public sealed class FeedReader : IDisposable
             if (_skippedView is { } skipped)
             {
                 _skippedView = null;
+                _skippedBytes = 0;
                 item = new FeedItem(skipped, [], isReset: false);
                 return true;
             }
@@ -63,7 +68,7 @@ public sealed class FeedReader : IDisposable
     {
         lock (_lock)
         {
-            if (_resetView is not null || _items.Count > 0)
+            if (_resetView is not null || _items.Count > 0 || _skippedBytes >= MaxSkippedBytes)
             {
                 return new(true);
             }
@@ -99,6 +104,7 @@ public sealed class FeedReader : IDisposable
             _buffered = 0;
             _resetView = view;
             _skippedView = null;
+            _skippedBytes = 0;
             _waiter?.TrySetResult(true);
         }
     }
@@ -115,11 +121,12 @@ public sealed class FeedReader : IDisposable
 
             if (_kinds != FeedItem.AllKinds && (item.Kinds & _kinds) == 0)
             {
-                _skippedView = item.View;
+                Skip(item);
                 return;
             }
 
             _skippedView = null;
+            _skippedBytes = 0;
             _buffered += Weight(item);
             if (_buffered > _capacity)
             {
@@ -146,6 +153,16 @@ public sealed class FeedReader : IDisposable
     }
 
     private static int Weight(FeedItem item) => Math.Max(1, item.Changes.Count);
+
+    private void Skip(FeedItem item)
+    {
+        _skippedView = item.View;
+        _skippedBytes += item.ReplacedBytes;
+        if (_skippedBytes >= MaxSkippedBytes)
+        {
+            _waiter?.TrySetResult(true);
+        }
+    }
 
     private static async ValueTask<bool> AwaitAsync(TaskCompletionSource<bool> waiter, CancellationToken cancellationToken)
     {

@@ -321,7 +321,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         if (ClaimRecords.ReadClaim(resource) is { } claim && Enum.IsDefined(claim.State))
         {
             DateTimeOffset since = time.GetStart(DateTimeOffset.FromUnixTimeMilliseconds(claim.SinceMs));
-            entry = new ClaimEntry(id, claim, GetChangedWork(claim.Work), ClaimRecords.GetSize(resource!), since);
+            entry = new ClaimEntry(id, claim, GetChangedWork(claim.Work), ClaimRecords.GetSize(resource!, claim), since);
             Claims.Add(id, entry);
             entry.Work.Add(entry);
             AddLinks(entry);

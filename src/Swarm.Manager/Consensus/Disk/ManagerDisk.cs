@@ -33,8 +33,8 @@ public sealed class ManagerDisk : IDisposable
     /// <summary>The cluster id and the Raft id that the log belongs to.</summary>
     public LogIdentity Identity { get; }
 
-    /// <summary>The content of the log at the start.</summary>
-    public RaftInitialState Initial { get; }
+    /// <summary>The content of the log at the start. It has no entries after a <see cref="ManagerConsensus"/> has taken them.</summary>
+    public RaftInitialState Initial { get; private set; }
 
     /// <summary>One line for each damaged or incomplete part of the log that was removed at the start.</summary>
     internal IReadOnlyList<string> Losses { get; init; } = [];
@@ -50,6 +50,14 @@ public sealed class ManagerDisk : IDisposable
 
     /// <summary>The nodes that were managers until this start made its manager the only one.</summary>
     internal IReadOnlyList<string> LostManagers { get; init; } = [];
+
+    /// <summary>Gets <see cref="Initial"/>, and forgets its entries. They can be as large as the state.</summary>
+    internal RaftInitialState TakeInitial()
+    {
+        RaftInitialState initial = Initial;
+        Initial = new RaftInitialState { HardState = initial.HardState, Snapshot = initial.Snapshot };
+        return initial;
+    }
 
     /// <summary>Saves the members for the next start.</summary>
     /// <exception cref="LogIOException">A disk operation failed.</exception>
