@@ -29,6 +29,9 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     private long _lastResponse = mailbox.Time.GetTimestamp();
     private ulong _lastCall;
     private (int Count, TaskCompletionSource Reached)? _expected;
+
+    // The route of the call in flight, while the leader can delay this call.
+    private ClaimRoute? _delayable;
     private bool _isSending;
     private bool _isClosed;
 
@@ -52,12 +55,22 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
             return;
         }
 
-        Add(new Pending(command, response, mailbox.Time.GetTimestamp(), IsReport: false));
+        Add(new Pending(command, response, mailbox.Time.GetTimestamp(), IsReport: false, IsUrgent: true));
     }
 
     /// <summary>Adds a command that is sent until the leader responds. The claims of the host limit their number.</summary>
-    public void Report(ClaimCommand command, TaskCompletionSource<ClaimResult>? response = null) =>
-        Add(new Pending(command, response, Added: 0, IsReport: true));
+    /// <param name="command">The command.</param>
+    /// <param name="response">Receives the result.</param>
+    /// <param name="isUrgent">False for the success of a job for which nothing waits, as far as this host knows.</param>
+    public void Report(ClaimCommand command, TaskCompletionSource<ClaimResult>? response = null, bool isUrgent = true)
+    {
+        Add(new Pending(command, response, Added: 0, IsReport: true, isUrgent));
+        if (isUrgent && _delayable is { } route)
+        {
+            _delayable = null;
+            mailbox.Observe(EndDelayAsync(route));
+        }
+    }
 
     public void Close() => _isClosed = true;
 
@@ -170,15 +183,42 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
             Sender = name,
             Number = _lastCall,
         };
-        DateTime deadline = (mailbox.Time.GetUtcNow() + CallTimeout).UtcDateTime;
-        using AsyncUnaryCall<ClaimResults> call = route.Client.WriteAsync(batch, deadline: deadline, cancellationToken: route.Closing);
-        ClaimResults response = await call;
+        ClaimResults response;
+        try
+        {
+            _delayable = _waiting.Take(batch.Commands.Count).Any(static pending => pending.IsUrgent) ? null : route;
+            response = await WriteAsync(route, batch);
+        }
+        finally
+        {
+            _delayable = null;
+        }
+
         _lastResponse = mailbox.Time.GetTimestamp();
         foreach (ClaimResult result in response.Results.Take(batch.Commands.Count))
         {
             Complete(_waiting.First!.Value, result);
             _waiting.RemoveFirst();
         }
+    }
+
+    private async Task EndDelayAsync(ClaimRoute route)
+    {
+        try
+        {
+            await WriteAsync(route, new ClaimCommands());
+        }
+        catch (Exception e) when (ManagerRouter.IsCallError(e))
+        {
+            // The delay also ends by itself.
+        }
+    }
+
+    private async Task<ClaimResults> WriteAsync(ClaimRoute route, ClaimCommands batch)
+    {
+        DateTime deadline = (mailbox.Time.GetUtcNow() + CallTimeout).UtcDateTime;
+        using AsyncUnaryCall<ClaimResults> call = route.Client.WriteAsync(batch, deadline: deadline, cancellationToken: route.Closing);
+        return await call;
     }
 
     private void FailOldCommands(SwarmException cause)
@@ -200,5 +240,11 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         }
     }
 
-    private readonly record struct Pending(ClaimCommand Command, TaskCompletionSource<ClaimResult>? Response, long Added, bool IsReport);
+    private readonly record struct Pending(
+        ClaimCommand Command,
+        TaskCompletionSource<ClaimResult>? Response,
+        long Added,
+        bool IsReport,
+        bool IsUrgent
+    );
 }

@@ -431,7 +431,8 @@ internal sealed partial class ClaimRunner
                     _mailboxes.PostCancellation(() => CancelToken(run));
                     break;
                 case RunOutput.Report report:
-                    Reports.Report(report.Command, run.Reported);
+                    bool canWait = report.Command.Action == ClaimAction.Succeeded && run.Claim.IsIndependent();
+                    Reports.Report(report.Command, run.Reported, isUrgent: !canWait);
                     break;
                 case RunOutput.Extend:
                     Reports.Report(run.CreateReport(ClaimAction.Extend));

@@ -73,6 +73,12 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
     {
         ICallerIdentity caller = context.GetCaller();
         using CallSlot slot = Enter($"write {caller.NodeId}");
+        if (request.Commands.Count == 0)
+        {
+            _runner.Mailbox.Post(SubmitDelayed);
+            return new ClaimResults();
+        }
+
         ulong term = _writer.LeadingTerm;
         ClaimResults results = new();
         bool hasWrites = false;

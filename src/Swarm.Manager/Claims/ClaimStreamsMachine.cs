@@ -233,7 +233,8 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
 
     private bool IsPlainSuccess(ClaimCommand command) =>
         command is { Action: ClaimCommand.Types.Action.Succeeded, Claim: { } sent }
-        && _held.GetValueOrDefault(ClaimIds.Of(sent)) is { Group: "", Batch: "", HasFollowers: false, Next: null, Planned: null };
+        && _held.GetValueOrDefault(ClaimIds.Of(sent)) is { } held
+        && held.IsIndependent();
 
     private void OnWork(WorkStatus work, ChangeAction action)
     {
