@@ -154,7 +154,7 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 
         if (status.VotesAgainstItsOptions)
         {
-            yield return $"this node is a manager, although CanVote is false. Run 'swarmctl node demote {status.NodeId}' before you stop it";
+            yield return $"this node is a manager, although Cluster.CanVote is false. Run 'swarmctl node demote {status.NodeId}' before you stop it";
         }
 
         if (status.LoadProblem.Length > 0)

@@ -92,7 +92,7 @@ public static class WorkProblems
 
         if (!isByCount && work.Retained > CountOpen(work))
         {
-            return "Shorten JobQueueOptions.Retention, or store smaller results";
+            return "Shorten JobQueueOptions.Retention, store smaller results, or enqueue more slowly";
         }
 
         return work.Failed > work.Waiting

@@ -80,7 +80,7 @@ internal static partial class ConsensusLog
         EventId = 223,
         Level = LogLevel.Information,
         Message = "The nodes are enough for {Count} of {Wanted} managers. For more managers, start more nodes with SwarmNodeOptions.Cluster.Managers "
-            + "and with a Listen address that the managers can reach"
+            + "and with an address in Addresses.Listen that the managers can reach"
     )]
     public static partial void TooFewManagers(ILogger logger, int count, int wanted);
 

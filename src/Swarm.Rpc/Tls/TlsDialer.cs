@@ -161,7 +161,7 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
                 throw new SwarmException(
                     SwarmErrorCode.Unauthenticated,
                     $"no secure connection to {address}: {(e.InnerException?.Message ?? e.Message).TrimEnd('.')}. "
-                        + $"The server does not trust this {trust.Side} or does not use TLS.",
+                        + $"The server does not trust this {trust.Side} or does not use TLS. Check that this is not the port of a web server.",
                     e
                 );
             }

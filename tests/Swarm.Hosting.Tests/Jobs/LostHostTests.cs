@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text.Json.Serialization;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
@@ -403,6 +404,19 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
+    public void OldHosts_ThatForbidUnknownMembers_LeaveNewJobsToTheNewHost()
+    {
+        _world.OnMail = static _ => Task.CompletedTask;
+        _world.Application = static node => node.AddJobQueue<StrictMail, StrictHandler>("mail");
+        _world.Start(hosts: 2);
+        _world.With(static queue => queue.Concurrency = 1).Start(hosts: 3);
+
+        Enumerable.Range(0, 10).ToList().ForEach(i => _world.Enqueue($"{i}", host: 2));
+
+        _world.Until(() => _world.Mails.Count == 10);
+    }
+
+    [Fact]
     public void NoHostCanReadAJob_ItUsesItsRetries_AndIsInTheLog()
     {
         _world.Application = static node => node.AddJobQueue<OldMail, OldHandler>("mail", static queue => queue.Retry.MaxRetries = 3);
@@ -437,6 +451,14 @@ public sealed class LostHostTests : IDisposable
     private sealed class OldHandler : IJobHandler<OldMail>
     {
         public Task HandleAsync(OldMail job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+
+    [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+    private sealed record StrictMail;
+
+    private sealed class StrictHandler : IJobHandler<StrictMail>
+    {
+        public Task HandleAsync(StrictMail job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     private sealed class Idle : IHostedService

@@ -185,7 +185,11 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
             $"missing peers: {Show(missing.Select(static r => r.Address))}. A new cluster needs all peers, and an existing cluster needs a manager. "
                 + string.Join(
                     ' ',
-                    missing.OrderBy(static r => !r.IsMistake).Take(MaxDetails).Select(static r => $"{r.Address}: {r.Problem}.")
+                    missing
+                        .OrderBy(static r => !r.IsMistake)
+                        .Take(MaxDetails)
+                        .GroupBy(static r => r.Problem, static r => r.Address)
+                        .Select(static addresses => $"{string.Join(", ", addresses)}: {addresses.Key}.")
                 )
                 + (_agreed.Count == 0 || _agreed.SequenceEqual(_found) ? "" : $" {HowToChangePeers}."),
             missing.Any(static r => r.IsMistake)

@@ -29,8 +29,8 @@ internal sealed class FormationCalls(
     private const byte Server = 2;
     private const int MaxProblemLength = 300;
     private const string OtherSecret =
-        "it has another secret, or another cluster name. Set the same SwarmNodeOptions.Secret and ClusterName on all machines. "
-        + "To change the secret, set PreviousSecret to the old one";
+        "it has another secret, or another cluster name. Set the same SwarmNodeOptions.Secret and Cluster.Name on all machines. "
+        + "To change the secret, set Cluster.PreviousSecret to the old one";
 
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WaitAfterManager = TimeSpan.FromMilliseconds(500);

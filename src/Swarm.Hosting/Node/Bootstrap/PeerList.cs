@@ -95,7 +95,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 $"several entries of SwarmNodeOptions.Peers belong to this machine: {string.Join(", ", own.Select(static o => o.Entry))}. "
-                    + "Give each program its own StateDirectory, and set Listen to the IP address and the port of its entry."
+                    + "Give each program its own StateDirectory, and set Addresses.Listen to the IP address and the port of its entry."
             );
         }
 

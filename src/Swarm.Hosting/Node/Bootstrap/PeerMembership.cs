@@ -259,7 +259,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
                     ? $"the DNS name {list.DnsName} has no address yet. If this continues, check SwarmNodeOptions.Peers. "
                         + "In Kubernetes, the service needs 'clusterIP: None' and 'publishNotReadyAddresses: true'"
                     : $"none of the peers {string.Join(", ", all)} is this machine, '{context.Options.NodeName}'. "
-                        + "Add it to SwarmNodeOptions.Peers, or set Advertise to its entry",
+                        + "Add it to SwarmNodeOptions.Peers, or set Addresses.Advertise to its entry",
                 isMistake: all.Count > 0
             );
             await Task.Delay(RoundDelay, context.Time, cancellationToken);
@@ -358,7 +358,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         var options = new RpcServerOptions
         {
             RemoteAddress = context.Addresses.Listen,
-            RemoteAddressSetting = "port in SwarmNodeOptions.Peers",
+            RemoteAddressSetting = "port in SwarmNodeOptions.Peers and Addresses.Listen",
             RemoteApiName = "temporary API for the peers",
             RemoteServices = [_calls.Serve(credentials, () => _state)],
             Time = context.Time,

@@ -68,7 +68,7 @@ public sealed class PeerListTests
             Create("127.0.0.1:5000 127.0.0.1:5001").FindOwnAsync(Defaults, "this-host", TestContext.Current.CancellationToken)
         );
 
-        Assert.Contains("set Listen to the IP address and the port of its entry", e.Message, StringComparison.Ordinal);
+        Assert.Contains("set Addresses.Listen to the IP address and the port of its entry", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -166,7 +166,7 @@ public sealed class PeersTests : IDisposable
             await HasSessionAsync(again);
 
             Assert.Contains(
-                "although CanVote is false",
+                "although Cluster.CanVote is false",
                 SwarmNodeHealthCheck.Check(again.Status, default).Description,
                 StringComparison.Ordinal
             );

@@ -11,7 +11,7 @@ const outcomes = {
   waiting: ['idle', 'waiting'],
   succeeded: ['good', 'succeeded'],
   failed: ['bad', 'failed'],
-  retried: ['busy', 'failed (not for good)'],
+  retried: ['busy', 'failed, retried'],
   cancelled: ['idle', 'cancelled'],
   lost: ['busy', 'lost with its host'],
   released: ['idle', 'interrupted or deferred'],
