@@ -137,28 +137,10 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
         CancellationToken cancellation
     )
     {
-        // The first item is the current state. Earlier changes come from the history, later changes from the feed.
-        await feed.WaitAsync(cancellation);
-        feed.TryRead(out FeedItem? start);
-        ulong reached = start!.Index;
-        ulong known = request.ResumeFrom?.Index ?? reached;
+        ulong known = 0;
 
-        // The client can come from a manager that is ahead of this one. So its version is wrong only if the cluster has not reached it.
-        if (known > reached && (await _read(cancellation)).Index < known)
-        {
-            throw CreateAbortedError(
-                $"the cluster has not reached version {known.ToString(CultureInfo.InvariantCulture)}. "
-                    + "It is a different cluster, or it was restored from a backup"
-            );
-        }
-
-        IReadOnlyList<FeedItem> missed = known < reached ? await GetMissedChangesAsync(known, reached, cancellation) : [];
-        await messages.WriteAsync(new WatchMessage { Version = new ObjectVersion { Index = known } }, CancellationToken.None);
-        foreach (FeedItem item in missed)
-        {
-            await SendItemAsync(item);
-        }
-
+        // Each item keeps a whole state in memory, and a watch can last for days. So no variable of this method keeps an earlier one.
+        await CatchUpAsync();
         while (await feed.WaitAsync(cancellation))
         {
             while (feed.TryRead(out FeedItem? item))
@@ -175,6 +157,31 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
         }
 
         throw CreateStoppingError();
+
+        async Task CatchUpAsync()
+        {
+            // The first item is the current state. Earlier changes come from the history, later changes from the feed.
+            await feed.WaitAsync(cancellation);
+            feed.TryRead(out FeedItem? start);
+            ulong reached = start!.Index;
+            known = request.ResumeFrom?.Index ?? reached;
+
+            // The client can come from a manager that is ahead of this one. So its version is wrong only if the cluster has not reached it.
+            if (known > reached && (await _read(cancellation)).Index < known)
+            {
+                throw CreateAbortedError(
+                    $"the cluster has not reached version {known.ToString(CultureInfo.InvariantCulture)}. "
+                        + "It is a different cluster, or it was restored from a backup"
+                );
+            }
+
+            IReadOnlyList<FeedItem> missed = known < reached ? await GetMissedChangesAsync(known, reached, cancellation) : [];
+            await messages.WriteAsync(new WatchMessage { Version = new ObjectVersion { Index = known } }, CancellationToken.None);
+            foreach (FeedItem item in missed)
+            {
+                await SendItemAsync(item);
+            }
+        }
 
         async Task SendItemAsync(FeedItem item)
         {

@@ -205,6 +205,31 @@ public sealed class WatchServiceTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Watch_WasResumed_KeepsNoOldStateInMemory()
+    {
+        await StartAsync(new WatchOptions { MaxHistory = 2 });
+        _log.Commit(Create(Config("first", "first")));
+        _log.Commit(Create(Config("missed", "missed")));
+        await WaitForHistoryAsync();
+        WeakReference state = ReferenceState();
+        (WatchStream stream, _) = Watch(new WatchRequest { ResumeFrom = new ObjectVersion { Index = _log.Last - 1 } });
+        await stream.WaitUntilAsync(_log.Last);
+
+        for (int i = 0; i < 5; i++)
+        {
+            _log.Commit(Create(Config("c" + i, "n" + i)));
+            await stream.WaitUntilAsync(_log.Last);
+        }
+
+        await WaitForHistoryAsync();
+        await Eventually.TrueAsync("the state is collected", () =>
+        {
+            GC.Collect();
+            return Task.FromResult(!state.IsAlive);
+        });
+    }
+
+    [Fact]
     public async Task Watch_TooSlow_EndsAndSaysSo()
     {
         await StartAsync(new WatchOptions { MaxWaiting = 3 });
@@ -575,6 +600,8 @@ public sealed class WatchServiceTests : IAsyncDisposable
         var stream = new WatchStream();
         return (stream, _service!.Watch(request, stream, new TestCallContext(_caller.Token)));
     }
+
+    private WeakReference ReferenceState() => new(_writer!.Committed);
 
     // Waits until the writer has processed all entries, and the service has recorded them.
     private async Task WaitForHistoryAsync()
