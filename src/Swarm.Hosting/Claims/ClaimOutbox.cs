@@ -62,15 +62,8 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     /// <param name="command">The command.</param>
     /// <param name="response">Receives the result.</param>
     /// <param name="isUrgent">False for the success of a job for which nothing waits, as far as this host knows.</param>
-    public void Report(ClaimCommand command, TaskCompletionSource<ClaimResult>? response = null, bool isUrgent = true)
-    {
+    public void Report(ClaimCommand command, TaskCompletionSource<ClaimResult>? response = null, bool isUrgent = true) =>
         Add(new Pending(command, response, Added: 0, IsReport: true, isUrgent));
-        if (isUrgent && _delayable is { } route)
-        {
-            _delayable = null;
-            mailbox.Observe(EndDelayAsync(route));
-        }
-    }
 
     public void Close() => _isClosed = true;
 
@@ -92,6 +85,12 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         if (_expected is { } expected && _waiting.Count >= expected.Count)
         {
             expected.Reached.TrySetResult();
+        }
+
+        if (pending.IsUrgent && _delayable is { } route)
+        {
+            _delayable = null;
+            mailbox.Observe(EndDelayAsync(route));
         }
 
         if (!_isSending)

@@ -26,6 +26,9 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
     private readonly Dictionary<string, Claim.Types.Progress> _progress = new(StringComparer.Ordinal);
     private readonly HashSet<string> _workWithWaiters = new(StringComparer.Ordinal);
     private IStoreReader? _view;
+
+    // A job can get its followers after its start. Its host then does not know that its report is urgent.
+    private int _heldWithFollowers;
     private IEnumerator<Resource>? _unloaded;
 
     public IReadOnlyCollection<ObjectKind> Kinds { get; } = [ObjectKind.Node, ObjectKind.Resource];
@@ -61,6 +64,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
 
         _held.Clear();
         _heldOfGroup.Clear();
+        _heldWithFollowers = 0;
         _progress.Clear();
         _workWithWaiters.Clear();
         _newestOfNode.Clear();
@@ -84,7 +88,10 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
 
     /// <summary>Gets whether a call only reports successes of jobs, and nothing waits for them or for the next report of their host.</summary>
     public bool CanDelay(IEnumerable<ClaimCommand> commands) =>
-        _workWithWaiters.Count == 0 && commands.All(IsPlainSuccess) && _byLease.Values.All(static stream => stream.Watched.Count == 0);
+        _workWithWaiters.Count == 0
+        && _heldWithFollowers == 0
+        && commands.All(IsPlainSuccess)
+        && _byLease.Values.All(static stream => stream.Watched.Count == 0);
 
     /// <summary>Adds to a copy of a claim what only the leader knows.</summary>
     public Claim Explain(Claim claim)
@@ -326,6 +333,8 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
 
         CountInGroup(before, -1);
         CountInGroup(after, 1);
+        _heldWithFollowers -= before is { HasFollowers: true } ? 1 : 0;
+        _heldWithFollowers += after is { HasFollowers: true } ? 1 : 0;
 
         // The holder need not receive its own checkpoints.
         if (

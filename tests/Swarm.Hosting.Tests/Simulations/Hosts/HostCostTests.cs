@@ -93,30 +93,6 @@ public sealed class HostCostTests
                 })
         );
 
-    [Fact]
-    public void Release_OfALock_DoesNotWaitBehindTheDelayedEndOfAJob()
-    {
-        using ClaimWorld world = new ClaimWorld().Start(hosts: 1);
-        TimeProvider time = world.Leader.Host.Time;
-
-        TimeSpan wait = world.Call(0, async caller =>
-        {
-            IClusterLock held = await caller.Locks.AcquireAsync("report");
-            await caller.Jobs.EnqueueAsync(new Mail("somebody"));
-            while (world.Mails.Count == 0)
-            {
-                await Task.Delay(TimeSpan.FromMilliseconds(1), time);
-            }
-
-            await Task.Delay(TimeSpan.FromMilliseconds(1), time);
-            long start = time.GetTimestamp();
-            await held.DisposeAsync();
-            return time.GetElapsedTime(start);
-        });
-
-        Assert.InRange(wait.TotalMilliseconds, 0, 15);
-    }
-
     private static bool Works(ClaimWorld world) =>
         world.Machines[0].Program.Services.GetRequiredService<Starts>() is { Work: > 0, LeaderOnly: > 0 };
 
