@@ -40,7 +40,7 @@ internal sealed class ConfigurationReader<TOptions>(Dictionary<string, Action<TO
             }
             else
             {
-                string? elsewhere = setters.Keys.FirstOrDefault(known => Resembles(known, key.Key));
+                string? elsewhere = setters.Keys.FirstOrDefault(known => Resembles(known, key.Key.Split('.')[^1]));
                 throw Invalid(key, $"is unknown. Use {elsewhere ?? ListNames(prefix)}");
             }
         }

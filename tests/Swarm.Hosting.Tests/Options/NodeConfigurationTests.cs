@@ -16,6 +16,7 @@ public sealed class NodeConfigurationTests
     [Theory]
     [InlineData("Peer=a", "'Swarm:Peer' is unknown")]
     [InlineData("Listen=a", "'Swarm:Listen' is unknown. Use Addresses:Listen.")]
+    [InlineData("Addresses.Listen=a", "'Swarm:Addresses.Listen' is unknown. Use Addresses:Listen.")]
     [InlineData("Leases:Time=6s", "'Swarm:Leases:Time' is unknown. Use Duration, LongJobDuration.")]
     [InlineData("Cluster=a", "'Swarm:Cluster' must be a section")]
     [InlineData("Peers=", "'Swarm:Peers' is empty")]
