@@ -137,7 +137,8 @@ public sealed class RealFileTests : IDisposable
             if (i % 8 == 0)
             {
                 _ = Directory.CreateDirectory(copy);
-                foreach (string file in Directory.GetFiles(options.Directory, "*.log"))
+                string[] files = [Path.Combine(options.Directory, FileNames.End), .. Directory.GetFiles(options.Directory, "*.log")];
+                foreach (string file in files)
                 {
                     File.Copy(file, Path.Combine(copy, Path.GetFileName(file)));
                 }
