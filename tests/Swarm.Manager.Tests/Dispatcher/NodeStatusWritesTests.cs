@@ -37,6 +37,45 @@ public sealed class NodeStatusWritesTests
     }
 
     [Fact]
+    public void OnPosted_LargeCluster_CollectsTheNextStatusesForOneWrite()
+    {
+        GrowTo(101);
+        Add("n1");
+        End(Posted(), null);
+
+        Add("n2");
+        Add("n3");
+        Assert.Empty(_outputs.Take());
+        Assert.Equal(_state.Now + TimeSpan.FromMilliseconds(100), _writes.NextTimer);
+        _writes.OnTimer(_state.View, _writes.NextTimer!.Value);
+
+        Assert.Equal(["n2", "n3"], End(Posted(), null));
+    }
+
+    [Fact]
+    public void OnPosted_LargeClusterAndFullWrite_DoesNotPause()
+    {
+        GrowTo(101);
+        Add("n1", "n2", "n3");
+
+        End(Posted(), null);
+
+        Assert.Equal(["n3"], End(Posted(), null));
+    }
+
+    [Fact]
+    public void OnPosted_SmallCluster_DoesNotPause()
+    {
+        GrowTo(100);
+        Add("n1");
+        End(Posted(), null);
+
+        Add("n2");
+
+        Assert.Equal(["n2"], End(Posted(), null));
+    }
+
+    [Fact]
     public void Add_SameNodeTwice_KeepsTheLatestStateAndAllValues()
     {
         _writes.Add("n1", State.Ready, "", "10.0.0.9", new NodeDescription { Hostname = "one" });
@@ -111,6 +150,14 @@ public sealed class NodeStatusWritesTests
 
     private static IReadOnlyList<DispatcherCommand.NodeWrite> Writes(DispatcherOutput.Post post) =>
         Assert.IsType<DispatcherCommand.WriteNodes>(post.Command).Nodes;
+
+    private void GrowTo(int nodes)
+    {
+        for (int i = _state.View.Count<Node>() + 1; i <= nodes; i++)
+        {
+            _state.Put(TestObjects.Node($"n{i}"));
+        }
+    }
 
     private void Add(params string[] nodes)
     {

@@ -16,11 +16,17 @@ namespace Swarm.Manager;
 /// <param name="outputs">Receives the writes.</param>
 internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutputs outputs)
 {
+    private const int MaxNodesWithoutPause = 100;
+
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
+    // When many nodes connect one after the other, each would otherwise need its own log entry, and a flush on all managers.
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     private readonly SortedDictionary<string, NodeWrite> _waiting = new(StringComparer.Ordinal);
     private List<NodeWrite> _inFlight = [];
     private long _write;
+    private bool _isBehind;
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
     public DateTimeOffset? NextTimer { get; private set; }
@@ -40,7 +46,7 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
     /// <summary>Removes the waiting status of a node that was removed.</summary>
     public void Remove(string nodeId) => _waiting.Remove(nodeId);
 
-    /// <summary>Writes the waiting statuses, unless a write is in flight or the delay after an error is not over.</summary>
+    /// <summary>Writes the waiting statuses, unless a write is in flight or the delay after a write is not over.</summary>
     public void PostNext(IStoreReader view)
     {
         if (_write != 0 || NextTimer is not null || _waiting.Count == 0)
@@ -63,12 +69,13 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
         }
 
         _inFlight.ForEach(write => _waiting.Remove(write.NodeId));
+        _isBehind = _waiting.Count > 0;
         _write = outputs.Post(new DispatcherCommand.WriteNodes(_inFlight));
     }
 
     /// <summary>
-    /// Processes the result of a write, and writes the next statuses. After an error, the same statuses are written again later. Ignores
-    /// results of other writes.
+    /// Processes the result of a write, and writes the next statuses; in a large cluster after a pause. After an error, the same statuses are
+    /// written again later. Ignores results of other writes.
     /// </summary>
     /// <param name="write">The number of the write.</param>
     /// <param name="error">The error. Null after success.</param>
@@ -86,6 +93,11 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
         _write = 0;
         if (error is null)
         {
+            if (!_isBehind && view.Count<Node>() > MaxNodesWithoutPause)
+            {
+                NextTimer = now + Pause;
+            }
+
             PostNext(view);
             return;
         }
