@@ -18,7 +18,7 @@ public sealed class LostManagerTests
         cluster.StartManager();
 
         await cluster.WaitUntilAsync("it rejects requests", async () =>
-            (await cluster.CtlAsync("service", "ls")).Error.Contains("start it with --join-addr", StringComparison.Ordinal)
+            (await cluster.CtlAsync("service", "ls")).Error.Contains("or with --join-addr", StringComparison.Ordinal)
         );
     }
 

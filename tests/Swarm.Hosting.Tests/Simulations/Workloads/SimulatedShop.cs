@@ -123,13 +123,17 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             Claim order in state.ResourcesByKind(ClaimRecords.ClaimKind, "queue/order/").Select(ClaimRecords.ReadClaim).OfType<Claim>()
         )
         {
-            if (
-                ClaimRecords.FindLease(state, order.LeaseId) is { } lease
-                && _processes.TryGetValue(lease.ProcessId, out SimulatedHost? host)
-            )
+            // A lease can get an order and end between two calls.
+            foreach (string leaseId in order.LostLeaseIds.Append(order.LeaseId))
             {
-                _hostsOfJob.TryAdd(order.Key, []);
-                _hostsOfJob[order.Key].Add(host);
+                if (
+                    ClaimRecords.FindLease(state, leaseId) is { } lease
+                    && _processes.TryGetValue(lease.ProcessId, out SimulatedHost? host)
+                )
+                {
+                    _hostsOfJob.TryAdd(order.Key, []);
+                    _hostsOfJob[order.Key].Add(host);
+                }
             }
         }
     }
