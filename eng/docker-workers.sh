@@ -67,6 +67,8 @@ join() {
 
 # start_load RATE ADDRESS...: requests a page all the time.
 start_load() {
+  # The client may start late, and the line "running" of an earlier one must not count.
+  : >"$state/load"
   artifacts/bin/LoadClients/release/LoadClients mesh "$@" >"$state/load" 2>&1 &
   loader=$!
   eventually "$2 responds" grep -q running "$state/load"

@@ -23,6 +23,8 @@ leave() {
 
 # start_load RATE: lets a client request the page from all hosts, RATE times per second, each time with a new connection.
 start_load() {
+  # The client may start late, and the line "running" of an earlier one must not count.
+  : >"$state/load"
   "$root/artifacts/bin/LoadClients/release/LoadClients" mesh "$1" "${addresses[@]}" >"$state/load" 2>&1 &
   loader=$!
   eventually "the first request gets its page" grep -q running "$state/load"

@@ -193,6 +193,8 @@ check_requests() {
 
 # start_load NAME RATE IP:PORT...
 start_load() {
+  # The client may start late, and the line "running" of an earlier one must not count.
+  : >"$state/load-$1"
   SWARM_MESH_LOG=$state/failures-$1 "$root/artifacts/bin/LoadClients/release/LoadClients" mesh "${@:2}" >"$state/load-$1" 2>&1 &
   loaders+=($!)
   eventually "the first request gets its page" grep -q running "$state/load-$1"
