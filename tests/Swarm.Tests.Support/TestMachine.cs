@@ -45,10 +45,11 @@ internal static class TestMachine
     public static string? FindProgram(string name)
     {
         string[] names = name == Browser ? Browsers : [name];
+        string package = name == "promtool" ? "prometheus" : name;
         string[] folders =
         [
-            Path.Combine(Repository, "artifacts", "tools", name, "usr", "bin"),
-            Path.Combine(Repository, "artifacts", "tools", name, "usr", "sbin"),
+            Path.Combine(Repository, "artifacts", "tools", package, "usr", "bin"),
+            Path.Combine(Repository, "artifacts", "tools", package, "usr", "sbin"),
             .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator),
         ];
         return folders.SelectMany(folder => names.Select(file => Path.Combine(folder, file))).FirstOrDefault(File.Exists);

@@ -118,13 +118,15 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
             _nextCall = call.Sent + times.RenewInterval;
         }
 
-        // The creation of a lease waits for the disks. If that took too long, the next request renews it.
+        // The creation of a lease waits for the disks, and perhaps for an election. If it leaves too little time for a renewal, work would
+        // start and stop again. So the lease counts only after the next request.
         DateTimeOffset end = call.Sent + times.StopAfter;
+        DateTimeOffset minEnd = IsHeld ? now : now + times.HedgeDelay;
         if (call.LeaseId == LeaseId && !isValid)
         {
             _validUntil = now;
         }
-        else if (call.LeaseId == LeaseId && end > now && !(end < _validUntil))
+        else if (call.LeaseId == LeaseId && end > minEnd && !(end < _validUntil))
         {
             RenewedAt = call.Sent;
             _validUntil = end;

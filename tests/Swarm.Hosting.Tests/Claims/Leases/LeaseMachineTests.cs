@@ -71,15 +71,30 @@ public sealed class LeaseMachineTests
         Assert.True(_lease.TryExpire(At(0.1)));
     }
 
-    [Fact]
-    public void CreationTakesLongerThanTheLease_TheNextRequestRenewsIt()
+    [Theory]
+    [InlineData(3.1)]
+    [InlineData(3.9)]
+    [InlineData(5)]
+    public void CreationLeavesTooLittleTime_TheNextRequestRenewsTheSameLease(double seconds)
     {
         Renewal creation = Send(0);
-
-        _lease.OnResponse(creation, isValid: true, At(5));
-
+        _lease.OnResponse(creation, isValid: true, At(seconds));
         Assert.False(_lease.IsHeld);
-        Assert.Equal(creation.LeaseId, Send(5).LeaseId);
+
+        Renewal next = Send(seconds);
+        Assert.False(_lease.TryExpire(At(seconds + 0.95)));
+        _lease.OnResponse(next, isValid: true, At(seconds + 0.95));
+
+        Assert.True(_lease.IsHeld);
+        Assert.Equal(creation.LeaseId, _lease.LeaseId);
+    }
+
+    [Fact]
+    public void CreationLeavesTimeForARenewal_TheLeaseCountsAtOnce()
+    {
+        _lease.OnResponse(Send(0), isValid: true, At(2.9));
+
+        Assert.True(_lease.IsHeld);
     }
 
     private Renewal Send(double seconds) => Assert.IsType<Renewal>(_lease.TryStartCall(At(seconds)));
