@@ -44,10 +44,13 @@ public class JobQueue
     public virtual Task<JobResult> WaitAsync(string id, CancellationToken cancellationToken = default) =>
         WaitAsync(id, JobWaitUntil.End, cancellationToken);
 
-    /// <inheritdoc cref="WaitAsync(string, CancellationToken)"/>
+    /// <summary>Waits for a job, but can give up before its end. It needs an <see cref="EnqueueOptions.Id"/> or a trigger.</summary>
     /// <param name="id">The id of the job.</param>
     /// <param name="until">Says when to give up.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
+    /// <returns>The result of its handler.</returns>
+    /// <exception cref="JobFailedException">The job has failed, or an attempt has failed and <paramref name="until"/> gives up then.</exception>
+    /// <exception cref="SwarmException">Aborted: the job was cancelled. NotFound: it does not exist. InvalidArgument: it would not stay after its end.</exception>
     public virtual async Task<JobResult> WaitAsync(string id, JobWaitUntil until, CancellationToken cancellationToken = default)
     {
         const string Advice = "To wait for a job, give it an EnqueueOptions.Id, or use EnqueueAndWaitAsync";

@@ -49,11 +49,16 @@ public class JobQueues
         CancellationToken cancellationToken = default
     ) => EnqueueAndWaitAsync(job, options, JobWaitUntil.End, cancellationToken);
 
-    /// <inheritdoc cref="EnqueueAndWaitAsync{TJob}(TJob, EnqueueOptions?, CancellationToken)"/>
+    /// <summary>Stores a job and waits for it, but can give up before its end.</summary>
+    /// <typeparam name="TJob">The type that selects the queue.</typeparam>
     /// <param name="job">The job.</param>
     /// <param name="options">The id, the delay, the partition and more. Null: none of them.</param>
     /// <param name="until">Says when to give up.</param>
     /// <param name="cancellationToken">Ends the wait. The job still runs.</param>
+    /// <returns>The result of its handler.</returns>
+    /// <exception cref="InvalidOperationException">This host has not added the queue.</exception>
+    /// <exception cref="JobFailedException">The job has failed, or an attempt has failed and <paramref name="until"/> gives up then.</exception>
+    /// <exception cref="SwarmException">Aborted: the job was cancelled. NotFound: it does not exist.</exception>
     public virtual async Task<JobResult> EnqueueAndWaitAsync<TJob>(
         TJob job,
         EnqueueOptions? options,
