@@ -16,7 +16,8 @@ internal static class VolumeSteps
     [
         new("create a volume with a service", 3, Create),
         new("drain a volume", 2, static history => SetAvailability(history, Availability.Drain)),
-        new("activate a volume", 3, static history => SetAvailability(history, Availability.Active)),
+        // This step has an effect only while a volume is drained, which is rare.
+        new("activate a volume", 15, static history => SetAvailability(history, Availability.Active)),
     ];
 
     /// <summary>Whether the tasks of a service need a volume.</summary>
