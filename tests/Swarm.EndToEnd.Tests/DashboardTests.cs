@@ -30,7 +30,10 @@ public sealed class DashboardTests : IDisposable
         using HttpClient user = await SignInAsync(link);
         using HttpClient reader = await SignInAsync(await CreateLinkAsync(node, "--read-only"));
 
-        Assert.Equal("""{"canChange":true,"canSignOut":true,"canReadArguments":true}""", await user.GetStringAsync("api/access", Cancellation));
+        Assert.Equal(
+            """{"canChange":true,"canSignOut":true,"canReadArguments":true}""",
+            await user.GetStringAsync("api/access", Cancellation)
+        );
         Assert.Equal("""{"canSignOut":true}""", await reader.GetStringAsync("api/access", Cancellation));
         Assert.Contains("<html", await user.GetStringAsync("", Cancellation), StringComparison.OrdinalIgnoreCase);
         await Eventually.TrueAsync(
@@ -82,7 +85,10 @@ public sealed class DashboardTests : IDisposable
         );
         string[] links = [await CreateLinkAsync(file), await CreateLinkAsync(file)];
         using HttpClient alice = await SignInAsync(links[0]);
-        Assert.Equal("""{"user":"alice","canChange":true,"canSignOut":true,"canReadArguments":true}""", await alice.GetStringAsync("api/access", Cancellation));
+        Assert.Equal(
+            """{"user":"alice","canChange":true,"canSignOut":true,"canReadArguments":true}""",
+            await alice.GetStringAsync("api/access", Cancellation)
+        );
 
         (await Swarmctl.RunAsync(SocketPath, "client", "revoke", "alice")).Succeeded();
 

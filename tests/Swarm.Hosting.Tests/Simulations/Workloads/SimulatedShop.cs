@@ -126,10 +126,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             // A lease can get an order and end between two calls.
             foreach (string leaseId in order.LostLeaseIds.Append(order.LeaseId))
             {
-                if (
-                    ClaimRecords.FindLease(state, leaseId) is { } lease
-                    && _processes.TryGetValue(lease.ProcessId, out SimulatedHost? host)
-                )
+                if (ClaimRecords.FindLease(state, leaseId) is { } lease && _processes.TryGetValue(lease.ProcessId, out SimulatedHost? host))
                 {
                     _hostsOfJob.TryAdd(order.Key, []);
                     _hostsOfJob[order.Key].Add(host);
