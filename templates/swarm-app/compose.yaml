@@ -3,6 +3,7 @@ x-host: &host
   image: dns-name:1.0.0
   restart: unless-stopped
   stop_grace_period: 40s
+  init: true # As process 1, the application would ignore a SIGTERM that comes during its start.
   env_file: secret.env
   environment:
     Swarm__Peers: app-1,app-2,app-3

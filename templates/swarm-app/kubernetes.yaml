@@ -36,6 +36,7 @@ spec:
         app: dns-name
     spec:
       terminationGracePeriodSeconds: 75 # More than preStop and the timeout of the shutdown together.
+      shareProcessNamespace: true # As process 1, the application would ignore a SIGTERM that comes during its start.
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname

@@ -107,6 +107,25 @@ public sealed class KubernetesTests
     }
 
     [Fact]
+    public async Task Deployment_PodsAreDeletedBeforeTheyHandleSignals_TheyEnd()
+    {
+        // The runtime waits for a profiler before it calls Main, and the kubelet would kill it only after an hour.
+        const string Pause = "- { name: DOTNET_DefaultDiagnosticPortSuspend, value: '1' }";
+        await using KubernetesShop shop = await KubernetesShop.StartAsync(
+            KubernetesShop
+                .Deployment.Replace("- name: Swarm__Peers", $"{Pause}\n            - name: Swarm__Peers", StringComparison.Ordinal)
+                .Replace("terminationGracePeriodSeconds: 75", "terminationGracePeriodSeconds: 3600", StringComparison.Ordinal)
+        );
+        await shop.UntilAsync("a runtime waits", () =>
+            Task.FromResult(shop.Log.Contains("configured to pause during startup", StringComparison.Ordinal))
+        );
+
+        await shop.Lab.RunAsync("kubectl scale deployment/shop --replicas 0");
+
+        await shop.UntilAsync("all pods have ended", async () => await shop.GetPodsAsync() is [""]);
+    }
+
+    [Fact]
     public async Task Deployment_PodsAreKilled_ItHeals_OrOneCommandRecoversIt()
     {
         await using KubernetesShop shop = await KubernetesShop.StartAsync(KubernetesShop.Deployment);
