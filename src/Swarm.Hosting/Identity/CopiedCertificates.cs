@@ -24,17 +24,24 @@ internal sealed class CopiedCertificates(string path, string copyPath, Certifica
     {
         NodeCredentials? copy = TryRead(() => _copy.Load(expected));
         NodeCredentials? first = copy is null ? _first.Load(expected) : TryRead(() => _first.Load(expected));
-        if (first is null && copy is not null)
+        if (first is not null && IsSame(first.Pair, copy?.Pair) && first.RootPem == copy?.RootPem)
+        {
+            return first;
+        }
+
+        if (copy is not null && (first is null || (!IsTrusted(first) && IsTrusted(copy))))
         {
             _first.Save(copy);
             HostingLog.RestoredFromCopy(logger, path);
+            return copy;
         }
-        else if (first is not null && !(IsSame(first.Pair, copy?.Pair) && first.RootPem == copy?.RootPem))
+
+        if (first is not null)
         {
             _copy.Save(first);
         }
 
-        return first ?? copy;
+        return first;
     }
 
     public void Save(NodeCredentials credentials)
@@ -85,6 +92,21 @@ internal sealed class CopiedCertificates(string path, string copyPath, Certifica
     {
         _copy.Clear();
         _first.Clear();
+    }
+
+    // A certificate with a changed bit can often still be read. The clock plays no part, because an expired certificate is not damaged.
+    private bool IsTrusted(NodeCredentials credentials)
+    {
+        try
+        {
+            issuer.Verify(credentials.Pair.CertificatePem, credentials.RootPem, credentials.NotBefore);
+            issuer.Verify(credentials.Pair.CertificatePem, credentials.RootPem, credentials.NotAfter);
+            return true;
+        }
+        catch (SwarmException)
+        {
+            return false;
+        }
     }
 
     private static bool IsSame(CertificateKeyPair first, CertificateKeyPair? copy) =>

@@ -111,6 +111,34 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(CertificateDirectory.CertificateFile)]
+    [InlineData(CertificateDirectory.RootFile)]
+    [InlineData(CertificateDirectory.KeyFile)]
+    public void Load_OneBitIsFlippedAnywhere_GivesCredentialsThatWork(string name)
+    {
+        using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
+        ClusterCa ca = ClusterCa.Create(Issuer, Now);
+        NodeCredentials saved = ca.IssueCredentials("node", NodeRole.Worker, "cluster", TimeSpan.FromDays(1), Now);
+        string file = Path.Combine(state.File("certificates"), name);
+        state.Save(saved);
+        byte[] intact = File.ReadAllBytes(file);
+
+        for (int i = 0; i < intact.Length; i += 11)
+        {
+            byte[] damaged = [.. intact];
+            damaged[i] ^= 2;
+            File.WriteAllBytes(file, damaged);
+
+            NodeCredentials loaded = state.Load(null)!;
+
+            Issuer.Verify(loaded.Pair.CertificatePem, loaded.RootPem, Now);
+            Issuer.Verify(loaded.Pair.CertificatePem, loaded.RootPem, saved.NotAfter);
+            Assert.Equal(saved.Pair.KeyPem, loaded.Pair.KeyPem);
+            state.Save(saved);
+        }
+    }
+
     [Fact]
     public void Load_CertificatesAndTheirCopyAreDamaged_IsRejected()
     {
