@@ -171,7 +171,8 @@ public abstract class OutboxTests : IAsyncLifetime
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         builder
-            .Services.AddSingleton(_sent)
+            .Services.AddFixedIds()
+            .AddSingleton(_sent)
             .AddDbContext<Shop>(UseDatabase)
             .AddSwarmNode(node => node.StateDirectory = Path.Combine(Folder.FullName, "node"))
             .AddJobQueue<Mail, MailHandler>(static queue => queue.Concurrency = 1)
