@@ -32,7 +32,7 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
 
     [Fact]
     [Needs(TestMachine.Root, "dockerd", TestMachine.CurrentDocker)]
-    public async Task Compose_KeepsAWaitingJob_WhenAllContainersAreReplaced()
+    public async Task Compose_KeepsAWaitingJobWhenAllContainersAreReplaced_AndStopsOneDuringItsStart()
     {
         string app = await CreateImageAsync("Composed");
         await using DockerMachines machines = await DockerMachines.StartAsync(1, app);
@@ -51,10 +51,18 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
             docker compose up --detach --force-recreate
             {Ready}
             docker compose exec app-2 dotnet swarmctl/swarmctl.dll work ps sendreminder | sed 's/^/stored: /'
+            docker compose stop app-1
+            docker compose run --detach --name starting --env DOTNET_DefaultDiagnosticPortSuspend=1 app-1
+            until docker logs starting 2>&1 | grep 'configured to pause during startup'; do sleep 1; done
+            docker stop starting
+            echo "exit code: $(docker wait starting)"
             """
         );
 
         Assert.Matches("stored: .*reminder-7", result.Succeeded().Output);
+
+        // The runtime has waited for a profiler, before Main. SIGTERM gives 143, and the kill after the grace period gives 137.
+        Assert.Contains("exit code: 143", result.Output, StringComparison.Ordinal);
     }
 
     [Fact]
