@@ -101,10 +101,6 @@ public sealed class RaftTlsOptions
             return TlsKeys.Adopt(TlsKeys.LoadPkcs12(content, CertificatePassword));
         }
 
-        return TlsKeys.Adopt(
-            string.IsNullOrEmpty(CertificatePassword)
-                ? X509Certificate2.CreateFromPemFile(file, key)
-                : X509Certificate2.CreateFromEncryptedPemFile(file, CertificatePassword, key)
-        );
+        return TlsKeys.Adopt(TlsKeys.LoadPemFiles(file, key ?? file, CertificatePassword));
     }
 }

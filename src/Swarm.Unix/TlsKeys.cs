@@ -6,7 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Swarm.Unix.Internal;
 
-/// <summary>Makes private keys usable for the TLS library of each operating system. Thread-safe.</summary>
+/// <summary>Loads private keys, and makes them usable for the TLS library of each operating system. Thread-safe.</summary>
 /// <remarks>
 /// TLS of Windows runs in another process, and rejects keys that exist only in memory. So such a key needs a file in the key store of
 /// Windows. On macOS, .NET puts each key into a temporary keychain. Both files exist until the certificate is disposed, and .NET runs no
@@ -42,6 +42,61 @@ public static class TlsKeys
         {
             // An account without a loaded profile has no key store, for example an application pool of IIS.
             return X509CertificateLoader.LoadPkcs12(content, password, X509KeyStorageFlags.MachineKeySet);
+        }
+    }
+
+    /// <summary>Loads a certificate with its key from PEM, and checks that the key works.</summary>
+    /// <param name="certificatePem">Its first certificate is loaded.</param>
+    /// <param name="keyPem">The private key. It can be the same text.</param>
+    /// <param name="password">The password of an encrypted key. Null or empty if the key is not encrypted.</param>
+    /// <exception cref="CryptographicException">The certificate or the key is missing or damaged, or they do not belong together.</exception>
+    public static X509Certificate2 LoadPem(string certificatePem, string keyPem, string? password = null)
+    {
+        X509Certificate2 certificate;
+        try
+        {
+            certificate = string.IsNullOrEmpty(password)
+                ? X509Certificate2.CreateFromPem(certificatePem, keyPem)
+                : X509Certificate2.CreateFromEncryptedPem(certificatePem, keyPem, password);
+        }
+        catch (NotSupportedException e)
+        {
+            throw new CryptographicException($"the private key is damaged, or this system does not support it: {e.Message}", e);
+        }
+
+        using AsymmetricAlgorithm? key = GetPrivateKey(certificate);
+        if (key is not null && !IsIntact(key))
+        {
+            certificate.Dispose();
+            throw new CryptographicException("the private key is damaged: its signatures are not valid");
+        }
+
+        return certificate;
+    }
+
+    /// <summary>Like <see cref="LoadPem"/>, from files.</summary>
+    public static X509Certificate2 LoadPemFiles(string certificatePath, string keyPath, string? password = null) =>
+        LoadPem(File.ReadAllText(certificatePath), File.ReadAllText(keyPath), password);
+
+    /// <summary>Gets whether the private part of a key belongs to its public part. .NET 11 does not check this when it reads a key.</summary>
+    /// <param name="key">An <see cref="ECDsa"/> or <see cref="RSA"/> key.</param>
+    public static bool IsIntact(AsymmetricAlgorithm key)
+    {
+        byte[] data = [1];
+        HashAlgorithmName hash = HashAlgorithmName.SHA256;
+        try
+        {
+            return key switch
+            {
+                ECDsa elliptic => elliptic.VerifyData(data, elliptic.SignData(data, hash), hash),
+                RSA rsa => rsa.VerifyData(data, rsa.SignData(data, hash, RSASignaturePadding.Pkcs1), hash, RSASignaturePadding.Pkcs1),
+                _ => throw new ArgumentException("The key must be an ECDSA key or an RSA key.", nameof(key)),
+            };
+        }
+        catch (CryptographicException)
+        {
+            // The key has no private part.
+            return false;
         }
     }
 
@@ -82,9 +137,12 @@ public static class TlsKeys
     [SupportedOSPlatform("windows")]
     private static bool IsOnlyInMemory(X509Certificate2 certificate)
     {
-        using AsymmetricAlgorithm? key = (AsymmetricAlgorithm?)certificate.GetECDsaPrivateKey() ?? certificate.GetRSAPrivateKey();
+        using AsymmetricAlgorithm? key = GetPrivateKey(certificate);
         return key is ECDsaCng { Key.IsEphemeral: true } or RSACng { Key.IsEphemeral: true };
     }
+
+    private static AsymmetricAlgorithm? GetPrivateKey(X509Certificate2 certificate) =>
+        (AsymmetricAlgorithm?)certificate.GetECDsaPrivateKey() ?? certificate.GetRSAPrivateKey();
 
     private static void DeleteAll()
     {

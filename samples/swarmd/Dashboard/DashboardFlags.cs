@@ -99,7 +99,7 @@ internal static class DashboardFlags
         try
         {
             var certificates = new X509Certificate2Collection(
-                TlsKeys.Adopt(X509Certificate2.CreateFromPemFile(file, Path.Combine(directory, "key.pem")))
+                TlsKeys.Adopt(TlsKeys.LoadPemFiles(file, Path.Combine(directory, "key.pem")))
             );
             certificates.ImportFromPemFile(file);
             return certificates;

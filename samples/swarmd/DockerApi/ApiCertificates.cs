@@ -21,7 +21,7 @@ internal sealed class ApiCertificates
     private ApiCertificates(string directory)
     {
         string certificate = Path.Combine(directory, "cert.pem");
-        _own = TlsKeys.Adopt(X509Certificate2.CreateFromPemFile(certificate, Path.Combine(directory, "key.pem")));
+        _own = TlsKeys.Adopt(TlsKeys.LoadPemFiles(certificate, Path.Combine(directory, "key.pem")));
         _chain.ImportFromPemFile(certificate);
         _authorities.ImportFromPemFile(Path.Combine(directory, "ca.pem"));
     }

@@ -191,7 +191,7 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
         try
         {
             string pem = host.Pem.ToStringUtf8();
-            var certificate = X509Certificate2.CreateFromPem(pem, pem);
+            X509Certificate2 certificate = TlsKeys.LoadPem(pem, pem);
             var chain = new X509Certificate2Collection();
             chain.ImportFromPem(pem);
             return SslStreamCertificateContext.Create(TlsKeys.Adopt(certificate), chain, offline: true);

@@ -6,6 +6,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Store;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Manager;
 
@@ -47,7 +48,7 @@ internal static class HostCertificateSecrets
     {
         try
         {
-            using var certificate = X509Certificate2.CreateFromPem(pem, pem);
+            using X509Certificate2 certificate = TlsKeys.LoadPem(pem, pem);
             return certificate.MatchesHostname(host.Replace("*", "any-name", StringComparison.Ordinal))
                 ? new HostValidity(certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime())
                 : null;

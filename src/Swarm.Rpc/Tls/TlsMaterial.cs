@@ -29,7 +29,7 @@ public sealed class TlsMaterial
         try
         {
             string pem = chain[0].ExportCertificatePem();
-            leaf = X509Certificate2.CreateFromPem(pem, Encoding.UTF8.GetString(credentials.Pair.KeyPem.Span));
+            leaf = TlsKeys.LoadPem(pem, Encoding.UTF8.GetString(credentials.Pair.KeyPem.Span));
         }
         catch (CryptographicException)
         {

@@ -95,7 +95,7 @@ internal sealed class EngineTls : IAuthProvider
     {
         var chain = new X509Certificate2Collection();
         chain.ImportFromPemFile(certificate);
-        X509Certificate2 own = TlsKeys.Adopt(X509Certificate2.CreateFromPemFile(certificate, key));
+        X509Certificate2 own = TlsKeys.Adopt(TlsKeys.LoadPemFiles(certificate, key));
         return SslStreamCertificateContext.Create(own, chain, offline: true);
     }
 

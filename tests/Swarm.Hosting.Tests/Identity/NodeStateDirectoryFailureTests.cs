@@ -68,9 +68,102 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
     [InlineData(FileDamage.Shortened)]
     [InlineData(FileDamage.Deleted)]
     [InlineData(FileDamage.ZeroedBlock)]
-    [InlineData(FileDamage.FlippedBit)]
     [InlineData(FileDamage.OlderVersion)]
-    public void Load_AnyOneFileIsDamaged_GivesWhatWasSaved(FileDamage damage)
+    public void Load_AnyOneFileIsDamaged_GivesWhatWasSaved(FileDamage damage) => DamageEachFile(damage);
+
+    [Fact]
+    public void Load_AnyOneFileHasAFlippedBit_GivesWhatWasSaved() => DamageEachFile(FileDamage.FlippedBit);
+
+    [Theory]
+    [InlineData(CertificateDirectory.CertificateFile)]
+    [InlineData(CertificateDirectory.RootFile)]
+    [InlineData(CertificateDirectory.KeyFile)]
+    public void Load_BitOfEachEleventhByteIsFlipped_GivesCredentialsThatWork(string name)
+    {
+        using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
+        ClusterCa ca = ClusterCa.Create(Issuer, Now);
+        NodeCredentials saved = ca.IssueCredentials("node", NodeRole.Worker, "cluster", TimeSpan.FromDays(1), Now);
+        string file = Path.Combine(state.File("certificates"), name);
+        state.Save(saved);
+        byte[] intact = File.ReadAllBytes(file);
+
+        for (int i = 0; i < intact.Length; i += 11)
+        {
+            byte[] damaged = [.. intact];
+            damaged[i] ^= 2;
+            File.WriteAllBytes(file, damaged);
+
+            NodeCredentials loaded = state.Load(null)!;
+
+            Issuer.Verify(loaded.Pair.CertificatePem, loaded.RootPem, Now);
+            Issuer.Verify(loaded.Pair.CertificatePem, loaded.RootPem, saved.NotAfter);
+            Assert.Equal(saved.Pair.KeyPem, loaded.Pair.KeyPem);
+            state.Save(saved);
+        }
+    }
+
+    [Theory]
+    [InlineData(true, true, "first")]
+    [InlineData(true, false, "first")]
+    [InlineData(false, true, "copy")]
+    [InlineData(false, false, "first")]
+    public void Load_CopyHasAnotherCertificate_TakesItOnlyIfItAloneIsTrusted(bool isFirstTrusted, bool isCopyTrusted, string expected)
+    {
+        using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
+        var first = new CertificateDirectory(state.File("certificates"), Issuer);
+        var copy = new CertificateDirectory(state.File("copy/certificates"), Issuer);
+        ClusterCa ca = ClusterCa.Create(Issuer, Now);
+        first.Save(Issue("first", isFirstTrusted));
+        copy.Save(Issue("copy", isCopyTrusted));
+
+        Assert.Equal(expected, state.Load(null)?.NodeId);
+
+        Assert.Equal((expected, expected), (first.Load()?.NodeId, copy.Load()?.NodeId));
+
+        NodeCredentials Issue(string node, bool isTrusted) =>
+            (isTrusted ? ca : ClusterCa.Create(Issuer, Now))
+                .IssueCredentials(node, NodeRole.Worker, "cluster", TimeSpan.FromDays(1), Now)
+                .WithRoot(Issuer, ca.CertificatePem);
+    }
+
+    [Fact]
+    public void Load_CertificatesAndTheirCopyAreDamaged_IsRejected()
+    {
+        using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
+        state.Save(ClusterCa.Create(Issuer, Now).IssueCredentials("node", NodeRole.Worker, "cluster", TimeSpan.FromDays(1), Now));
+        File.WriteAllText(Path.Combine(state.File("certificates"), CertificateDirectory.CertificateFile), "nonsense");
+        File.WriteAllText(Path.Combine(state.File("copy/certificates"), CertificateDirectory.KeyFile), "nonsense");
+
+        SwarmException e = Assert.Throws<SwarmException>(() => state.Load(null));
+
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
+    }
+
+    [Fact]
+    public void Managers_AreKept()
+    {
+        using (var state = new NodeStateDirectory(_temporary.At("state"), Issuer))
+        {
+            Assert.Empty(state.LoadManagers());
+            state.SaveManagers(["a:1", "b:2"]);
+        }
+
+        using var again = new NodeStateDirectory(_temporary.At("state"), Issuer);
+        Assert.Equal(["a:1", "b:2"], again.LoadManagers());
+    }
+
+    [Fact]
+    public void SaveManagers_DiskRejects_IsASwarmException()
+    {
+        using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
+        Directory.CreateDirectory(state.File("managers.new"));
+
+        SwarmException e = Assert.Throws<SwarmException>(() => state.SaveManagers(["a:1"]));
+
+        Assert.Contains("cannot read or write", e.Message, StringComparison.Ordinal);
+    }
+
+    private void DamageEachFile(FileDamage damage)
     {
         using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
         ClusterCa ca = ClusterCa.Create(Issuer, Now);
@@ -109,71 +202,6 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
             Assert.Equal([isOlder ? 1 : 2, 2, 2, 2], values.Order());
             Array.ForEach(files, path => File.WriteAllBytes(path, intact[path]));
         }
-    }
-
-    [Theory]
-    [InlineData(CertificateDirectory.CertificateFile)]
-    [InlineData(CertificateDirectory.RootFile)]
-    [InlineData(CertificateDirectory.KeyFile)]
-    public void Load_OneBitIsFlippedAnywhere_GivesCredentialsThatWork(string name)
-    {
-        using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
-        ClusterCa ca = ClusterCa.Create(Issuer, Now);
-        NodeCredentials saved = ca.IssueCredentials("node", NodeRole.Worker, "cluster", TimeSpan.FromDays(1), Now);
-        string file = Path.Combine(state.File("certificates"), name);
-        state.Save(saved);
-        byte[] intact = File.ReadAllBytes(file);
-
-        for (int i = 0; i < intact.Length; i += 11)
-        {
-            byte[] damaged = [.. intact];
-            damaged[i] ^= 2;
-            File.WriteAllBytes(file, damaged);
-
-            NodeCredentials loaded = state.Load(null)!;
-
-            Issuer.Verify(loaded.Pair.CertificatePem, loaded.RootPem, Now);
-            Issuer.Verify(loaded.Pair.CertificatePem, loaded.RootPem, saved.NotAfter);
-            Assert.Equal(saved.Pair.KeyPem, loaded.Pair.KeyPem);
-            state.Save(saved);
-        }
-    }
-
-    [Fact]
-    public void Load_CertificatesAndTheirCopyAreDamaged_IsRejected()
-    {
-        using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
-        state.Save(ClusterCa.Create(Issuer, Now).IssueCredentials("node", NodeRole.Worker, "cluster", TimeSpan.FromDays(1), Now));
-        File.WriteAllText(Path.Combine(state.File("certificates"), CertificateDirectory.CertificateFile), "nonsense");
-        File.WriteAllText(Path.Combine(state.File("copy/certificates"), CertificateDirectory.KeyFile), "nonsense");
-
-        SwarmException e = Assert.Throws<SwarmException>(() => state.Load(null));
-
-        Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
-    }
-
-    [Fact]
-    public void Managers_AreKept()
-    {
-        using (var state = new NodeStateDirectory(_temporary.At("state"), Issuer))
-        {
-            Assert.Empty(state.LoadManagers());
-            state.SaveManagers(["a:1", "b:2"]);
-        }
-
-        using var again = new NodeStateDirectory(_temporary.At("state"), Issuer);
-        Assert.Equal(["a:1", "b:2"], again.LoadManagers());
-    }
-
-    [Fact]
-    public void SaveManagers_DiskRejects_IsASwarmException()
-    {
-        using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
-        Directory.CreateDirectory(state.File("managers.new"));
-
-        SwarmException e = Assert.Throws<SwarmException>(() => state.SaveManagers(["a:1"]));
-
-        Assert.Contains("cannot read or write", e.Message, StringComparison.Ordinal);
     }
 
     private static NodeCredentials Save(NodeStateDirectory state, ClusterCa ca, int version)

@@ -142,6 +142,21 @@ public sealed class HostCertificatePlannerTests
     }
 
     [Theory]
+    [InlineData(19)] // The name of the curve.
+    [InlineData(50)] // The private part.
+    public void Plan_OwnCertificateHasADamagedKey_KeepsTheFormerCertificate(int position)
+    {
+        Publish(Host, "own");
+        PutOwn(1, TestCertificates.Create(Host, Start));
+        Store(Plan(Start));
+
+        PutOwn(2, TestCertificates.Create(Host, Start, key => key[position] ^= 2));
+
+        Assert.Equal("own-1", Plan(Start).SecretId);
+        Assert.StartsWith("secret own.v2 has no certificate for shop.public", Plan(Start).Problem, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData(-91, "valid only until", "own-1")]
     [InlineData(1, "valid only from", "own-2")]
     public void Plan_OwnCertificateIsNotValidNow_DoesNotReplaceAValidCertificate(int days, string problem, string later)

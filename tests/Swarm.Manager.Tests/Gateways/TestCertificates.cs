@@ -8,7 +8,7 @@ namespace Swarm.Manager.Tests.Gateways;
 internal static class TestCertificates
 {
     /// <summary>Creates a certificate that is valid for 90 days, with its private key, in PEM.</summary>
-    public static string Create(string host, DateTimeOffset start)
+    public static string Create(string host, DateTimeOffset start, Action<byte[]>? damageKey = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=test", key, HashAlgorithmName.SHA256);
@@ -16,6 +16,8 @@ internal static class TestCertificates
         names.AddDnsName(host);
         request.CertificateExtensions.Add(names.Build());
         using X509Certificate2 certificate = request.CreateSelfSigned(start, start.AddDays(90));
-        return $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n";
+        byte[] content = key.ExportPkcs8PrivateKey();
+        damageKey?.Invoke(content);
+        return $"{certificate.ExportCertificatePem()}\n{PemEncoding.WriteString("PRIVATE KEY", content)}\n";
     }
 }

@@ -9,6 +9,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Rpc;
 
@@ -153,9 +154,10 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         {
             using X509Certificate2 certificate = PemCertificates.Read(certificatePem)[0];
             using AsymmetricAlgorithm key = OpenKey(keyPem);
-            return certificate.PublicKey.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(key.ExportSubjectPublicKeyInfo());
+            return certificate.PublicKey.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(key.ExportSubjectPublicKeyInfo())
+                && TlsKeys.IsIntact(key);
         }
-        catch (SwarmException)
+        catch (Exception e) when (e is SwarmException or CryptographicException)
         {
             return false;
         }
