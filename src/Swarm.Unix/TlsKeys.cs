@@ -59,9 +59,9 @@ public static class TlsKeys
                 ? X509Certificate2.CreateFromPem(certificatePem, keyPem)
                 : X509Certificate2.CreateFromEncryptedPem(certificatePem, keyPem, password);
         }
-        catch (NotSupportedException e)
+        catch (Exception e) when (e is CryptographicException or NotSupportedException)
         {
-            throw new CryptographicException($"the private key is damaged, or this system does not support it: {e.Message}", e);
+            throw new CryptographicException($"cannot load the certificate with its private key: {e.Message}", e);
         }
 
         using AsymmetricAlgorithm? key = GetPrivateKey(certificate);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
 #pragma warning disable CA5359 // These tests check only the certificates of clients.
@@ -73,16 +74,8 @@ public sealed class DockerApiTests : IDisposable
     [Fact]
     public async Task Certificates_OnlyClientsOfTheAuthorityCanConnect()
     {
-        string certificates = Directory.CreateDirectory(Path.Combine(_home, "certs")).FullName;
         using var authority = new TestAuthority();
-        using X509Certificate2 server = authority.Issue("localhost", TestAuthority.ServerUsage);
-        await File.WriteAllTextAsync(Path.Combine(certificates, "ca.pem"), authority.Certificate.ExportCertificatePem(), Cancellation);
-        await File.WriteAllTextAsync(Path.Combine(certificates, "cert.pem"), server.ExportCertificatePem(), Cancellation);
-        await File.WriteAllTextAsync(
-            Path.Combine(certificates, "key.pem"),
-            server.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem(),
-            Cancellation
-        );
+        string certificates = await WriteCertificatesAsync(authority);
         int port = ProcessCluster.FreePort();
         await using NodeProcess node = Start("--idle", "--docker-api", $"tcp://127.0.0.1:{port}", "--docker-api-certs", certificates);
 
@@ -91,6 +84,7 @@ public sealed class DockerApiTests : IDisposable
         Assert.Equal("inactive", await ReadStateAsync(http, node));
         using var other = new TestAuthority();
         using X509Certificate2 stranger = other.Issue("localhost", TestAuthority.ClientUsage);
+        using X509Certificate2 server = authority.Issue("localhost", TestAuthority.ServerUsage);
         foreach (X509Certificate2? rejected in (X509Certificate2?[])[null, stranger, server])
         {
             using HttpClient rejectedHttp = ConnectWithTls(port, rejected);
@@ -139,6 +133,30 @@ public sealed class DockerApiTests : IDisposable
             using HttpResponseMessage response = await http.SendAsync(request, Cancellation);
             return (int)response.StatusCode;
         }
+    }
+
+    [Theory]
+    [InlineData(false, "ca.pem contains no certificate")]
+    [InlineData(true, "a certificate in ca.pem is damaged")]
+    public async Task Certificates_AuthorityHasNoUsableKey_IsOneClearError(bool hasCertificate, string words)
+    {
+        using var authority = new TestAuthority();
+        string certificates = await WriteCertificatesAsync(authority);
+        byte[] content = [.. authority.Certificate.RawData];
+        content[content.AsSpan().IndexOf(authority.Certificate.GetPublicKey()) + 10] ^= 1;
+        string pem = hasCertificate ? PemEncoding.WriteString("CERTIFICATE", content) : "";
+        await File.WriteAllTextAsync(Path.Combine(certificates, "ca.pem"), pem, Cancellation);
+
+        await using NodeProcess node = Start(
+            "--idle",
+            "--docker-api",
+            $"tcp://127.0.0.1:{ProcessCluster.FreePort()}",
+            "--docker-api-certs",
+            certificates
+        );
+
+        Assert.Contains(words, await node.WaitForExitAsync(), StringComparison.Ordinal);
+        Assert.Equal(1, node.ExitCode);
     }
 
     [Theory]
@@ -241,4 +259,18 @@ public sealed class DockerApiTests : IDisposable
             Path.Combine(_home, "swarm.sock"),
             .. options,
         ]);
+
+    private async Task<string> WriteCertificatesAsync(TestAuthority authority)
+    {
+        string certificates = Directory.CreateDirectory(Path.Combine(_home, "certs")).FullName;
+        using X509Certificate2 server = authority.Issue("localhost", TestAuthority.ServerUsage);
+        await File.WriteAllTextAsync(Path.Combine(certificates, "ca.pem"), authority.Certificate.ExportCertificatePem(), Cancellation);
+        await File.WriteAllTextAsync(Path.Combine(certificates, "cert.pem"), server.ExportCertificatePem(), Cancellation);
+        await File.WriteAllTextAsync(
+            Path.Combine(certificates, "key.pem"),
+            server.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem(),
+            Cancellation
+        );
+        return certificates;
+    }
 }

@@ -54,4 +54,12 @@ internal sealed class TestAuthority : IDisposable
     }
 
     public void Dispose() => Certificate.Dispose();
+
+    /// <summary>Changes the last bit of the first certificate in a PEM text. The result can still be read.</summary>
+    public static string DamageSignature(string pem)
+    {
+        byte[] content = Convert.FromBase64String(pem[PemEncoding.Find(pem).Base64Data]);
+        content[^1] ^= 1;
+        return PemEncoding.WriteString("CERTIFICATE", content) + "\n";
+    }
 }

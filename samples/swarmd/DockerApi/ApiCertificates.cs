@@ -24,6 +24,7 @@ internal sealed class ApiCertificates
         _own = TlsKeys.Adopt(TlsKeys.LoadPemFiles(certificate, Path.Combine(directory, "key.pem")));
         _chain.ImportFromPemFile(certificate);
         _authorities.ImportFromPemFile(Path.Combine(directory, "ca.pem"));
+        CheckAuthorities();
     }
 
     /// <summary>Loads the certificates.</summary>
@@ -53,6 +54,27 @@ internal sealed class ApiCertificates
         https.SslProtocols = TlsMaterial.Protocols;
         https.ClientCertificateMode = ClientCertificateMode.RequireCertificate;
         https.ClientCertificateValidation = (client, sent, _) => IsTrusted(client, sent);
+    }
+
+    // Otherwise the API would start, and reject each client.
+    private void CheckAuthorities()
+    {
+        if (_authorities.Count == 0)
+        {
+            throw new CryptographicException("ca.pem contains no certificate");
+        }
+
+        try
+        {
+            foreach (X509Certificate2 authority in _authorities)
+            {
+                using AsymmetricAlgorithm? key = (AsymmetricAlgorithm?)authority.GetECDsaPublicKey() ?? authority.GetRSAPublicKey();
+            }
+        }
+        catch (Exception e) when (e is CryptographicException or NotSupportedException)
+        {
+            throw new CryptographicException($"a certificate in ca.pem is damaged: {e.Message}", e);
+        }
     }
 
     private bool IsTrusted(X509Certificate2 client, X509Chain? sent)

@@ -115,6 +115,10 @@ internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner ext
         }
 
         ControlRules.ClusterSigningCertificate.Require(
+            issuer.FindDamage(certificate, null) is null,
+            "it must be self-signed with SHA-2, and not damaged"
+        );
+        ControlRules.ClusterSigningCertificate.Require(
             authority.NotAfter >= time.GetUtcNow() + MinValidity,
             "it must be valid for at least one more year"
         );

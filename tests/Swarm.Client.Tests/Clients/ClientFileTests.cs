@@ -94,6 +94,21 @@ public sealed class ClientFileTests : IDisposable
     }
 
     [Theory]
+    [InlineData("rootCertificate")]
+    [InlineData("certificate")]
+    public void Parse_DamagedSignature_SaysSo(string property)
+    {
+        string path = Path.Combine(_home, "alice.swarm");
+        _file.Save(path);
+        JsonNode json = JsonNode.Parse(File.ReadAllText(path))!;
+        json[property] = TestAuthority.DamageSignature((string)json[property]!);
+
+        SwarmException e = Assert.Throws<SwarmException>(() => ClientFile.Parse(json.ToJsonString()));
+
+        Assert.Matches("not a valid client file: .* no valid signature", e.Message);
+    }
+
+    [Theory]
     [InlineData("")]
     [InlineData("[]")]
     [InlineData("{\"key\": \"secret")]

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
@@ -98,6 +99,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
             Issuer.Verify(loaded.Pair.CertificatePem, loaded.RootPem, Now);
             Issuer.Verify(loaded.Pair.CertificatePem, loaded.RootPem, saved.NotAfter);
             Assert.Equal(saved.Pair.KeyPem, loaded.Pair.KeyPem);
+            Assert.Equal(Decode(saved.RootPem), Decode(loaded.RootPem));
             state.Save(saved);
         }
     }
@@ -124,6 +126,32 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
             (isTrusted ? ca : ClusterCa.Create(Issuer, Now))
                 .IssueCredentials(node, NodeRole.Worker, "cluster", TimeSpan.FromDays(1), Now)
                 .WithRoot(Issuer, ca.CertificatePem);
+    }
+
+    [Theory]
+    [InlineData(CertificateDirectory.CertificateFile)]
+    [InlineData(CertificateDirectory.RootFile)]
+    public void Load_SignatureIsDamagedInBothDirectories_IsRejected(string name)
+    {
+        using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
+        Save(state, ClusterCa.Create(Issuer, Now), 1);
+        DamageSignature(Path.Combine(state.File("certificates"), name));
+        DamageSignature(Path.Combine(state.File("copy/certificates"), name));
+
+        SwarmException e = Assert.Throws<SwarmException>(() => state.Load(null));
+
+        Assert.Matches("are damaged: .* no valid signature .* Restore the files", e.Message);
+    }
+
+    [Fact]
+    public void LoadRoot_SignatureIsDamaged_GivesTheCopy()
+    {
+        using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
+        ClusterCa ca = ClusterCa.Create(Issuer, Now);
+        Save(state, ca, 1);
+        DamageSignature(Path.Combine(state.File("certificates"), CertificateDirectory.RootFile));
+
+        Assert.Equal(ca.CertificatePem, state.LoadRoot()?.CertificatePem);
     }
 
     [Fact]
@@ -203,6 +231,10 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
             Array.ForEach(files, path => File.WriteAllBytes(path, intact[path]));
         }
     }
+
+    private static byte[] Decode(ByteString pem) => Convert.FromBase64String(pem.ToStringUtf8().Split("-----")[2]);
+
+    private static void DamageSignature(string file) => File.WriteAllText(file, TestAuthority.DamageSignature(File.ReadAllText(file)));
 
     private static NodeCredentials Save(NodeStateDirectory state, ClusterCa ca, int version)
     {

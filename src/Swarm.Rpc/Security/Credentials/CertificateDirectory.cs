@@ -98,6 +98,11 @@ public sealed class CertificateDirectory
             throw Damaged($"the file {missing} is missing");
         }
 
+        if (_issuer.FindDamage(root, certificate) is { } damage)
+        {
+            throw Damaged(damage);
+        }
+
         if (expected is not null && !expected.Matches(root) && !ReadFormerRoots().Contains(expected.RootDigest))
         {
             throw new SwarmException(
@@ -197,6 +202,11 @@ public sealed class CertificateDirectory
         }
 
         ByteString root = Read(RootFile) ?? throw Damaged($"the file {RootFile} is missing");
+        if (_issuer.FindDamage(root, null) is { } damage)
+        {
+            throw Damaged(damage);
+        }
+
         if (!_issuer.IsKeyOf(root, key))
         {
             throw Damaged($"{RootKeyFile} does not belong to {RootFile}");

@@ -46,7 +46,7 @@ public sealed class ClientCredentials : IPeerCredentials
     /// <param name="pair">The certificate and its key.</param>
     /// <param name="rootPem">The root certificates to trust.</param>
     /// <returns>The credentials.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: this is not a client certificate, or the key does not belong to it.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: this is not an intact client certificate, or the key does not belong to it.</exception>
     public static ClientCredentials Create(CertificateIssuer issuer, CertificateKeyPair pair, ByteString rootPem)
     {
         ArgumentNullException.ThrowIfNull(issuer);
@@ -58,6 +58,11 @@ public sealed class ClientCredentials : IPeerCredentials
         if (!isClient || info.Subject.CommonName.Length == 0 || info.Subject.Organization.Length == 0)
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, "this is not the certificate of a client");
+        }
+
+        if (issuer.FindDamage(rootPem, pair.CertificatePem) is { } damage)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, damage);
         }
 
         return issuer.IsKeyOf(pair.CertificatePem, pair.KeyPem)

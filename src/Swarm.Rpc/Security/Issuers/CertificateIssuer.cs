@@ -95,6 +95,14 @@ public abstract class CertificateIssuer
     [EditorBrowsable(EditorBrowsableState.Never)]
     public abstract bool IsKeyOf(ByteString certificatePem, ByteString keyPem);
 
+    /// <summary>Looks for signatures that are not valid. A certificate with a changed bit can often still be read. Ignores the clock.</summary>
+    /// <param name="rootPem">One or more root certificates. Each of them must be self-signed, as in SwarmKit.</param>
+    /// <param name="certificatePem">A certificate to check too, or null. It is not damaged just because another root has issued it.</param>
+    /// <returns>What is wrong. Null if nothing was found, which is always so by default.</returns>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public virtual string? FindDamage(ByteString rootPem, ByteString? certificatePem) => null;
+
     /// <summary>Reads the certificate of a certificate authority. Does not check whether it is trusted.</summary>
     /// <param name="authorityPem">The certificate.</param>
     /// <returns>The content of the certificate.</returns>

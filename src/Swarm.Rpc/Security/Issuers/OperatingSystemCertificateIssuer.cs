@@ -163,6 +163,36 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         }
     }
 
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public override string? FindDamage(ByteString rootPem, ByteString? certificatePem)
+    {
+        IReadOnlyList<X509Certificate2> roots = [];
+        IReadOnlyList<X509Certificate2> chain = [];
+        try
+        {
+            roots = PemCertificates.Read(rootPem, "root certificate");
+            chain = certificatePem is null ? [] : PemCertificates.Read(certificatePem);
+            if (!roots.All(static root => CertificateSignature.Verify(root, root)))
+            {
+                return "the root certificate has no valid signature of its own key";
+            }
+
+            X509Certificate2[] issuers = [.. chain.Skip(1).Concat(roots).Where(issuer => chain.Count > 0 && NamesIssuer(chain[0], issuer))];
+            return issuers.Length > 0 && !issuers.Any(issuer => CertificateSignature.Verify(chain[0], issuer))
+                ? "the certificate has no valid signature of its issuer"
+                : null;
+        }
+        catch (Exception e) when (e is SwarmException or CryptographicException)
+        {
+            return e.Message;
+        }
+        finally
+        {
+            DisposeAll(chain.Concat(roots));
+        }
+    }
+
     /// <inheritdoc/>
     public override byte[] DeriveKey(string secret, ReadOnlySpan<byte> purpose) =>
         Rfc2898DeriveBytes.Pbkdf2(secret, purpose, iterations: 100_000, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes);
@@ -278,6 +308,13 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
             issuer is null ? ByteString.Empty : ByteString.CopyFrom(issuer.PublicKey.ExportSubjectPublicKeyInfo())
         );
     }
+
+    // All roots have the same subject, so only the identifier of the key distinguishes them.
+    private static bool NamesIssuer(X509Certificate2 certificate, X509Certificate2 issuer) =>
+        certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault()?.KeyIdentifier is { } named
+        && issuer
+            .Extensions.OfType<X509SubjectKeyIdentifierExtension>()
+            .Any(own => own.SubjectKeyIdentifierBytes.Span.SequenceEqual(named.Span));
 
     // Encodes a certificate (RFC 5280 §4.1). CertificateRequest.Create gives the same bytes, but it also loads them, which is slow.
     private static byte[] Sign(CertificateRequest request, OpenedRoot issuer, DateTimeOffset notBefore, DateTimeOffset notAfter)

@@ -2,6 +2,8 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
@@ -152,6 +154,30 @@ public sealed class CertificateRecoveryTests : IDisposable
             Assert.Equal(root, again.Credentials.Current!.RootPem);
             SwarmNode joined = await _world.JoinAsync(_world.AddMachine("b"), again, machine, NodeRole.Worker);
             Assert.Equal(root, joined.Credentials.Current!.RootPem);
+        });
+
+    // After a restart, each node would reject such a root as damaged.
+    [Fact]
+    public void Root_WithADamagedSignature_IsRejected() =>
+        _world.Run(async () =>
+        {
+            SwarmNode manager = await _world.StartAsync(_world.AddMachine("a"));
+            CertificateKeyPair root = TestIssuer.Instance.CreateRoot(_world.Time.GetUtcNow());
+            var config = new CAConfig
+            {
+                SigningCaCert = ByteString.CopyFromUtf8(TestAuthority.DamageSignature(root.CertificatePem.ToStringUtf8())),
+                SigningCaKey = root.KeyPem,
+            };
+
+            SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+                manager.Client.Clusters.UpdateAsync(
+                    manager.ClusterId,
+                    spec => spec.CaConfig = config,
+                    cancellationToken: TestContext.Current.CancellationToken
+                )
+            );
+
+            Assert.Contains("it must be self-signed", e.Message, StringComparison.Ordinal);
         });
 
     private static IEnumerable<Node> GetState(SwarmNode manager) => manager.Manager!.Writer.Committed.All<Node>();
