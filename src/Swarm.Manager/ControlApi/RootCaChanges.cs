@@ -116,7 +116,8 @@ internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner ext
 
         ControlRules.ClusterSigningCertificate.Require(
             issuer.FindDamage(certificate, null) is null,
-            "it must be self-signed with SHA-2, and not damaged"
+            "it must be self-signed, and not damaged. Its signature needs SHA-256, SHA-384 or SHA-512, "
+                + "and ECDSA or RSA with at least 2048 bits. RSA-PSS is not supported"
         );
         ControlRules.ClusterSigningCertificate.Require(
             authority.NotAfter >= time.GetUtcNow() + MinValidity,
