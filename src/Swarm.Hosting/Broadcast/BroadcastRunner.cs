@@ -147,28 +147,26 @@ internal sealed class BroadcastRunner : HostFeature
         TimeSpan now = Now;
         foreach (BroadcastBatch batch in response.Batches)
         {
-            _receiver.Receive(batch, now);
+            _receiver.Receive(batch, response.Position.Relay, now);
         }
     }
 
-    public void OnOpened(bool isResumed)
+    public void OnOpened(string relay, bool isResumed)
     {
-        _receiver.OnRelayOpened(isResumed, Now);
+        _receiver.OnRelayOpened(relay, isResumed, Now);
         _problem = "";
         SelectPublisher();
         _links.ForEach(static link => link.Send());
     }
 
-    public void OnClosed(RelayLink link, bool wasOpen)
+    /// <param name="link">The link whose call has ended.</param>
+    /// <param name="relay">The id of the relay. Null if it has never responded to this call.</param>
+    public void OnClosed(RelayLink link, string? relay)
     {
-        if (wasOpen)
+        if (relay is not null)
         {
             Epoch++;
-            if (!IsConnected)
-            {
-                _receiver.OnAllRelaysLost();
-            }
-
+            _receiver.OnRelayClosed(relay, Now);
             SelectPublisher();
             _links.ForEach(static other => other.Send());
         }
@@ -195,7 +193,7 @@ internal sealed class BroadcastRunner : HostFeature
         _publisher?.Send();
         List<BroadcastBatch> own = [];
         _localIndex = Outbox.Read(_localIndex, own);
-        own.ForEach(batch => _receiver.Receive(batch, Now));
+        own.ForEach(batch => _receiver.Receive(batch, relay: null, Now));
         if (Outbox.HasMore(_localIndex))
         {
             PostFlush();

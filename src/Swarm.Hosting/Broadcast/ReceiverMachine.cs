@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
+using Swarm.Core.Internal;
 using Kind = Swarm.Api.Ext.BroadcastBatch.Types.Kind;
 
 namespace Swarm.Hosting;
@@ -20,12 +21,23 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
 
     private readonly Dictionary<string, Sender> _senders = new(StringComparer.Ordinal);
     private readonly List<Sender> _inDoubt = [];
+
+    // Two addresses can lead to one relay, so an id can be here twice.
+    private readonly List<string> _openRelays = [];
     private bool _hasLostAllRelays;
     private TimeSpan? _onlyNewRelaysSince;
 
-    public void Receive(BroadcastBatch batch, TimeSpan now)
+    /// <param name="batch">The batch.</param>
+    /// <param name="relay">The id of the relay that has sent it. Null for a batch of this process.</param>
+    /// <param name="now">The time.</param>
+    public void Receive(BroadcastBatch batch, string? relay, TimeSpan now)
     {
         Sender sender = GetSender(batch.Sender, now);
+        if (relay is not null)
+        {
+            UpdateRelays(sender, batch, relay);
+        }
+
         long before = sender.Next;
         long end = batch.First + batch.Messages.Count;
         long nowMs = (long)now.TotalMilliseconds;
@@ -57,15 +69,23 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
         UpdateDoubt(sender, hasProgress: sender.Next > before, now);
     }
 
-    public void OnAllRelaysLost() => _hasLostAllRelays = true;
+    public void OnRelayClosed(string relay, TimeSpan now)
+    {
+        _openRelays.Remove(relay);
+        _hasLostAllRelays = _openRelays.Count == 0;
+        UpdateAllDoubts(now);
+    }
 
+    /// <param name="relay">Its id.</param>
     /// <param name="isResumed">True if it continues the log of an earlier call. Then it knows who has come and gone meanwhile.</param>
     /// <param name="now">The time.</param>
-    public void OnRelayOpened(bool isResumed, TimeSpan now)
+    public void OnRelayOpened(string relay, bool isResumed, TimeSpan now)
     {
         _onlyNewRelaysSince ??= _hasLostAllRelays ? now : null;
         _onlyNewRelaysSince = isResumed ? null : _onlyNewRelaysSince;
         _hasLostAllRelays = false;
+        _openRelays.Add(relay);
+        UpdateAllDoubts(now);
     }
 
     public void Tick(TimeSpan now)
@@ -79,7 +99,13 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
 
         foreach (Sender sender in _inDoubt.FindAll(sender => now - sender.DoubtSince >= MaxDoubt))
         {
-            reason = sender.IsLost ? "a host has died, or is cut off" : "this host cannot reach the manager that has them";
+            bool isGone = sender.IsLost || IsOutOfReach(sender);
+            reason = isGone ? "a host has died, or is cut off" : "this host cannot reach the manager that has them";
+            sender.IsWatched &= !isGone;
+            if (sender.IsLost)
+            {
+                sender.Relays.Clear();
+            }
 
             // If the missing messages still come, the subscribers get them.
             sender.Reported = sender.Published;
@@ -90,6 +116,24 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
         if (reason is not null)
         {
             reportGap(reason);
+        }
+    }
+
+    private static void UpdateRelays(Sender sender, BroadcastBatch batch, string relay)
+    {
+        if (batch.Epoch > sender.Epoch)
+        {
+            sender.Relays.Clear();
+        }
+
+        // Messages have no epoch. If they are from an earlier one, the same relay later says so.
+        if (batch.Kind == Kind.Messages || batch.Epoch >= sender.Epoch)
+        {
+            sender.Relays.Add(relay);
+        }
+        else
+        {
+            sender.Relays.Remove(relay);
         }
     }
 
@@ -110,9 +154,36 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
         return sender;
     }
 
+    // This runs for each batch, so it must not allocate.
+    private bool IsHeard(Sender sender)
+    {
+        foreach (string relay in _openRelays)
+        {
+            if (sender.Relays.Contains(relay))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    // No relay would report its death. Without any relay, a receiver first waits for the logs that it can continue.
+    private bool IsOutOfReach(Sender sender) =>
+        sender is { IsWatched: true, Epoch: not BroadcastLimits.LastEpoch } && _openRelays.Count > 0 && !IsHeard(sender);
+
+    private void UpdateAllDoubts(TimeSpan now)
+    {
+        foreach (Sender sender in _senders.Values)
+        {
+            UpdateDoubt(sender, hasProgress: false, now);
+        }
+    }
+
     private void UpdateDoubt(Sender sender, bool hasProgress, TimeSpan now)
     {
-        bool isInDoubt = sender.IsLost || sender.Published > Math.Max(sender.Next, sender.Reported);
+        sender.IsWatched = sender.IsWatched || IsHeard(sender);
+        bool isInDoubt = sender.IsLost || IsOutOfReach(sender) || sender.Published > Math.Max(sender.Next, sender.Reported);
         if (isInDoubt && sender.DoubtSince is null)
         {
             _inDoubt.Add(sender);
@@ -142,6 +213,12 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
         public long LostEpoch { get; set; } = -1;
 
         public bool IsLost => LostEpoch >= Epoch;
+
+        /// <summary>Gets the relays that have heard it in its current epoch.</summary>
+        public HashSet<string> Relays { get; } = new(StringComparer.Ordinal);
+
+        /// <summary>Gets or sets whether it was heard since the last report that it is gone.</summary>
+        public bool IsWatched { get; set; }
 
         public TimeSpan? DoubtSince { get; set; }
 

@@ -93,7 +93,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         call.End.Cancel();
         _call = null;
         Failures++;
-        runner.Mailbox.Post(() => runner.OnClosed(this, wasOpen: call.Opened is not null));
+        runner.Mailbox.Post(() => runner.OnClosed(this, call.Relay));
         await (call.Connection?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
@@ -126,8 +126,9 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
             if (call.Opened is null)
             {
                 call.Opened = runner.Now;
+                call.Relay = response.Position.Relay;
                 Failures = 0;
-                runner.OnOpened(isResumed: response.Position.Relay == _position?.Relay);
+                runner.OnOpened(call.Relay, isResumed: call.Relay == _position?.Relay);
             }
 
             _position = response.Position;
@@ -189,6 +190,8 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         public IClientStreamWriter<RelayRequest> Requests { get; set; } = null!;
 
         public TimeSpan? Opened { get; set; }
+
+        public string? Relay { get; set; }
 
         public TimeSpan LastHeard { get; set; }
 

@@ -33,6 +33,11 @@ public sealed class SimulatedHostsTests
             new HostFault(HostFaultKind.ChangeAddress, 1)
         );
 
+    // The others can still call its relay, but it cannot call theirs.
+    [Fact]
+    public void Manager_DiesWhileItsClockIsYearsAhead_TheSubscribersAreTold() =>
+        Assert.Null(new HostScenario(Seed: 3120, Kept: [3, 9, 4]).Run().Error);
+
     [Fact]
     public void AddressesCannotBeRead_TheNodeWarns_AndNoticesItsNewAddressLater()
     {
