@@ -51,6 +51,8 @@ internal sealed class RelayMachine(string id)
                 _log.Add(batch, now);
             }
 
+            // This relay can be the only one that knows of the end, and the next to stop.
+            isUrgent |= batch.Epoch == BroadcastLimits.LastEpoch;
             caller.Status = batch;
             caller.NeedsResponse = true;
         }

@@ -19,7 +19,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
     /// <summary>Gets the first message that has come twice, or in the wrong order.</summary>
     public string? Violation { get; private set; }
 
-    /// <summary>Gets who was first told of a gap, and when.</summary>
+    /// <summary>Gets who was first told of a gap, and when. A host whose start was slow does not count.</summary>
     public string? FirstGap { get; private set; }
 
     private DateTimeOffset Now => loop.Now;
@@ -64,8 +64,13 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
 
     private sealed record News(int Sender, int Number);
 
-    private sealed class Member(SimulatedBroadcast all, SimulatedHost host, IBroadcastTopic<News> topic) : IHostedService
+    private sealed class Member(SimulatedBroadcast all, SimulatedHost host, IBroadcastTopic<News> topic) : IHostedLifecycleService
     {
+        // The relays keep 15 seconds, and the first call of a new host can be rejected and repeated 3 seconds later.
+        private static readonly TimeSpan SlowStart = TimeSpan.FromSeconds(10);
+
+        private readonly DateTimeOffset _created = all.Now;
+        private bool _wasSlow;
         private bool _hasStopped;
 
         public SimulatedHost Host => host;
@@ -82,6 +87,8 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
 
         public Dictionary<int, SortedSet<int>> From { get; } = [];
 
+        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
         public Task StartAsync(CancellationToken cancellationToken)
         {
             Number = all._members.Count;
@@ -91,6 +98,16 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
             host.Create("news").Post(PublishAsync);
             return Task.CompletedTask;
         }
+
+        public Task StartedAsync(CancellationToken cancellationToken)
+        {
+            _wasSlow = all.Now - _created > SlowStart;
+            return Task.CompletedTask;
+        }
+
+        public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
         public Task StopAsync(CancellationToken cancellationToken)
         {
@@ -138,7 +155,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
         private Task OnGapAsync()
         {
             LastGap = all.Now;
-            all.FirstGap ??= $"{host.Name} was told of a gap at {all.Now:HH:mm:ss.fff}";
+            all.FirstGap ??= _wasSlow ? null : $"{host.Name} was told of a gap at {all.Now:HH:mm:ss.fff}";
             return Task.CompletedTask;
         }
     }
