@@ -15,12 +15,16 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
     private static readonly TimeSpan StatusInterval = 1.5 * BroadcastLimits.Tick;
     private static readonly TimeSpan DelayAfterRejection = TimeSpan.FromSeconds(3);
 
+    // A manager learns only a moment after the join that a new host is a peer. For this time, a rejected call is repeated at each tick.
+    private static readonly TimeSpan AdmissionTime = TimeSpan.FromSeconds(3);
+
     // The ages of messages do not contain the time on the network.
     private static readonly TimeSpan AgeMargin = TimeSpan.FromSeconds(1);
 
     private Call? _call;
     private RelayPosition? _position;
     private TimeSpan _notBefore;
+    private TimeSpan? _firstRejected;
 
     public string Address => address;
 
@@ -29,7 +33,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
     /// <summary>Gets when the relay has first responded to the current call. Null while there is no such call.</summary>
     public TimeSpan? OpenSince => _call?.Opened;
 
-    /// <summary>Gets the number of calls that have ended since the relay has last responded.</summary>
+    /// <summary>Gets the number of calls that have ended since the relay has last responded. The early rejections count as one.</summary>
     public int Failures { get; private set; }
 
     public string Problem { get; private set; } = "the manager has not responded yet";
@@ -85,9 +89,11 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         catch (Exception e) when (IsCallError(e))
         {
             SwarmException error = ManagerRouter.ToError(e);
-            bool isRejected = error.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unimplemented;
             Problem = call.End.IsCancellationRequested ? "the manager does not respond" : error.Message;
-            _notBefore = runner.Now + (isRejected ? DelayAfterRejection : TimeSpan.Zero);
+            if (error.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unimplemented)
+            {
+                OnRejected();
+            }
         }
 
         call.End.Cancel();
@@ -95,6 +101,14 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         Failures++;
         runner.Mailbox.Post(() => runner.OnClosed(this, call.Relay));
         await (call.Connection?.DisposeAsync() ?? ValueTask.CompletedTask);
+    }
+
+    private void OnRejected()
+    {
+        _firstRejected ??= runner.Now;
+        bool isEarly = runner.Now - _firstRejected < AdmissionTime;
+        _notBefore = runner.Now + (isEarly ? BroadcastLimits.Tick / 10 : DelayAfterRejection);
+        Failures = isEarly ? 0 : Failures;
     }
 
     private async Task ExchangeAsync(Call call, IRpcConnection connection)

@@ -296,6 +296,20 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    public void NewWorker_GetsItsRightsJustAfterItsFirstCall_IsHeardWithinASecond()
+    {
+        _world.Start(hosts: 3).RunFor(10);
+        Subscribe(0);
+        Publish(_world.Machines.IndexOf(_world.AddHost()), "a");
+        _world.RunFor(0.2);
+        Assert.Empty(_received[0]);
+
+        _world.TrustWorkers().RunFor(1);
+
+        Assert.Equal(["a"], _received[0]);
+    }
+
+    [Fact]
     public void OneBroadcast_AmongThirtyHosts_NeedsOneMessageForEach()
     {
         const int Broadcasts = 100;

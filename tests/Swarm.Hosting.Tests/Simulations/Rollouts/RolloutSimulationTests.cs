@@ -6,5 +6,5 @@ public sealed class RolloutSimulationTests
 {
     [Fact]
     public void RandomActions_KeepTheCluster_OrSayHowToRecoverIt() =>
-        SimulatedScenarios.AssertPass<RolloutAction>(fast: 3, all: 300, static seed => new RolloutScenario(seed), 61, 81);
+        SimulatedScenarios.AssertPass<RolloutAction>(fast: 3, all: 300, static seed => new RolloutScenario(seed), 61, 81, 659);
 }
