@@ -301,7 +301,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
         _world.Start(hosts: 3).RunFor(10);
         Subscribe(0);
         Publish(_world.Machines.IndexOf(_world.AddHost()), "a");
-        _world.RunFor(0.2);
+        _world.RunFor(1.2);
         Assert.Empty(_received[0]);
 
         _world.TrustWorkers().RunFor(1);
