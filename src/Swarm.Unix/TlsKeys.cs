@@ -30,20 +30,9 @@ public static class TlsKeys
     public static X509Certificate2 Adopt(X509Certificate2 certificate) =>
         OperatingSystem.IsLinux() ? certificate : Store(Prepare(certificate), static c => c);
 
-    /// <summary>Loads a certificate with its key from PKCS#12, also for an account without a profile.</summary>
-    /// <exception cref="CryptographicException">The data or the password is not valid, or the key cannot be stored.</exception>
-    public static X509Certificate2 LoadPkcs12(byte[] content, string? password)
-    {
-        try
-        {
-            return X509CertificateLoader.LoadPkcs12(content, password, X509KeyStorageFlags.UserKeySet);
-        }
-        catch (CryptographicException) when (OperatingSystem.IsWindows())
-        {
-            // An account without a loaded profile has no key store, for example an application pool of IIS.
-            return X509CertificateLoader.LoadPkcs12(content, password, X509KeyStorageFlags.MachineKeySet);
-        }
-    }
+    /// <summary>Loads a certificate with its key from PKCS#12, also for an account without a profile, and checks that the key works.</summary>
+    /// <exception cref="CryptographicException">The data or the password is not valid, or the key is damaged or cannot be stored.</exception>
+    public static X509Certificate2 LoadPkcs12(byte[] content, string? password) => RequireIntactKey(LoadIntoKeyStore(content, password));
 
     /// <summary>Loads a certificate with its key from PEM, and checks that the key works.</summary>
     /// <param name="certificatePem">Its first certificate is loaded.</param>
@@ -64,22 +53,19 @@ public static class TlsKeys
             throw new CryptographicException($"cannot load the certificate with its private key: {e.Message}", e);
         }
 
-        using AsymmetricAlgorithm? key = GetPrivateKey(certificate);
-        if (key is not null && !IsIntact(key))
-        {
-            certificate.Dispose();
-            throw new CryptographicException("the private key is damaged: its signatures are not valid");
-        }
-
-        return certificate;
+        return RequireIntactKey(certificate);
     }
 
     /// <summary>Like <see cref="LoadPem"/>, from files.</summary>
+    /// <exception cref="CryptographicException">As for <see cref="LoadPem"/>.</exception>
+    /// <exception cref="IOException">A file is missing, or cannot be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">This account may not read a file.</exception>
     public static X509Certificate2 LoadPemFiles(string certificatePath, string keyPath, string? password = null) =>
         LoadPem(File.ReadAllText(certificatePath), File.ReadAllText(keyPath), password);
 
     /// <summary>Gets whether the private part of a key belongs to its public part. .NET 11 does not check this when it reads a key.</summary>
     /// <param name="key">An <see cref="ECDsa"/> or <see cref="RSA"/> key.</param>
+    /// <exception cref="ArgumentException">The key is of another type.</exception>
     public static bool IsIntact(AsymmetricAlgorithm key)
     {
         byte[] data = [1];
@@ -126,12 +112,37 @@ public static class TlsKeys
         byte[] pkcs12 = certificate.Export(X509ContentType.Pkcs12);
         try
         {
-            return LoadPkcs12(pkcs12, password: null);
+            return LoadIntoKeyStore(pkcs12, password: null);
         }
         finally
         {
             CryptographicOperations.ZeroMemory(pkcs12);
         }
+    }
+
+    private static X509Certificate2 LoadIntoKeyStore(byte[] content, string? password)
+    {
+        try
+        {
+            return X509CertificateLoader.LoadPkcs12(content, password, X509KeyStorageFlags.UserKeySet);
+        }
+        catch (CryptographicException) when (OperatingSystem.IsWindows())
+        {
+            // An account without a loaded profile has no key store, for example an application pool of IIS.
+            return X509CertificateLoader.LoadPkcs12(content, password, X509KeyStorageFlags.MachineKeySet);
+        }
+    }
+
+    private static X509Certificate2 RequireIntactKey(X509Certificate2 certificate)
+    {
+        using AsymmetricAlgorithm? key = GetPrivateKey(certificate);
+        if (key is not null && !IsIntact(key))
+        {
+            certificate.Dispose();
+            throw new CryptographicException("the private key is damaged: its signatures are not valid");
+        }
+
+        return certificate;
     }
 
     [SupportedOSPlatform("windows")]

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Formats.Asn1;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Swarm.Unix.Internal;
@@ -22,15 +23,19 @@ public sealed class TlsKeysTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void LoadPem_OneBitOfTheKeyIsFlipped_IsRejectedUnlessTheKeyWorks(bool isRsa)
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void Load_OneBitOfTheKeyIsFlipped_IsRejectedUnlessTheKeyWorks(bool isRsa, bool isPkcs12)
     {
         using X509Certificate2 intact = isRsa ? CreateWithRsa() : Create(year: 2020);
         using AsymmetricAlgorithm key = isRsa ? intact.GetRSAPrivateKey()! : intact.GetECDsaPrivateKey()!;
         byte[] content = key.ExportPkcs8PrivateKey();
-        string certificate = intact.ExportCertificatePem();
-        TlsKeys.LoadPem(certificate, key.ExportPkcs8PrivateKeyPem()).Dispose();
+        using (X509Certificate2 loaded = Load(content))
+        {
+            Assert.True(SignsFor(loaded, intact));
+        }
 
         // The check of an RSA key is slow. This step still reaches each of its numbers.
         for (int i = 0; i < content.Length; i += isRsa ? 100 : 1)
@@ -39,14 +44,48 @@ public sealed class TlsKeysTests
             damaged[i] ^= 2;
             X509Certificate2? loaded = null;
 
-            Exception? error = Record.Exception(() =>
-                loaded = TlsKeys.LoadPem(certificate, PemEncoding.WriteString("PRIVATE KEY", damaged))
-            );
+            Exception? error = Record.Exception(() => loaded = Load(damaged));
 
             using (loaded)
             {
-                Assert.True(loaded is null ? error is CryptographicException : SignsFor(loaded, intact), $"byte {i}: {error}");
+                // A file of PKCS#12 can have a certificate without its key. The caller reports that.
+                bool isCorrect = loaded is null ? error is CryptographicException : !loaded.HasPrivateKey || SignsFor(loaded, intact);
+                Assert.True(isCorrect, $"byte {i}: {error}");
             }
+        }
+
+        X509Certificate2 Load(byte[] pkcs8) =>
+            isPkcs12
+                ? TlsKeys.LoadPkcs12(CreatePkcs12(intact, pkcs8), password: null)
+                : TlsKeys.LoadPem(intact.ExportCertificatePem(), PemEncoding.WriteString("PRIVATE KEY", pkcs8));
+    }
+
+    // RFC 7292, without a password. So no checksum finds the damage.
+    private static byte[] CreatePkcs12(X509Certificate2 certificate, byte[] pkcs8)
+    {
+        const string Data = "1.2.840.113549.1.7.1";
+        byte[] keyBag = Typed("1.2.840.113549.1.12.10.1.1", pkcs8);
+        byte[] certificateBag = Typed("1.2.840.113549.1.12.10.1.3", Typed("1.2.840.113549.1.9.22.1", Octets(certificate.RawData)));
+        byte[] safe = Sequence(Typed(Data, Octets(Sequence(keyBag, certificateBag))));
+        byte[] version = [2, 1, 3];
+        return Sequence(version, Typed(Data, Octets(safe)));
+
+        static byte[] Typed(string oid, byte[] value)
+        {
+            var writer = new AsnWriter(AsnEncodingRules.DER);
+            writer.WriteObjectIdentifier(oid);
+            return Sequence(writer.Encode(), Tagged(0xA0, value));
+        }
+
+        static byte[] Sequence(params byte[][] parts) => Tagged(0x30, [.. parts.SelectMany(static part => part)]);
+
+        static byte[] Tagged(byte tag, byte[] value) => [tag, .. Octets(value)[1..]];
+
+        static byte[] Octets(byte[] value)
+        {
+            var writer = new AsnWriter(AsnEncodingRules.DER);
+            writer.WriteOctetString(value);
+            return writer.Encode();
         }
     }
 
