@@ -142,6 +142,25 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    public void HostStops_AndThenItsOnlyRelay_TheOthersGetNoNotice()
+    {
+        Start();
+        _world.Network.Cut(_world.Machines[1].Name, _world.Machines[3].Name);
+        _world.Network.Cut(_world.Machines[2].Name, _world.Machines[3].Name);
+        _world.RunFor(30);
+        Publish(3, "a");
+        _world.RunFor(5);
+        Assert.Equal("a", _received[4][^1]);
+        _received[4].Clear();
+
+        _world.Stop(_world.Machines[3]);
+        _world.Stop(_world.Machines[0]);
+        _world.RunFor(30);
+
+        Assert.Empty(_received[4]);
+    }
+
+    [Fact]
     public void BadMessages_GetOneClearError()
     {
         Start(hosts: 1);

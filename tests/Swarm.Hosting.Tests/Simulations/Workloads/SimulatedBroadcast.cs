@@ -19,7 +19,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
     /// <summary>Gets the first message that has come twice, or in the wrong order.</summary>
     public string? Violation { get; private set; }
 
-    /// <summary>Gets who was first told of a gap, and when. A host whose start was slow does not count.</summary>
+    /// <summary>Gets who was first told of a gap, and when. The gap of a slow start does not count.</summary>
     public string? FirstGap { get; private set; }
 
     private DateTimeOffset Now => loop.Now;
@@ -66,11 +66,14 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
 
     private sealed class Member(SimulatedBroadcast all, SimulatedHost host, IBroadcastTopic<News> topic) : IHostedLifecycleService
     {
-        // The relays keep 15 seconds, and the first call of a new host can be rejected and repeated 3 seconds later.
+        // The relays keep 15 seconds of messages, and the first calls of a new host can be rejected.
         private static readonly TimeSpan SlowStart = TimeSpan.FromSeconds(10);
 
+        // A receiver learns of the missed messages sender by sender, and waits 4 seconds for those of each.
+        private static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(10);
+
         private readonly DateTimeOffset _created = all.Now;
-        private bool _wasSlow;
+        private DateTimeOffset _mayGetGapUntil;
         private bool _hasStopped;
 
         public SimulatedHost Host => host;
@@ -101,7 +104,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
 
         public Task StartedAsync(CancellationToken cancellationToken)
         {
-            _wasSlow = all.Now - _created > SlowStart;
+            _mayGetGapUntil = all.Now - _created > SlowStart ? all.Now + NoticeTime : default;
             return Task.CompletedTask;
         }
 
@@ -155,7 +158,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
         private Task OnGapAsync()
         {
             LastGap = all.Now;
-            all.FirstGap ??= _wasSlow ? null : $"{host.Name} was told of a gap at {all.Now:HH:mm:ss.fff}";
+            all.FirstGap ??= all.Now <= _mayGetGapUntil ? null : $"{host.Name} was told of a gap at {all.Now:HH:mm:ss.fff}";
             return Task.CompletedTask;
         }
     }
