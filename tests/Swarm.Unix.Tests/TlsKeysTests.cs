@@ -48,33 +48,61 @@ public sealed class TlsKeysTests
 
             using (loaded)
             {
-                // A file of PKCS#12 can have a certificate without its key. The caller reports that.
-                bool isCorrect = loaded is null ? error is CryptographicException : !loaded.HasPrivateKey || SignsFor(loaded, intact);
-                Assert.True(isCorrect, $"byte {i}: {error}");
+                Assert.True(loaded is null ? error is CryptographicException : SignsFor(loaded, intact), $"byte {i}: {error}");
             }
         }
 
         X509Certificate2 Load(byte[] pkcs8) =>
             isPkcs12
-                ? TlsKeys.LoadPkcs12(CreatePkcs12(intact, pkcs8), password: null)
+                ? TlsKeys.LoadPkcs12(CreatePkcs12(intact.RawData, pkcs8), password: null)
                 : TlsKeys.LoadPem(intact.ExportCertificatePem(), PemEncoding.WriteString("PRIVATE KEY", pkcs8));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Load_UnknownCurve_ThrowsTheDocumentedException(bool isPkcs12)
+    {
+        using X509Certificate2 intact = Create(year: 2020);
+        using ECDsa key = intact.GetECDsaPrivateKey()!;
+        byte[] certificate = ChangeCurve(intact.RawData);
+        byte[] pkcs8 = ChangeCurve(key.ExportPkcs8PrivateKey());
+
+        Assert.ThrowsAny<CryptographicException>(() =>
+            isPkcs12
+                ? TlsKeys.LoadPkcs12(CreatePkcs12(certificate, pkcs8), password: null)
+                : TlsKeys.LoadPem(PemEncoding.WriteString("CERTIFICATE", certificate), PemEncoding.WriteString("PRIVATE KEY", pkcs8))
+        );
+
+        static byte[] ChangeCurve(byte[] encoded)
+        {
+            byte[] oidOfP256 = [0x2A, 0x86, 0x48, 0xCE, 0x3D, 3, 1, 7];
+            encoded[encoded.AsSpan().IndexOf(oidOfP256) + oidOfP256.Length - 1] = 99;
+            return encoded;
+        }
+    }
+
     // RFC 7292, without a password. So no checksum finds the damage.
-    private static byte[] CreatePkcs12(X509Certificate2 certificate, byte[] pkcs8)
+    private static byte[] CreatePkcs12(byte[] certificate, byte[] pkcs8)
     {
         const string Data = "1.2.840.113549.1.7.1";
-        byte[] keyBag = Typed("1.2.840.113549.1.12.10.1.1", pkcs8);
-        byte[] certificateBag = Typed("1.2.840.113549.1.12.10.1.3", Typed("1.2.840.113549.1.9.22.1", Octets(certificate.RawData)));
+        byte[] localKeyId = Set(Sequence(Oid("1.2.840.113549.1.9.21"), Set(Octets([1]))));
+        byte[] keyBag = Typed("1.2.840.113549.1.12.10.1.1", pkcs8, localKeyId);
+        byte[] certificateBag = Typed("1.2.840.113549.1.12.10.1.3", Typed("1.2.840.113549.1.9.22.1", Octets(certificate)), localKeyId);
         byte[] safe = Sequence(Typed(Data, Octets(Sequence(keyBag, certificateBag))));
         byte[] version = [2, 1, 3];
         return Sequence(version, Typed(Data, Octets(safe)));
 
-        static byte[] Typed(string oid, byte[] value)
+        static byte[] Typed(string oid, byte[] value, byte[]? attributes = null) =>
+            Sequence(Oid(oid), Tagged(0xA0, value), attributes ?? []);
+
+        static byte[] Set(byte[] value) => Tagged(0x31, value);
+
+        static byte[] Oid(string oid)
         {
             var writer = new AsnWriter(AsnEncodingRules.DER);
             writer.WriteObjectIdentifier(oid);
-            return Sequence(writer.Encode(), Tagged(0xA0, value));
+            return writer.Encode();
         }
 
         static byte[] Sequence(params byte[][] parts) => Tagged(0x30, [.. parts.SelectMany(static part => part)]);
