@@ -6,11 +6,26 @@ namespace Swarm.Adapters.Tests;
 
 /// <summary>Tests the backplane with real clients. The host 0 sends. Each test runs with clients on this host, and on the other one.</summary>
 [Level(TestLevel.Smoke)]
-public sealed class SignalRTests(ChatHosts hosts) : IClassFixture<ChatHosts>
+public sealed class SignalRTests(ChatHosts hosts) : IClassFixture<ChatHosts>, IAsyncLifetime
 {
     private IHubClients Clients => hosts.Hub(0).Clients;
 
     private IGroupManager Groups => hosts.Hub(0).Groups;
+
+    // The messages of an earlier test can still be on their way to the host 1, where they would reach the clients of this test.
+    public async ValueTask InitializeAsync()
+    {
+        await using ChatClient client = await hosts.ConnectAsync(1);
+        await Clients.Client(client.Id).SendAsync("say", "barrier");
+        await Clients.Client(client.Id).SendAsync("say", "end");
+        string received;
+        do
+        {
+            received = await client.ReadAsync();
+        } while (!received.EndsWith("barrier", StringComparison.Ordinal));
+    }
+
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     [Theory]
     [InlineData(0)]
