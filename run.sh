@@ -15,7 +15,7 @@
 set -uo pipefail
 root=$(cd "$(dirname "$0")" && pwd)
 cd "$root" || exit 1
-. eng/need.sh
+. eng/lib/need.sh
 
 once=no build_only=no compile=yes executor=process managers=1 mesh=no balancer=no docker_cli=no embedded=no
 while [ $# -gt 0 ]; do
@@ -73,7 +73,7 @@ show_balancer() {
   [ ! -e /proc/net/ip_vs ] || exit 0
   echo "This kernel has no IPVS. Starting a separate kernel that has it. This takes some seconds."
   need user-mode-linux linux.uml kmod modprobe || exit 1
-  exec eng/kernel-lab.sh -m 1G -t 120 -- "$program" --once
+  exec eng/labs/kernel-lab.sh -m 1G -t 120 -- "$program" --once
 }
 
 show_embedded() {
@@ -97,12 +97,12 @@ if [ $build_only = yes ]; then
   [ $compile = no ] || echo "bin/swarmd, bin/swarmctl, bin/swarm-rafttool and bin/WebReplica are ready."
   exit 0
 fi
-[ $mesh = no ] || exec eng/mesh.sh "$once"
-[ $docker_cli = no ] || exec eng/docker-cli.sh "$once"
+[ $mesh = no ] || exec eng/demos/mesh.sh "$once"
+[ $docker_cli = no ] || exec eng/demos/docker-cli.sh "$once"
 if [ "$managers" != 1 ]; then
   [ $executor = process ] || { echo "Error: --managers works only with processes. Remove --docker." >&2; exit 2; }
-  exec eng/managers-tour.sh "$once" "$managers"
+  exec eng/demos/managers-tour.sh "$once" "$managers"
 fi
 need curl curl || exit 1
 [ $executor = process ] || [ -x /bin/busybox ] || need busybox-static busybox || exit 1
-exec eng/walkthrough.sh "$once" "$executor"
+exec eng/demos/walkthrough.sh "$once" "$executor"

@@ -12,7 +12,7 @@
 # If you are root, the script installs what the level needs. The logs are in artifacts/test-logs.
 set -uo pipefail
 cd "$(dirname "$0")" || exit 1
-. eng/need.sh
+. eng/lib/need.sh
 
 levels=() names=() options=(--no-ansi --progress off --ignore-exit-code 8) precompile=false net11=false
 for argument in "$@"; do
@@ -64,7 +64,7 @@ run() {
 # run_under_wine: repeats the fast level on the runtime for Windows. The script lists the tests that it leaves out. They are not counted here.
 run_under_wine() {
   local log=artifacts/test-logs/Wine.log good bad
-  SWARM_SEEDS='' attended eng/wine.sh test --no-build >"$log" 2>&1
+  SWARM_SEEDS='' attended eng/labs/wine.sh test --no-build >"$log" 2>&1
   cat "$log"
   read -r good bad < <(tail -n 1 "$log" | awk '/^[0-9]+ passed, /{print $1, $3}')
   [ "${good:-0}" -gt 0 ] || fail "no test has passed under Wine."
@@ -102,7 +102,7 @@ run_levels() {
     for project in "${projects[@]}"; do
       local program=("artifacts/bin/$project/release/$project")
       if [ "$project" = Swarm.Kernel.Tests ] && [ "$(id -u)" = 0 ] && command -v linux.uml >/dev/null; then
-        program=(eng/kernel-tests.sh --no-build)
+        program=(eng/checks/kernel-tests.sh --no-build)
       fi
       run "$level-$project" "${program[@]}" --filter-trait "Level=$level" --parallel none "${filter[@]}"
     done

@@ -20,5 +20,5 @@ jobs:
     uses: ./.github/workflows/debian.yml
     with:
       name: packages
-      command: eng/pack.sh --check-api --precompile
+      command: eng/release/pack.sh --check-api --precompile
       results: artifacts/package

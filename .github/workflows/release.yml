@@ -21,5 +21,5 @@ jobs:
     uses: ./.github/workflows/debian.yml
     with:
       name: release
-      command: eng/release.sh --arch x64 --arch arm64
+      command: eng/release/release.sh --arch x64 --arch arm64
       results: artifacts/release

@@ -28,7 +28,7 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
-      - run: eng/site.sh
+      - run: eng/docs/site.sh
       - uses: actions/upload-pages-artifact@v4
         with:
           path: artifacts/site

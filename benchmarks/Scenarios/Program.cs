@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Measures parts of the toolkit with the default settings of .NET. eng/bench.sh and eng/soak.sh run this program, and describe the arguments.
+// Measures parts of the toolkit with the default settings of .NET. eng/checks/bench.sh and eng/checks/soak.sh run this program, and describe the arguments.
 // With other arguments, for example --filter '*Append*', BenchmarkDotNet measures parts of Raft.
 using BenchmarkDotNet.Reports;
 using BenchmarkDotNet.Running;

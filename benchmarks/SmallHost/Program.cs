@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A small web application, with or without a node. It prints a line when a part of its work runs. See 'eng/bench.sh embedded'.
+// A small web application, with or without a node. It prints a line when a part of its work runs. See 'eng/checks/bench.sh embedded'.
 using SmallHost;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);

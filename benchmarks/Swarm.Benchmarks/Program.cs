@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // usage: Swarm.Benchmarks costs [ROW...]      prints what the control plane costs; Costs/CostTable.cs has the names of the rows
-//        Swarm.Benchmarks managers ...        measures changes on complete managers; see eng/bench.sh
+//        Swarm.Benchmarks managers ...        measures changes on complete managers; see eng/checks/bench.sh
 //        Swarm.Benchmarks --filter '*Store*'  runs benchmarks with BenchmarkDotNet
 using BenchmarkDotNet.Reports;
 using BenchmarkDotNet.Running;

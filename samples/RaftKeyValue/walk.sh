@@ -3,7 +3,7 @@
 # usage: samples/RaftKeyValue/walk.sh [FIRST_PORT]      uses six ports from FIRST_PORT on, 7001 by default
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-. eng/need.sh
+. eng/lib/need.sh
 need_dotnet
 need curl curl
 program=artifacts/bin/RaftKeyValue/release/RaftKeyValue

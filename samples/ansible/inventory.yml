@@ -17,7 +17,7 @@ removed:
 # Machines and groups can have their own values, like the labels of node-2.
 all:
   vars:
-    # The Debian package. `eng/release.sh deb` creates it in artifacts/release.
+    # The Debian package. `eng/release/release.sh deb` creates it in artifacts/release.
     swarm_package: swarmd.deb
 
     # What the nodes run: docker (containers) or process (programs of the machine).

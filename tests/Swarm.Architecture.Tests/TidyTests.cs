@@ -236,6 +236,6 @@ public sealed partial class TidyTests
     [GeneratedRegex(@"(?<!\.Seeded\([^)]*\)\s*)\.Sample(Async)?\(")]
     private static partial Regex UnseededSample();
 
-    [GeneratedRegex(@"eng/[a-z-]+\.sh")]
+    [GeneratedRegex(@"eng/[a-z/-]+\.sh")]
     private static partial Regex Script();
 }

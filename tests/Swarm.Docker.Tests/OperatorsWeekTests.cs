@@ -4,7 +4,7 @@ using Swarm.EndToEnd.Testing;
 namespace Swarm.Docker.Tests;
 
 /// <summary>
-/// Runs the short form of eng/week.sh: a shop on four machines that are drained, restarted, and replaced. It checks that no request fails, so
+/// Runs the short form of eng/checks/week.sh: a shop on four machines that are drained, restarted, and replaced. It checks that no request fails, so
 /// it runs alone.
 /// </summary>
 [CollectionDefinition(nameof(OperatorsWeekTests), DisableParallelization = true)]
@@ -17,7 +17,7 @@ public sealed class OperatorsWeekTests
         // On a slow machine, the replacement of lost tasks takes longer.
         var environment = new Dictionary<string, string> { ["SWARM_WEEK_RATE"] = "10", ["SWARM_WEEK_GRACE"] = "60" };
 
-        ToolResult week = await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "week.sh"), environment, "--short", "--no-compile");
+        ToolResult week = await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "checks", "week.sh"), environment, "--short", "--no-compile");
 
         Assert.True(week.ExitCode == 0, week.Output + week.Error);
         Assert.Contains("All steps succeeded", week.Output, StringComparison.Ordinal);

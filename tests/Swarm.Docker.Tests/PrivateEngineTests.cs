@@ -134,7 +134,7 @@ public sealed class PrivateEngineTests
     public async Task EndOfTheProcessThatStartedIt_KilledEvenSo_NothingIsLeft()
     {
         // This shell represents a test run. It starts an engine in the same way as the library, and is then killed.
-        var script = Path.Combine(TestMachine.Repository, "eng", "engine.sh");
+        var script = Path.Combine(TestMachine.Repository, "eng", "labs", "engine.sh");
         using var run = Process.Start(
             new ProcessStartInfo("bash", ["-c", $"(echo start; sleep 1d) | '{script}' --commanded & exec sleep 1d"])
             {

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Swarm.EndToEnd.Testing;
 
-/// <summary>All packages, created by <c>eng/pack.sh</c> from the last build. The script also checks them.</summary>
+/// <summary>All packages, created by <c>eng/release/pack.sh</c> from the last build. The script also checks them.</summary>
 public sealed class PackedPackages : IAsyncLifetime
 {
     /// <summary>The name of the test collection.</summary>
@@ -97,7 +97,7 @@ public sealed class PackedPackages : IAsyncLifetime
     }
 
     public async ValueTask InitializeAsync() =>
-        (await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "pack.sh"), Variables, "--no-build", Packages)).Succeeded();
+        (await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "release", "pack.sh"), Variables, "--no-build", Packages)).Succeeded();
 
     public ValueTask DisposeAsync()
     {

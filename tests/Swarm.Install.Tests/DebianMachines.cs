@@ -5,7 +5,7 @@ using System.Text;
 namespace Swarm.Install.Tests;
 
 /// <summary>
-/// Machines with Debian and systemd, but without .NET and Docker. The script eng/machines.sh starts them, and removes them when this
+/// Machines with Debian and systemd, but without .NET and Docker. The script eng/labs/machines.sh starts them, and removes them when this
 /// process ends. The name <see cref="Computer"/> is the machine of the test, in the same network.
 /// </summary>
 internal sealed class DebianMachines : IMachines, IAsyncDisposable
@@ -35,7 +35,7 @@ internal sealed class DebianMachines : IMachines, IAsyncDisposable
     /// <param name="names">The names of the machines.</param>
     public static async Task<DebianMachines> StartAsync(params string[] names)
     {
-        var start = new ProcessStartInfo(Path.Combine(Tool.Root, "eng", "machines.sh"), names)
+        var start = new ProcessStartInfo(Path.Combine(Tool.Root, "eng", "labs", "machines.sh"), names)
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

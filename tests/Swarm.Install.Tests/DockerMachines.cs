@@ -4,7 +4,7 @@ using System.Globalization;
 namespace Swarm.Install.Tests;
 
 /// <summary>
-/// Machines with a Docker Engine at its usual address. They are the private engines of eng/engine.sh. Each has its own directories /run and
+/// Machines with a Docker Engine at its usual address. They are the private engines of eng/labs/engine.sh. Each has its own directories /run and
 /// /var/lib, and an address in a common network: <c>192.0.2.1</c> for the first machine.
 /// </summary>
 internal sealed class DockerMachines : IMachines, IAsyncDisposable

@@ -24,7 +24,7 @@ public sealed class OperatorTutorialTests
         int secondStep = page.IndexOf("## 2.", StringComparison.Ordinal);
 
         await InstallPage.RunTextAsync(page[..secondStep], machines);
-        string images = Path.Combine(Tool.Root, "eng", "images.sh");
+        string images = Path.Combine(Tool.Root, "eng", "labs", "images.sh");
         (await Tool.RunLongProgramAsync(images, null, ["--only", "nginx", .. names.Select(machines.EngineOf)])).Succeeded();
         foreach (string machine in names)
         {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Install.Tests;
 
-/// <summary>The files that users install. The script eng/release.sh creates them once for all tests.</summary>
+/// <summary>The files that users install. The script eng/release/release.sh creates them once for all tests.</summary>
 internal static class ReleaseFiles
 {
     private static readonly Lazy<Task<string>> Created = new(CreateAsync);
@@ -14,9 +14,9 @@ internal static class ReleaseFiles
     /// <param name="pattern">The name, with <c>*</c> for the version.</param>
     public static async Task<string> GetAsync(string pattern) => Assert.Single(Directory.GetFiles(await GetFolderAsync(), pattern));
 
-    /// <summary>Runs eng/release.sh.</summary>
+    /// <summary>Runs eng/release/release.sh.</summary>
     /// <param name="arguments">The arguments.</param>
-    public static Task ReleaseAsync(params string[] arguments) => BuildAsync(Path.Combine(Tool.Root, "eng", "release.sh"), arguments);
+    public static Task ReleaseAsync(params string[] arguments) => BuildAsync(Path.Combine(Tool.Root, "eng", "release", "release.sh"), arguments);
 
     /// <summary>Runs a program that builds. Two builds of the same repository would change each other's files, so the second one waits.</summary>
     /// <param name="program">The program.</param>

@@ -7,7 +7,7 @@ public sealed class SiteTests
     [Fact]
     public async Task Site_HasThePagesAndTheApi_InItsSearch()
     {
-        await ReleaseFiles.BuildAsync(Path.Combine(Tool.Root, "eng", "site.sh"), "--no-build");
+        await ReleaseFiles.BuildAsync(Path.Combine(Tool.Root, "eng", "docs", "site.sh"), "--no-build");
 
         string search = await File.ReadAllTextAsync(
             Path.Combine(Tool.Root, "artifacts", "site", "index.json"),

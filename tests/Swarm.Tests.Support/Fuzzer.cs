@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Tests;
 
-/// <summary>Code that must accept any input. <c>eng/fuzz.sh</c> runs it with a coverage-guided fuzzer.</summary>
+/// <summary>Code that must accept any input. <c>eng/checks/fuzz.sh</c> runs it with a coverage-guided fuzzer.</summary>
 internal interface IFuzzTarget : IAsyncDisposable
 {
     /// <summary>Gets the inputs with which the fuzzer starts. Add each input that has found a fault.</summary>

@@ -60,7 +60,7 @@ internal static class TestMachine
 
     private static string? FindLack(string need)
     {
-        const string Install = "As root, ./test.sh --smoke and --all install what eng/need.sh lists for their level.";
+        const string Install = "As root, ./test.sh --smoke and --all install what eng/lib/need.sh lists for their level.";
         switch (need)
         {
             case Linux:
@@ -68,7 +68,7 @@ internal static class TestMachine
             case Root:
                 return MayCreateNamespaces() ? null : "This test needs root. Use sudo. A container also needs the option --privileged.";
             case Ipvs:
-                return File.Exists("/proc/net/ip_vs") ? null : "This test needs a kernel with IPVS. Run it with eng/kernel-tests.sh.";
+                return File.Exists("/proc/net/ip_vs") ? null : "This test needs a kernel with IPVS. Run it with eng/checks/kernel-tests.sh.";
             case CurrentDocker:
                 bool isDownloaded = File.Exists(Path.Combine(Repository, "artifacts", "tools", "docker", "usr", "sbin", "dockerd"));
                 return isDownloaded ? null : $"This test needs {need}. {Install}";

@@ -15,7 +15,7 @@ public sealed class WindowsNodeTests : IAsyncDisposable
 {
     private const string Billing = "billing runs, Windows: True";
 
-    private static readonly string Wine = Path.Combine(TestMachine.Repository, "eng", "wine.sh");
+    private static readonly string Wine = Path.Combine(TestMachine.Repository, "eng", "labs", "wine.sh");
     private static readonly string Program = TestMachine.BuiltProgram("Swarm.Wine.Node") + ".dll";
 
     // The programs see only the repository. The name has a space and a letter outside of ASCII, as many home directories on Windows have.

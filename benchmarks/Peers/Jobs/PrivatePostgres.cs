@@ -70,7 +70,7 @@ internal sealed class PrivatePostgres : IDisposable
     {
         string[] found = Directory.Exists(Versions) ? Directory.GetFiles(Versions, "initdb", SearchOption.AllDirectories) : [];
         return Path.GetDirectoryName(found.Max(StringComparer.Ordinal))
-            ?? throw new IOException("PostgreSQL is missing. Run 'eng/bench.sh peers' as root, which installs it");
+            ?? throw new IOException("PostgreSQL is missing. Run 'eng/checks/bench.sh peers' as root, which installs it");
     }
 
     private static void Run(params string[] command)

@@ -29,7 +29,7 @@ internal static class NetworkingScenario
         }
         else
         {
-            Console.WriteLine("This kernel has no IPVS. Start a kernel with IPVS: eng/kernel-lab.sh");
+            Console.WriteLine("This kernel has no IPVS. Start a kernel with IPVS: eng/labs/kernel-lab.sh");
         }
 
         if (here.HasNftables)

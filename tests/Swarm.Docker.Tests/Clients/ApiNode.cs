@@ -41,7 +41,7 @@ internal sealed class ApiNode : IAsyncDisposable
     /// <summary>
     /// Gets the line that scripts need before <c>docker swarm join</c>. On a busy machine, the command then waits until the node has joined.
     /// </summary>
-    public static string WaitForJoin { get; } = $". '{Path.Combine(Tool.Root, "eng", "docker.sh")}'";
+    public static string WaitForJoin { get; } = $". '{Path.Combine(Tool.Root, "eng", "lib", "docker.sh")}'";
 
     /// <summary>Gets the host name of the machine.</summary>
     public string Name { get; }

@@ -23,7 +23,7 @@ public sealed partial class AspireApplicationTests : IAsyncLifetime
         _base = await BaseImageRegistry.StartAsync();
         _cluster = await ApiCluster.StartAsync(2);
         string[] engines = [_cluster[1].Engine.Endpoint.OriginalString, _cluster[2].Engine.Endpoint.OriginalString];
-        (await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "images.sh"), null, engines)).Succeeded();
+        (await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "labs", "images.sh"), null, engines)).Succeeded();
 
         // The nodes cannot reach the registry of this image.
         await RunAsync("publish", "1");

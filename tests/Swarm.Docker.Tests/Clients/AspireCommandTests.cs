@@ -54,7 +54,7 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
     {
         _base = await BaseImageRegistry.StartAsync();
         _cluster = await ApiCluster.StartAsync(2);
-        (await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "images.sh"), null, Engines)).Succeeded();
+        (await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "labs", "images.sh"), null, Engines)).Succeeded();
         await _cluster.CreateSwarmAsync();
     }
 

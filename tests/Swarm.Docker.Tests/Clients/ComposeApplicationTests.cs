@@ -16,7 +16,7 @@ public sealed class ComposeApplicationTests : IAsyncLifetime
     {
         _cluster = await ApiCluster.StartAsync(2);
         ToolResult images = await Tool.RunLongProgramAsync(
-            Path.Combine(Tool.Root, "eng", "images.sh"),
+            Path.Combine(Tool.Root, "eng", "labs", "images.sh"),
             null,
             _cluster[1].Engine.Endpoint.OriginalString,
             _cluster[2].Engine.Endpoint.OriginalString

@@ -10,7 +10,7 @@ namespace Swarm.Managers.Tests;
 /// order of the calls must explain all results.
 /// </summary>
 /// <remarks>
-/// SWARM_SEED repeats the same faults and calls. <c>eng/soak.sh manager-kills</c> sets SWARM_MANAGER_KILLS and SWARM_MANAGERS.
+/// SWARM_SEED repeats the same faults and calls. <c>eng/checks/soak.sh manager-kills</c> sets SWARM_MANAGER_KILLS and SWARM_MANAGERS.
 /// </remarks>
 [Collection(nameof(ManagerFaultTests))]
 [CollectionDefinition(nameof(ManagerFaultTests), DisableParallelization = true)] // The tests measure times.

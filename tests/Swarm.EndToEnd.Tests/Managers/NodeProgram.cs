@@ -19,7 +19,7 @@ internal sealed record NodeProgram(string Path, bool KeepsTasks)
     /// <summary>Builds swarmd from the commit in <c>eng/previous-version</c>. A second call uses the existing program.</summary>
     public static async Task<NodeProgram> BuildPreviousAsync()
     {
-        string script = System.IO.Path.Combine(Tool.Root, "eng", "previous-build.sh");
+        string script = System.IO.Path.Combine(Tool.Root, "eng", "labs", "previous-build.sh");
         string path = (await Tool.RunLongProgramAsync(script, null)).Succeeded().Lines[^1];
         string help = (await Tool.RunProgramAsync(path, null, "--help")).Succeeded().Output;
         return new NodeProgram(path, help.Contains(KeepTasks, StringComparison.Ordinal));

@@ -6,7 +6,7 @@ namespace Swarm.Hosting.Tests;
 /// <param name="Kept">The indexes of the actions to execute, from 0. The others are left out.</param>
 internal abstract record Scenario(ulong Seed, IReadOnlyList<int> Kept)
 {
-    /// <summary>Gets the name of the simulation in <c>eng/simulate.sh</c>.</summary>
+    /// <summary>Gets the name of the simulation in <c>eng/checks/simulate.sh</c>.</summary>
     public abstract string Name { get; }
 
     /// <summary>Runs the scenario.</summary>

@@ -51,7 +51,7 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
 
     private static void Replay(Scenario scenario)
     {
-        // eng/simulate.sh sets this variable.
+        // eng/checks/simulate.sh sets this variable.
         if (Environment.GetEnvironmentVariable("SWARM_SIM_ACTIONS") is { } actions)
         {
             string[] indexes = actions.Split(',', StringSplitOptions.RemoveEmptyEntries);
@@ -104,7 +104,7 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
     {
         SimulatedResult result = scenario.Run(keepsLogs: true);
         return $"seed {scenario.Seed}: {result.Error}\n{string.Join('\n', result.History.Split('\n').TakeLast(MaxLines))}\n"
-            + $"repeat: eng/simulate.sh {scenario.Name} {scenario.Seed} 1 {string.Join(',', scenario.Kept)}";
+            + $"repeat: eng/checks/simulate.sh {scenario.Name} {scenario.Seed} 1 {string.Join(',', scenario.Kept)}";
     }
 
     private void AddEffects(IReadOnlyDictionary<string, int> effects)

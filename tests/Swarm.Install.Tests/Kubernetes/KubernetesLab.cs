@@ -4,7 +4,7 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Install.Tests;
 
-/// <summary>A real Kubernetes of <c>eng/kube-lab.sh</c>. Its DNS keeps each response for 30 s.</summary>
+/// <summary>A real Kubernetes of <c>eng/labs/kube-lab.sh</c>. Its DNS keeps each response for 30 s.</summary>
 internal sealed class KubernetesLab : IAsyncDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-kube-").FullName;
@@ -44,10 +44,10 @@ internal sealed class KubernetesLab : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs a command of <c>eng/kube-lab.sh</c>.</summary>
+    /// <summary>Runs a command of <c>eng/labs/kube-lab.sh</c>.</summary>
     public Task<ToolResult> ControlAsync(params string[] arguments) =>
         Tool.RunLongProgramAsync(
-            Path.Combine(Tool.Root, "eng", "kube-lab.sh"),
+            Path.Combine(Tool.Root, "eng", "labs", "kube-lab.sh"),
             new Dictionary<string, string> { ["LAB"] = Folder },
             arguments
         );

@@ -16,7 +16,7 @@ namespace Swarm.Kernel.Tests.Overlays;
 
 /// <summary>
 /// Tests which address a task sees for the clients of a published port. Under Debian's User-Mode Linux, it is always the balancer's address.
-/// <c>eng/kernel-tests.sh --own-kernel</c> runs these tests with IPVS and encryption.
+/// <c>eng/checks/kernel-tests.sh --own-kernel</c> runs these tests with IPVS and encryption.
 /// </summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables")]

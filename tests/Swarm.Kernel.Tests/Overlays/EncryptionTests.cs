@@ -7,7 +7,7 @@ using Swarm.Tests.Overlays;
 namespace Swarm.Kernel.Tests.Overlays;
 
 /// <summary>
-/// Tests an overlay network with encrypted tunnels. In eng/kernel-tests.sh, iptables drops packets without encryption. On other kernels,
+/// Tests an overlay network with encrypted tunnels. In eng/checks/kernel-tests.sh, iptables drops packets without encryption. On other kernels,
 /// nftables does it.
 /// </summary>
 [Level(TestLevel.Long)]

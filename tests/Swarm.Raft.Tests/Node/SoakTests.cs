@@ -8,7 +8,7 @@ namespace Swarm.Raft.Tests.Node;
 /// <summary>
 /// Writes entries of 1 MiB to a real disk, encrypted and with the default options. So a snapshot is due after every 64 entries. A snapshot
 /// must not block the writer or the log. The use of memory and disk must stay constant. The test runs for some seconds, and
-/// <c>eng/soak.sh raft</c> runs it for any time. It runs alone, because it measures the whole process.
+/// <c>eng/checks/soak.sh raft</c> runs it for any time. It runs alone, because it measures the whole process.
 /// </summary>
 [Collection(nameof(SoakTests))]
 [CollectionDefinition(nameof(SoakTests), DisableParallelization = true)]
@@ -31,7 +31,7 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
 
     private static readonly string? Minutes = Environment.GetEnvironmentVariable("SWARM_RAFT_SOAK_MINUTES");
 
-    // Checked only by eng/soak.sh raft. A test must not depend on the speed of the machine.
+    // Checked only by eng/checks/soak.sh raft. A test must not depend on the speed of the machine.
     private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(2);
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-raft-soak-").FullName;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Simulation;
 
-/// <summary>Tests Raft members with faults, from seeds. <c>eng/simulate.sh raft</c> runs any number of seeds, and can repeat one.</summary>
+/// <summary>Tests Raft members with faults, from seeds. <c>eng/checks/simulate.sh raft</c> runs any number of seeds, and can repeat one.</summary>
 public sealed class RaftSimulationTests(ITestOutputHelper output)
 {
     [Fact]
@@ -40,7 +40,7 @@ public sealed class RaftSimulationTests(ITestOutputHelper output)
             }
             catch (RaftSimulationException e)
             {
-                failures.Add($"seed {seed}: {e}\nreplay: eng/simulate.sh raft {seed} 1 trace");
+                failures.Add($"seed {seed}: {e}\nreplay: eng/checks/simulate.sh raft {seed} 1 trace");
                 Say(failures[^1]);
                 if (!TestSeeds.AreChosen)
                 {

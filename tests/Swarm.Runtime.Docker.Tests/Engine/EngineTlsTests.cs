@@ -223,7 +223,7 @@ public sealed class EngineTlsTests : IDisposable
 
     private async Task<(int Exit, string Output)> CurlAsync(FakeEngine fake)
     {
-        string script = Path.Combine(TestMachine.Repository, "eng", "docker.sh");
+        string script = Path.Combine(TestMachine.Repository, "eng", "lib", "docker.sh");
         var start = new ProcessStartInfo("bash", ["-c", $". '{script}'; engine_curl '{fake.Endpoint.OriginalString}' /info"])
         {
             RedirectStandardOutput = true,

@@ -6,7 +6,7 @@ using Xunit.Sdk;
 namespace Swarm.Testing.Tests.Histories;
 
 /// <summary>
-/// Runs all operations in random order on simulated clusters. <c>eng/simulate.sh histories</c> runs any number of seeds, and can repeat
+/// Runs all operations in random order on simulated clusters. <c>eng/checks/simulate.sh histories</c> runs any number of seeds, and can repeat
 /// one.
 /// </summary>
 public sealed class RandomHistoryTests

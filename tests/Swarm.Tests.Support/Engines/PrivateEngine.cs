@@ -5,7 +5,7 @@ namespace Swarm.Tests.Engines;
 
 /// <summary>
 /// A real Docker Engine that shares nothing with the machine's own engine: it has its own data, socket, containerd, cgroups, processes,
-/// mounts and network. The script eng/engine.sh creates it. All its parts are removed when this object is disposed or when its process ends
+/// mounts and network. The script eng/labs/engine.sh creates it. All its parts are removed when this object is disposed or when its process ends
 /// for any reason. The engine contains the image <see cref="Image"/>. Not thread-safe: run one command at a time.
 /// </summary>
 public sealed class PrivateEngine : IAsyncDisposable
@@ -43,7 +43,7 @@ public sealed class PrivateEngine : IAsyncDisposable
     public static async Task<PrivateEngine> StartAsync(PrivateEngineOptions? options = null, CancellationToken cancellationToken = default)
     {
         options ??= new PrivateEngineOptions();
-        var start = Redirected(Path.Combine(Repository(), "eng", "engine.sh"), options.Arguments());
+        var start = Redirected(Path.Combine(Repository(), "eng", "labs", "engine.sh"), options.Arguments());
         start.RedirectStandardInput = true;
         var script = Process.Start(start)!;
         var errors = script.StandardError.ReadToEndAsync(CancellationToken.None);
@@ -212,11 +212,11 @@ public sealed class PrivateEngine : IAsyncDisposable
     private static string Repository()
     {
         var at = AppContext.BaseDirectory;
-        while (at is not null && !File.Exists(Path.Combine(at, "eng", "engine.sh")))
+        while (at is not null && !File.Exists(Path.Combine(at, "eng", "labs", "engine.sh")))
         {
             at = Path.GetDirectoryName(at);
         }
 
-        return at ?? throw new PrivateEngineException("cannot find eng/engine.sh above " + AppContext.BaseDirectory);
+        return at ?? throw new PrivateEngineException("cannot find eng/labs/engine.sh above " + AppContext.BaseDirectory);
     }
 }

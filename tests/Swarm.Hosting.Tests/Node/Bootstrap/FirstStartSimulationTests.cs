@@ -2,7 +2,7 @@
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Runs first starts with faults. <c>eng/simulate.sh peers</c> runs other seeds.</summary>
+/// <summary>Runs first starts with faults. <c>eng/checks/simulate.sh peers</c> runs other seeds.</summary>
 public sealed class FirstStartSimulationTests
 {
     [Fact]

@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 namespace Swarm.Hosting.Tests.Life;
 
 /// <summary>
-/// Runs complete nodes through random commands and faults. <c>eng/simulate.sh managers</c> runs any number of seeds, and can repeat one.
+/// Runs complete nodes through random commands and faults. <c>eng/checks/simulate.sh managers</c> runs any number of seeds, and can repeat one.
 /// </summary>
 public sealed class SimulatedManagersTests
 {

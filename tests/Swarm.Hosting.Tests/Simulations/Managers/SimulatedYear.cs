@@ -200,7 +200,7 @@ internal sealed partial class SimulatedYear : IDisposable
         {
             throw new InvalidOperationException(
                 $"seed {_cluster.Loop.Seed}, day {Day}, \"{name}\" after step {_steps} (\"{_step}\"): {e.Message}\n{_cluster.History}\n"
-                    + $"repeat: SWARM_YEAR_LOGS=1 eng/soak.sh year {_cluster.Loop.Seed} {Day + 1}",
+                    + $"repeat: SWARM_YEAR_LOGS=1 eng/checks/soak.sh year {_cluster.Loop.Seed} {Day + 1}",
                 e
             );
         }

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Swarm.Hosting.Tests.Life;
 
-/// <summary>Runs each event of a simulated year once. <c>eng/soak.sh year</c> runs a complete year instead.</summary>
+/// <summary>Runs each event of a simulated year once. <c>eng/checks/soak.sh year</c> runs a complete year instead.</summary>
 public sealed class SimulatedYearTests
 {
     // The script sets these variables.

@@ -1,0 +1,150 @@
+#!/usr/bin/env bash
+# Measures speed and memory. benchmarks/README.md has results. SWARM_BENCH_DIR selects the disk.
+# usage: eng/checks/bench.sh NAME [ARGUMENT...]
+#
+#   calibrate [SECONDS]       this machine: CPU, durable writes of 4 KiB, TLS round trips (default: 2 s for each). Most benchmarks run this one first.
+#                             Publish its result with your figures, otherwise they cannot be compared
+#   limits [JOBS] [SCHEDULES] a rate, partitions and schedules on three processes (default: 100000 of each; 4 minutes)
+#   claims [KEYS] [JOBS]      jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, and no test of waiting jobs)
+#   peers [--keys N] [--seconds N] [PEER...]
+#                             claims, and then the same work with wolverine, hangfire, orleans and akka (default: all, 10000 keys, 3 s for each
+#                             round of jobs). It installs PostgreSQL, and starts a temporary server
+#   quiet                     CPU time and disk writes of 50 single jobs per second, beside wolverine and hangfire with PostgreSQL. It counts all
+#                             processes of the machine, so stop other work (7 minutes)
+#   backplanes                SignalR on three processes, with this backplane and with that for Redis. It installs Redis, and starts a temporary
+#                             server (7 minutes)
+#   embedded                  a small web application without a node, with a node and with Orleans: start, memory and idle CPU time (4 minutes)
+#   nodes [SWARMKIT]          1,000 nodes join, idle and run 10,000 tasks: on the native swarmd, on the usual one, on this swarmd of SwarmKit,
+#                             and on GrpcOnly (15 minutes)
+#   writes                    writes per second on three processes of swarmd, etcd and GrpcOnly. It downloads Debian's etcd (3 minutes)
+#   scheduler [OPTION...]     BenchmarkDotNet measures the scheduler. The options are its own, for example --job short
+#   raft-parts [OPTION...]    the same for Raft: commits, appends, encryption and recovery
+#   costs [ROW...]            time and memory of the control plane for each task
+#   managers [SECONDS] [ROW[:CALLERS]...]
+#                             changes on complete managers with network and disk. ROW is three, control, bulk or one (default: all, 5 s for each)
+#   scale [OPTION...] STEP... managers under the load of simulated nodes, for example: scale --nodes 1000 join idle:30 create:10000. With --swarmkit PATH,
+#                             it measures the swarmd of SwarmKit. Without arguments, it shows all options and steps
+#   scale plot CSV... --out DIRECTORY
+#                             draws the results of scale --csv FILE
+#   raft [SECONDS]            the Raft core with three members in one process, and the log on disk (default: 5 s for each row)
+#   converge [RUNS] [NODES] [TASKS]
+#                             the time until an in-process cluster runs all tasks of a service (default: 20 runs, 3 nodes, 300 tasks)
+#   inproc [TASKS] [ROUNDS]   tasks inside the host program: the time until all run, and the memory for each (default: 10000 tasks, 5 rounds)
+#   failover [KILLS]          kill -9 in a cluster of three processes under load: the time until copies and leader-only work run again, and
+#                             failed calls (default: 100 kills of the leader and 100 of a follower, about one hour)
+#   docker [--runs N] [--replicas N] [--rounds N]
+#                             the start of containers: Engine API, docker run, our executor, our service, a service of the engine's own swarm mode
+#   waiting-clients [--clients N] [--services N] [--seconds N] [--rounds N]
+#                             clients that wait for services, as `docker service create` does, beside a Docker Engine
+#   net [ROUNDS]              the configuration of the kernel beside the usual tools, DNS, and overlays (default: 7 rounds). If this kernel has no IPVS,
+#                             it also runs under a separate kernel. Do not compare the figures of the two kernels
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+. eng/lib/need.sh
+scenarios=artifacts/bin/Scenarios/release/Scenarios
+grpc_only=artifacts/bin/GrpcOnly/release/GrpcOnly
+
+# calibrate [SECONDS]: builds the program with the scenarios, and measures this machine.
+calibrate() {
+  build_with_dotnet benchmarks/Scenarios
+  "$scenarios" calibrate "$@"
+  echo
+}
+
+# with_engine SCENARIO [ARGUMENT...]: runs a scenario that starts swarmd and Docker Engines.
+with_engine() {
+  need_engine || exit 1
+  build_with_dotnet samples/swarmd
+  calibrate 1
+  exec "$scenarios" "$1" artifacts/bin/swarmd/release/swarmd "${@:2}"
+}
+
+bench_calibrate() { calibrate "$@"; }
+bench_limits() { calibrate 1; exec "$scenarios" limits "$@"; }
+
+bench_claims() { calibrate 1; exec "$scenarios" claims "$@"; }
+bench_costs() { build_and_run benchmarks/Swarm.Benchmarks costs "$@"; }
+bench_managers() { calibrate; build_and_run benchmarks/Swarm.Benchmarks managers "$@"; }
+bench_converge() { calibrate 1; exec "$scenarios" converge "$@"; }
+bench_inproc() { calibrate 1; exec "$scenarios" inproc "$@"; }
+bench_failover() { calibrate 1; exec "$scenarios" failover "$PWD/artifacts/bin/EmbeddedHost/release/EmbeddedHost" "${1:-100}"; }
+bench_docker() { with_engine docker "$@"; }
+bench_waiting_clients() { with_engine waiting-clients "$@"; }
+bench_scheduler() { build_and_run benchmarks/Swarm.Benchmarks --filter '*Scheduling*' --inProcess "$@"; }
+bench_raft_parts() { build_and_run benchmarks/Scenarios --filter '*Raft*' --inProcess "$@"; }
+
+bench_embedded() {
+  local project precompiled=artifacts/precompiled-host
+  for project in GrpcOnly Peers; do build_with_dotnet "benchmarks/$project"; done
+  attended dotnet publish benchmarks/SmallHost --use-current-runtime -p:PublishReadyToRun=true -o $precompiled -v:q -nologo
+  build_with_dotnet benchmarks/SmallHost
+  build_and_run benchmarks/Agents compare-hosts artifacts/bin/SmallHost/release/SmallHost $precompiled/SmallHost \
+    artifacts/bin/Peers/release/Peers "$grpc_only"
+}
+
+bench_nodes() {
+  need_native "$architecture_here" && publish_native swarmd "$architecture_here" artifacts/aot/swarmd || exit 1
+  build_with_dotnet samples/swarmd
+  build_with_dotnet benchmarks/GrpcOnly
+  # The configuration of a machine can prefer a key exchange that costs twice as much.
+  export OPENSSL_CONF=/dev/null
+  build_and_run benchmarks/Agents compare-nodes --native artifacts/aot/swarmd/swarmd --swarmd artifacts/bin/swarmd/release/swarmd \
+    ${1:+--swarmkit "$1"} --grpc-only "$grpc_only"
+}
+
+bench_writes() {
+  local etcd=$PWD/artifacts/tools/etcd
+  [ -x "$etcd/usr/bin/etcd" ] || unpack_debian "$etcd" trixie download etcd-server
+  build_with_dotnet samples/swarmd
+  build_with_dotnet benchmarks/GrpcOnly
+  build_and_run benchmarks/Agents compare-writes --swarmd artifacts/bin/swarmd/release/swarmd --etcd "$etcd/usr/bin/etcd" --grpc-only "$grpc_only"
+}
+
+bench_peers() {
+  local keys=10000
+  if [[ " $* " =~ \ --keys\ ([0-9]+)\  ]]; then keys=${BASH_REMATCH[1]}; fi
+  need_postgresql || exit 1
+  build_with_dotnet benchmarks/Peers
+  calibrate 1
+  "$scenarios" claims "$keys"
+  echo
+  exec artifacts/bin/Peers/release/Peers "$@"
+}
+
+bench_quiet() {
+  need_postgresql || exit 1
+  build_with_dotnet benchmarks/Peers
+  calibrate 1
+  exec artifacts/bin/Peers/release/Peers quiet-{swarm,wolverine,hangfire}
+}
+
+bench_backplanes() {
+  need redis-server redis-server
+  build_with_dotnet benchmarks/Peers
+  calibrate 1
+  exec artifacts/bin/Peers/release/Peers signalr-{swarm,redis,swarm,redis,swarm,redis}
+}
+
+bench_scale() {
+  if [[ $# -gt 0 && $1 != plot && " $* " != *" --swarmd "* && " $* " != *" --swarmkit "* ]]; then
+    build_with_dotnet samples/swarmd
+    set -- --swarmd artifacts/bin/swarmd/release/swarmd "$@"
+  fi
+  build_and_run benchmarks/Agents "$@"
+}
+
+bench_raft() {
+  calibrate
+  "$scenarios" raft-core "${1:-5}"
+  echo
+  "$scenarios" raft-log "${1:-5}"
+}
+
+bench_net() {
+  need util-linux taskset user-mode-linux linux.uml kmod modprobe iproute2 ip iptables iptables nftables nft ipvsadm ipvsadm
+  build_with_dotnet benchmarks/Scenarios
+  "$scenarios" net "$@"
+  [ -e /proc/net/ip_vs ] || exec eng/labs/kernel-lab.sh -m 2G -t 900 -- "$scenarios" net "$@"
+}
+
+run_named bench "$@"

@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# Runs the fast level, and prints the share of lines that it reaches in each package. There is no threshold.
+# artifacts/coverage/index.html shows each line.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+. eng/lib/need.sh
+help_if_requested "$@"
+need_dotnet
+out=artifacts/coverage
+rm -rf "$out"
+dotnet tool restore >/dev/null
+dotnet build -v:q -nologo -clp:ErrorsOnly
+dotnet dotnet-coverage collect --nologo --settings eng/checks/coverage.config --output-format cobertura --output "$out/cobertura.xml" \
+  "dotnet test --no-build --progress off"
+dotnet reportgenerator -reports:"$out/cobertura.xml" -targetdir:"$out" '-reporttypes:Html;TextSummary' -verbosity:Error
+echo
+grep -E '^  Line coverage|^(Swarm|swarm)' "$out/Summary.txt" | tr -s ' ' | awk '{ value = $NF; $NF = ""; printf "%-28s %7s\n", $0, value }'
+echo "The lines are in $out/index.html."

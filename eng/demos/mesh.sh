@@ -1,0 +1,154 @@
+#!/usr/bin/env bash
+# The demonstration of run.sh --mesh: three hosts, each with its own Docker Engine and node. Argument 1: yes = stop everything after the last step.
+# SWARM_MESH_RATE: the number of new connections per second while the service is updated (default: 500), or `half`, which measures the maximum without an
+# update first. SWARM_MESH_HOSTS: the number of hosts (default: 3). SWARM_MESH_LIMIT: the maximum time of a request in seconds (default: 2).
+# SWARM_MESH_REPLICAS: the number of replicas to which the service scales under this load (default: 20).
+set -uo pipefail
+once=${1:-no} rate=${SWARM_MESH_RATE:-500} hosts=${SWARM_MESH_HOSTS:-3} max=${SWARM_MESH_REPLICAS:-20} executor=docker
+root=$(cd "$(dirname "$0")/../.." && pwd)
+. "$root/eng/lib/need.sh"
+help_if_requested "$@"
+. "$root/eng/lib/docker.sh"
+web_server "$root"
+own_network "$@"
+. "$root/eng/lib/tour.sh"
+remote=$network.1:4242
+addresses=()
+for n in $(seq "$hosts"); do addresses+=("$network.$n:30000"); done
+
+leave() {
+  [ -z "${loader:-}" ] || kill -TERM "$loader" 2>/dev/null
+  stop_engines
+}
+
+# start_load RATE: lets a client request the page from all hosts, RATE times per second, each time with a new connection.
+start_load() {
+  # The client may start late, and the line "running" of an earlier one must not count.
+  : >"$state/load"
+  "$root/artifacts/bin/LoadClients/release/LoadClients" mesh "$1" "${addresses[@]}" >"$state/load" 2>&1 &
+  loader=$!
+  eventually "the first request gets its page" grep -q running "$state/load"
+}
+
+# stop_load: returns 0 if no request failed, 1 if requests failed, and 3 if this machine was too slow to send all requests.
+stop_load() {
+  kill -TERM "$loader"
+  wait "$loader"
+  local code=$?
+  loader=
+  sed '/^running$/d; s/^/   /' "$state/load"
+  return $code
+}
+
+# finish_load WHEN: stops the load, and stops the script unless all requests succeeded.
+finish_load() {
+  stop_load
+  case $? in
+    0) ;;
+    3) die "this machine is too slow for $rate connections per second. Set SWARM_MESH_RATE to a smaller number" ;;
+    *) die "requests failed $1" ;;
+  esac
+}
+
+# carries RATE: checks whether the hosts respond to all requests for some seconds, each within a quarter of the limit. Slower responses show that requests
+# already wait for a processor, so that any other work delays them more.
+carries() {
+  SWARM_MESH_LIMIT=$(awk -v limit="${SWARM_MESH_LIMIT:-2}" 'BEGIN { print limit / 4 }') start_load "$1"
+  sleep 10
+  stop_load
+}
+
+ask_replicas() { # SERVER: requests the client's address from each replica. A host selects the replicas in turn.
+  seen=$(curl -sf --max-time 60 -H 'Connection: close' "http://$1/cgi-bin/client?[1-$((2 * hosts))]" | sed -E 's/\[::ffff:(.*)\]/\1/' | sort -u)
+  [ "$(grep -c ' saw ' <<<"$seen")" -ge $((2 * hosts)) ]
+}
+
+no_containers() { for n in $(seq "$hosts"); do [ -z "$(container_of "$n" web)" ] || return 1; done; }
+
+look_up() { # NAME: finds the address of a name in a container
+  address=$(in_container 1 "$(container_of 1 web)" nslookup "$1" | awk '/^Name:/ { named = 1 } named && /^Address/ { sub(/^[^:]*: */, ""); print $1; exit }')
+  [ -n "$address" ]
+}
+
+say "Start $hosts hosts, each with its own Docker Engine"
+start_engines "$hosts"
+start_node_on 1 --listen-control-api "$SWARM_SOCKET" --listen-remote-api "$remote"
+eventually "the manager responds" responds
+token=$(ctl cluster inspect default | token_of Worker)
+[ -n "$token" ] || die "the cluster shows no worker token"
+for n in $(seq 2 "$hosts"); do start_node_on "$n" --join-addr "$remote" --join-token "$token"; done
+eventually "all nodes are READY" nodes_ready "$hosts"
+ctl node ls
+
+say "Create a network, and a service with $((2 * hosts)) replicas that publishes port 30000"
+ctl network create front --attachable || die "the network was not created"
+# A new container gets connections only after its health check succeeded. Without this check, it could get them before its server listens.
+attend service create --name web --image swarm-test:latest --no-resolve-image --args web --replicas $((2 * hosts)) --network front --publish 30000:80 \
+  --env STOP_DELAY=1 --env CLIENT_PAGE=1 --health-cmd 'wget -q -O /dev/null http://127.0.0.1/' --health-interval 3s --update-parallelism 2 \
+  --wait --wait-timeout "${limit}s" || die "the service did not start"
+ctl task ls
+
+say "Request the page from each host"
+for server in "${addresses[@]}"; do
+  eventually "$server responds" curl -sf --max-time 60 "http://$server/"
+  printf '   http://%s/  %s\n' "$server" "$(curl -sf --max-time 60 "http://$server/")"
+done
+
+say "Show which address each replica sees for the client $network.254"
+for server in "${addresses[@]}"; do
+  eventually "all replicas respond at $server" ask_replicas "$server"
+  while read -r line; do echo "   http://$server/  container $line"; done <<<"$seen"
+done
+
+say "Look up the name of the service in a container"
+eventually "a container finds web" look_up web
+printf '   web has the address %s\n' "$address"
+
+say "Check the networks from end to end"
+attend network doctor || die "the networks have problems"
+
+if [ "$rate" = half ]; then
+  say "Measure how many new connections per second the hosts carry without an update"
+  rate=4
+  while carries $((2 * rate)); do rate=$((2 * rate)); done
+  rate=$((rate / 2))
+fi
+
+say "Update the service and let it scale up to $max replicas, with $rate new connections per second to all hosts"
+# Each connection stays open for a second. With this target, these connections need a few more replicas than the maximum.
+SWARM_MESH_HOLD=1 start_load "$rate"
+attend service update web --env VERSION=2 --replicas "0..$max" --scale-on "connections=$(awk -v r="$rate" -v m="$max" 'BEGIN { print 0.8 * r / m }')" \
+  --scale-window 5s --wait --wait-timeout "${limit}s" || die "the service was not updated"
+eventually "$max replicas run" replicas "$max/$max"
+finish_load "while the service was updated and scaled"
+
+say "Pause the load until no task runs"
+eventually "the service has no replicas" replicas 0/0
+eventually "the tasks have stopped" no_containers
+
+say "The load returns. Its connections wait while a task starts"
+SWARM_MESH_LIMIT=$limit start_load "$rate"
+finish_load "while the service started"
+ctl service why web
+
+if [ "$once" = yes ]; then
+  say "All steps succeeded. Stopping the cluster"
+  ctl service rm web || die "the service was not removed"
+  eventually "the tasks of the removed service have stopped" no_tasks
+  exit 0
+fi
+
+# Connects the machine itself with the bridge. The link disappears with the namespace of this script.
+machine=(nsenter --net=/proc/self/fd/5)
+"${machine[@]}" ip link add swarm-mesh type veth peer name machine netns $$ && ip link set machine master switch up &&
+  "${machine[@]}" ip addr add "$network.253/24" dev swarm-mesh && "${machine[@]}" ip link set swarm-mesh up ||
+  die "cannot connect this machine with the hosts. Stop other demonstrations of the mesh"
+say "Try these commands"
+cat <<TEXT
+   export SWARM_SOCKET=$SWARM_SOCKET
+   curl http://$network.2:30000/
+   bin/swarmctl service update web --replicas 12
+   bin/swarmctl network doctor
+   DOCKER_HOST=$(engine_of 2) docker run --rm --network front swarm-test:latest nslookup web
+TEXT
+stay

@@ -1,0 +1,16 @@
+#!/usr/bin/env bash
+# Records ./run.sh --embedded as an animated picture for the README. Pauses are shortened to two seconds. Run it after changes of the output.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+. eng/lib/need.sh
+help_if_requested "$@"
+need_dotnet
+need termtosvg termtosvg
+build_with_dotnet benchmarks/Scenarios
+rm -f artifacts/embedded.passed
+# The recording would stop at the end of its input. This pipe has no end.
+exec 3<> <(:)
+termtosvg artifacts/embedded.svg --screen-geometry 140x14 --max-frame-duration 2000 --loop-delay 20000 --template base16_default_dark \
+  --command "bash -c 'echo \\$ ./run.sh --embedded; ./run.sh --embedded --once --no-compile && touch artifacts/embedded.passed'" <&3
+[ -e artifacts/embedded.passed ] || { echo "Error: the run has failed, so the picture has not changed." >&2; exit 1; }
+cp artifacts/embedded.svg docs/pictures/

@@ -1,0 +1,216 @@
+#!/usr/bin/env bash
+# Starts a private Docker Engine. It has its own data, socket, containerd, cgroups, processes, mounts and network. The script removes
+# all of them at the end. If the script is killed, the next run removes the remaining files. The engine has the image swarm-test:latest. Needs root.
+# This script decides which engine starts: the current one in artifacts/tools/docker, if test.sh has downloaded it. It stores images in containerd. With
+# SWARM_ENGINE=installed, or without the download, the engine of this machine starts.
+#
+#   eng/labs/engine.sh [--name NAME]   starts the engine, prints its DOCKER_HOST, and runs until you press Ctrl-C
+#   --live-restore                containers continue to run while the engine is stopped
+#   --data-size SIZE              stores the data in memory, with at most SIZE (for example 64m)
+#   --storage-driver DRIVER       the storage driver (default: overlay, or copies if overlay does not work)
+#   --label KEY=VALUE             a label of the engine
+#   --machine                     the engine has its own /run and /dev/shm, like a machine. Other programs of this machine start with `nsenter --all`
+#   --commanded                   reads the commands start, stop, kill, pause, resume and reset from standard input, one on each line. Responds to
+#                                 each with `ok` or `failed REASON`. The first line of the output is `root DIRECTORY`. Ends with its input.
+# The command reset does what the loss of power does: all processes end, and everything in memory disappears. Start the engine again after it.
+set -uo pipefail
+repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+. "$repository/eng/lib/need.sh"
+. "$repository/eng/lib/docker.sh"
+temp=${TMPDIR:-/tmp}
+name=engine live=no size='' driver='' label='' machine=no commanded=no inside='' all=("$@")
+current=$repository/artifacts/tools/docker/usr drivers=(overlay2 vfs) settings='{}'
+if [ -d "$current" ] && [ "${SWARM_ENGINE:-}" != installed ] && [ -z "${KERNEL_LAB:-}" ]; then
+  drivers=(overlayfs native) settings='{"features":{"containerd-snapshotter":true}}'
+else
+  current=
+fi
+
+while [ $# -gt 0 ]; do
+  case "$1" in
+    --name) name=$2; shift ;;
+    --live-restore) live=yes ;;
+    --data-size) size=$2; shift ;;
+    --storage-driver) driver=$2; shift ;;
+    --label) label=$2; shift ;;
+    --machine) machine=yes ;;
+    --commanded) commanded=yes ;;
+    --inside) inside=$2; shift ;;
+    -h | --help) help_if_requested "$1" ;;
+    *) echo "Error: unknown argument '$1'; see --help." >&2; exit 2 ;;
+  esac
+  shift
+done
+
+# ---- inside the namespaces. This is their first process: when it ends, the kernel kills all processes in them.
+
+ping_engine() { curl -sf --max-time 30 --unix-socket "$root/docker.sock" http://engine/_ping >/dev/null 2>&1; }
+
+launch() { # DRIVER: starts the engine and waits until it responds
+  local end=$((SECONDS + 300)) options=()
+  [ $live = no ] || options=(--live-restore)
+  [ -z "$label" ] || options+=(--label "$label")
+  rm -f "$root/docker.pid" "$root/docker.sock"
+  if [ -n "${KERNEL_LAB:-}" ]; then
+    # The engine waits only 15 s for the containerd that it starts. That is too short for the slow kernel of kernel-lab.sh.
+    options+=(--containerd "$root/containerd.sock")
+    if [ ! -S "$root/containerd.sock" ]; then
+      printf 'version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri"]\n' >"$root/containerd.toml"
+      containerd --config "$root/containerd.toml" --address "$root/containerd.sock" --root "$root/data/containerd" --state "$root/exec/containerd" \
+        </dev/null >>"$root/containerd.log" 2>&1 &
+      until [ -S "$root/containerd.sock" ]; do
+        [ $SECONDS -lt $end ] || return 1
+        sleep 0.5
+      done
+    fi
+  fi
+  # Each container starts four short Go programs. Fewer garbage collections save a fifth of their time.
+  GOGC=800 dockerd --data-root "$root/data" --exec-root "$root/exec" --pidfile "$root/docker.pid" --host "unix://$root/docker.sock" \
+    --config-file "$root/daemon.json" --storage-driver "$1" --exec-opt native.cgroupdriver=cgroupfs --cgroup-parent "/$cgroup" \
+    --iptables=false --ip6tables=false --ip-masq=false --bip 10.213.0.1/16 --shutdown-timeout 5 \
+    "${options[@]}" </dev/null >>"$root/dockerd.log" 2>&1 &
+  engine=$!
+  until ping_engine; do
+    kill -0 "$engine" 2>/dev/null || { engine=; return 1; }
+    [ $SECONDS -lt $end ] || { kill -KILL "$engine"; engine=; return 1; }
+    sleep 0.05
+  done
+}
+
+start() {
+  [ -z "$engine" ] || { echo "the engine already runs" >"$root/why"; return 1; }
+  if [ -n "$driver" ]; then launch "$driver" && return 0
+  elif launch "${drivers[0]}"; then driver=${drivers[0]}; return 0
+  elif rm -rf "$root/data/"* && launch "${drivers[1]}"; then driver=${drivers[1]}; return 0; fi
+  grep -vE 'level=(info|debug)' "$root/dockerd.log" | tail -n 3 | tr '\n' ' ' >"$root/why"
+  return 1
+}
+
+end_engine() { # SIGNAL
+  [ -n "$engine" ] || { echo "the engine does not run" >"$root/why"; return 1; }
+  kill -CONT "$engine"
+  kill "-$1" "$engine"
+  { wait "$engine"; } 2>/dev/null
+  engine=
+}
+
+signal_engine() { [ -n "$engine" ] && kill "-$1" "$engine" || { echo "the engine does not run" >"$root/why"; return 1; }; }
+
+# Checks that all threads have stopped. When the signal arrives, a thread on another CPU can still respond to a request.
+frozen() { ! cat "/proc/$engine/task/"*/stat | sed 's/.*) //' | grep -qv '^T'; }
+
+# reset: ends all processes except this one, and removes what the kernel has in memory for them. Only the address of the machine remains.
+reset() {
+  local link path
+  kill -KILL -1 2>/dev/null
+  { wait; } 2>/dev/null
+  engine=
+  awk -v root="$root/" 'index($5, root "exec/") == 1 || index($5, root "data/") == 1 || index($5, "/run/") == 1 { print $5 }' /proc/self/mountinfo |
+    tac | while read -r path; do umount -l "${path%//deleted}" 2>/dev/null; done
+  rm -rf "$root/exec"/* "$root/containerd.sock"
+  [ $machine = no ] || find /run -mindepth 1 -delete
+  for link in $(ip -o link | awk -F': ' '{ sub(/@.*/, "", $2); print $2 }'); do
+    case "$link" in lo | eth0) ;; *) ip link del "$link" 2>/dev/null ;; esac
+  done
+  nft flush ruleset 2>/dev/null
+  ip xfrm state flush && ip xfrm policy flush
+  find /sys/fs/cgroup -depth -mindepth 2 -type d -path "*/$cgroup/*" -exec rmdir {} + 2>/dev/null
+  return 0
+}
+
+inside() {
+  engine='' cgroup=$(basename "$root")
+  # The current engine needs newer libraries than this machine has. So it sees its own files above those of /usr.
+  [ -z "$current" ] || mount -t overlay -o "lowerdir=$current:/usr" overlay /usr || { echo "failed to mount the current engine"; exit 1; }
+  hostname "$name"
+  ip link set lo up
+  [ -z "$size" ] || mount -t tmpfs -o "size=$size" tmpfs "$root/data" || { echo "failed to create a disk of size $size"; exit 1; }
+  # This directory contains the id of the engine. Without its own directory, all engines of this machine would have the same id.
+  mkdir -p /etc/docker "$root/etc" && mount --bind "$root/etc" /etc/docker || { echo "failed to mount /etc/docker"; exit 1; }
+  mount --bind "$root/own-exec" "$root/exec" || { echo "failed to mount the directory of the engine"; exit 1; }
+  [ $machine = no ] || { mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /dev/shm; } || { echo "failed to mount /run or /dev/shm"; exit 1; }
+  until [ -s "$root/holder.pid" ]; do sleep 0.02; done
+  local command image=no
+  while read -r command; do
+    : >"$root/why"
+    case "$command" in
+      start)
+        start && { [ $image = yes ] || engine_image "unix://$root/docker.sock" swarm-test latest "$root/image" 2>"$root/why"; } && image=yes ;;
+      stop) end_engine TERM ;;
+      kill) end_engine KILL ;;
+      pause) signal_engine STOP && until frozen; do sleep 0.01; done ;;
+      resume) signal_engine CONT ;;
+      reset) reset ;;
+      *) echo "unknown command" >"$root/why"; false ;;
+    esac && echo ok || echo "failed $(tr '\n' ' ' <"$root/why")"
+  done
+  exit 0
+}
+
+if [ -n "$inside" ]; then
+  root=$inside
+  inside
+fi
+
+# ---- outside
+
+take_away() { # ROOT: removes the cgroups and files of an engine after its last process has ended
+  local cgroup end=$((SECONDS + 60))
+  cgroup=$(basename "$1")
+  while [ $SECONDS -lt $end ]; do
+    [ -n "$(find /sys/fs/cgroup -maxdepth 3 -type d -name "$cgroup" 2>/dev/null)" ] || break
+    find /sys/fs/cgroup -depth -type d -path "*/$cgroup*" -exec rmdir {} + 2>/dev/null
+    sleep 0.05
+  done
+  rm -rf "$1"
+}
+
+if [ "$(id -u)" != 0 ]; then echo "Error: only root can start a private Docker Engine. Run this script with sudo." >&2; exit 1; fi
+need_engine || exit 1
+# In its own session, the script can still clean up when somebody kills the session of the tests.
+if [ $commanded = yes ] && [ "$(ps -o sid= -p $$ | tr -d ' ')" != $$ ]; then exec setsid --wait "$0" "${all[@]}"; fi
+
+# Removes the files of killed runs. If another run uses a directory, it holds the lock.
+for old in "$temp"/swarm-engine.*; do
+  [ -f "$old/lock" ] && flock -n "$old/lock" true && take_away "$old"
+done
+
+# The loop above must not find the new directory before it is locked. So the directory gets its final name only then.
+made=$(mktemp -d "$temp/swarm-new-engine.XXXXXX") || exit 1
+exec 9>"$made/lock"
+flock 9
+root=$temp/swarm-engine.${made##*.}
+mv -T "$made" "$root" || exit 1
+mkdir "$root/data" "$root/exec" "$root/own-exec" "$root/image"
+echo "$settings" >"$root/daemon.json"
+chmod 755 "$root"
+if [ $commanded = no ]; then mkfifo "$root/commands"; exec 8<>"$root/commands"; else exec 8<&0; fi
+
+cleanup() {
+  trap '' INT TERM HUP
+  [ -z "${child:-}" ] || { kill -KILL "$child" 2>/dev/null; wait "$child" 2>/dev/null; }
+  take_away "$root"
+}
+trap cleanup EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM HUP
+
+[ $commanded = no ] || echo "root $root"
+if [ $commanded = no ]; then exec 7>"$root/responses"; else exec 7>&1; fi
+unshare --net --mount --pid --uts --ipc --fork --mount-proc --propagation slave --kill-child=KILL \
+  "$0" --inside "$root" "${all[@]}" <&8 >&7 &
+child=$!
+until holder=$(pgrep -P "$child"); do kill -0 "$child" 2>/dev/null || exit 1; sleep 0.02; done
+# Only the engine sees its mounts. But as on other machines, a node must find the network namespaces of containers, and both find a swarm's socket.
+for directory in netns swarm; do ln -s "/proc/$holder/root$root/exec/$directory" "$root/exec/$directory"; done
+echo "$holder" >"$root/holder.pid"
+
+if [ $commanded = no ]; then
+  echo start >&8
+  until [ -s "$root/responses" ]; do kill -0 "$child" 2>/dev/null || break; sleep 0.1; done
+  read -r response <"$root/responses"
+  [ "$response" = ok ] || { echo "Error: the engine did not start: $response" >&2; exit 1; }
+  printf 'export DOCKER_HOST=unix://%s/docker.sock\n\n' "$root"
+  printf 'To run a command in its network:  nsenter --target %s --net COMMAND\nPress Ctrl-C to stop and remove the engine.\n' "$holder"
+fi
+wait "$child"

@@ -1,0 +1,368 @@
+#!/usr/bin/env bash
+# Functions for the other scripts: print their help, install missing packages, run long commands that Ctrl-C can stop, and build programs.
+
+# ---- arguments
+
+# help_if_requested ARGUMENT...: if the first argument is -h or --help, prints the comment at the start of the script and exits.
+help_if_requested() {
+  [[ ${1:-} = -h || ${1:-} = --help ]] || return 0
+  # The script may have changed its directory, so a relative $0 is no longer valid.
+  local script
+  script=$(find "$(dirname "${BASH_SOURCE[0]}")/.." -name "${0##*/}")
+  [ -n "$script" ] || script=${0##*/}
+  sed -n '1d; /^#/!q; s/^# \{0,1\}//p' "$script"
+  exit 0
+}
+
+# run_named PREFIX NAME [ARGUMENT...]: calls the function PREFIX_NAME of the script. A '-' in the name is a '_' in the function.
+run_named() {
+  local prefix=$1 name=${2:-} names
+  help_if_requested "$name"
+  help_if_requested "${3:-}"
+  if ! declare -F "${prefix}_${name//-/_}" >/dev/null; then
+    names=$(compgen -A function "${prefix}_" | sed "s/^${prefix}_//; s/_/-/g" | paste -sd ' ')
+    [ -z "$name" ] && name="the name is missing" || name="unknown name '$name'"
+    echo "Error: $name. Use one of these names, or --help: $names" >&2
+    exit 2
+  fi
+  need_dotnet || exit 1
+  "${prefix}_${name//-/_}" "${@:3}"
+}
+
+# ---- packages
+
+# install_packages ARGUMENT...: runs apt-get install. It must not ask questions, because its output is not visible.
+install_packages() {
+  local -x DEBIAN_FRONTEND=noninteractive
+  { apt-get install -y -qq "$@" || { apt-get update -qq && apt-get install -y -qq "$@"; }; } </dev/null >/dev/null 2>&1
+}
+
+# need DEBIAN_PACKAGE COMMAND [PACKAGE COMMAND]...: installs the packages of missing commands as root. Other users see which packages are missing.
+# NEED_OPTIONS can contain one option for apt-get.
+need() {
+  local missing=()
+  while [ $# -gt 1 ]; do
+    command -v "$2" >/dev/null 2>&1 || missing+=("$1")
+    shift 2
+  done
+  [ ${#missing[@]} -eq 0 ] && return 0
+  if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; then
+    echo "Installing: ${missing[*]}"
+    install_packages ${NEED_OPTIONS:+"$NEED_OPTIONS"} "${missing[@]}" && return 0
+    echo "Error: apt-get could not install: ${missing[*]}" >&2
+  else
+    echo "Error: these packages are missing: ${missing[*]}. Run as root: apt-get install ${missing[*]}" >&2
+  fi
+  return 1
+}
+
+# need_engine: installs the programs that eng/labs/engine.sh needs: Debian's Docker Engine, and busybox for its image. It does not start or enable the
+# service of the engine.
+need_engine() {
+  local missing=() code
+  command -v dockerd >/dev/null 2>&1 && command -v containerd >/dev/null 2>&1 && command -v runc >/dev/null 2>&1 || missing+=(docker.io)
+  [ -x /bin/busybox ] || missing+=(busybox-static)
+  need curl curl util-linux unshare util-linux nsenter iproute2 ip procps pgrep || return 1
+  [ ${#missing[@]} -eq 0 ] && return 0
+  if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null 2>&1; then
+    echo "Error: these packages are missing: ${missing[*]}. Run as root: apt-get install --no-install-recommends ${missing[*]}" >&2
+    return 1
+  fi
+  echo "Installing: ${missing[*]}"
+  (
+    # This file prevents that the service starts. It must not remain after Ctrl-C, because it affects all packages.
+    if [ ! -e /usr/sbin/policy-rc.d ]; then
+      trap 'rm -f /usr/sbin/policy-rc.d' EXIT
+      printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d
+    fi
+    install_packages --no-install-recommends "${missing[@]}"
+  )
+  code=$?
+  case " ${missing[*]} " in *" docker.io "*)
+    if command -v systemctl >/dev/null 2>&1; then systemctl disable docker.service docker.socket containerd.service >/dev/null 2>&1; fi ;;
+  esac
+  [ $code -eq 0 ] || echo "Error: apt-get could not install: ${missing[*]}" >&2
+  return $code
+}
+
+# need_python_client: installs Docker's client for Python, which tests use.
+need_python_client() {
+  local module=/usr/lib/python3/dist-packages/docker
+  [ -d $module ] || NEED_OPTIONS=--no-install-recommends need python3-docker $module
+}
+
+# need_docker_modules: installs Ansible with its modules for Docker, which tests use.
+need_docker_modules() {
+  local packages=(ansible ansible-playbook) module=/usr/lib/python3/dist-packages/jsondiff
+  [ -d $module ] || packages+=(python3-jsondiff "$module")
+  NEED_OPTIONS=--no-install-recommends need "${packages[@]}"
+}
+
+# need_kernel_headers: installs the C preprocessor and the kernel headers of x64 and arm64. Tests compare constants with them.
+need_kernel_headers() {
+  local packages=(cpp cpp)
+  [ -e /usr/include/linux/fcntl.h ] || packages+=(linux-libc-dev /usr/include/linux/fcntl.h)
+  [ -e /usr/aarch64-linux-gnu/include/linux/fcntl.h ] || packages+=(linux-libc-dev-arm64-cross /usr/aarch64-linux-gnu/include/linux/fcntl.h)
+  need "${packages[@]}"
+}
+
+# need_server NAME: provides a server of Debian for tests, as a command or in artifacts/tools/NAME. It does not install the package, because that
+# would start a service.
+need_server() {
+  local name=$1 folder=artifacts/tools/$1
+  command -v "$name" >/dev/null 2>&1 || [ -x "$folder/usr/bin/$name" ] || [ -x "$folder/usr/sbin/$name" ] && return 0
+  if ! command -v apt-get >/dev/null 2>&1; then
+    echo "Error: the program $name is missing. Install it." >&2
+    return 1
+  fi
+  echo "Downloading: $name"
+  mkdir -p "$folder"
+  (
+    cd "$folder" && rm -rf new ./*.deb || exit 1
+    { apt-get download -qq "$name" || { apt-get update -qq && apt-get download -qq "$name"; }; } >/dev/null 2>&1
+    dpkg-deb -x ./*.deb new && rm -rf usr ./*.deb && mv new/usr . && rm -rf new
+  ) && return 0
+  echo "Error: apt-get could not download: $name" >&2
+  return 1
+}
+
+# unpack_debian FOLDER RELEASE download|install PACKAGE...: unpacks the folder usr of packages of another Debian release into FOLDER. It installs nothing on
+# this machine. With "install", it also unpacks all packages that they depend on.
+unpack_debian() {
+  local folder=$1 release=$2 keyring=/usr/share/keyrings/debian-archive-keyring.gpg mirror
+  shift 2
+  if ! command -v apt-get >/dev/null 2>&1; then
+    echo "Error: the tests need apt-get, to download: ${*:2}" >&2
+    return 1
+  fi
+  [ -e $keyring ] || need debian-archive-keyring $keyring || return 1
+  # shellcheck disable=SC2016 # apt-get replaces this variable.
+  debian_mirror() { apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Label: Debian' 2>/dev/null | head -n 1; }
+  mirror=$(debian_mirror)
+  [ -n "$mirror" ] || { apt-get update -qq >/dev/null 2>&1; mirror=$(debian_mirror); }
+  (
+    rm -rf "$folder" && mkdir -p "$folder/new" && cd "$folder/new" && touch status || exit 1
+    echo "deb [signed-by=$keyring] ${mirror:-http://deb.debian.org/debian} $release main" >sources.list
+    # With its own lists, apt-get does not offer packages of this release to other programs.
+    own=(-qq -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::SourceParts=/dev/null -o "Dir::State=$PWD" -o "Dir::State::status=$PWD/status"
+      -o "Dir::Cache=$PWD" -o "Dir::Cache::archives=$PWD" -o APT::Sandbox::User=root)
+    apt-get "${own[@]}" update && apt-get "${own[@]}" --download-only --no-install-recommends "$@" || exit 1
+    for package in *.deb; do dpkg-deb -x "$package" . || exit 1; done
+    mv usr .. && rm -rf "$folder/new"
+  ) >/dev/null 2>&1 && return 0
+  echo "Error: apt-get could not download: ${*:2}" >&2
+  return 1
+}
+
+# need_current_docker: downloads a current Docker Engine, the docker command and its plugins to artifacts/tools/docker, from Debian's release "forky". It does
+# not install them. eng/labs/engine.sh uses this engine, and tests of builds use its plugins.
+need_current_docker() {
+  local folder=$PWD/artifacts/tools/docker
+  [ -x "$folder/usr/sbin/dockerd" ] && return 0
+  echo "Downloading: a current Docker Engine"
+  # The programs need the newer C library, too.
+  unpack_debian "$folder" forky download docker.io docker-cli docker-buildx docker-compose containerd runc tini-static libc6 libseccomp2
+}
+
+# need_kubernetes: downloads Kubernetes and CoreDNS from conda-forge, and Debian's etcd and network plugins, to artifacts/tools/kubernetes.
+need_kubernetes() {
+  local folder=$PWD/artifacts/tools/kubernetes packages=(etcd-server containernetworking-plugins)
+  need openssl openssl iptables iptables && need_engine || return 1
+  [ -x "$folder/usr/bin/etcd" ] && return 0
+  if ! command -v micromamba >/dev/null 2>&1; then
+    echo "Error: the program micromamba is missing, which downloads Kubernetes. Install it, and add it to PATH." >&2
+    return 1
+  fi
+  echo "Downloading: Kubernetes"
+  (
+    rm -rf "$folder" && mkdir -p "$folder/new" && cd "$folder/new" || exit 1
+    micromamba create --yes --prefix "$folder/conda" --override-channels --channel conda-forge kubernetes-{server,node,client}=1.34 coredns || exit 1
+    apt-get download -qq "${packages[@]}" || { apt-get update -qq && apt-get download -qq "${packages[@]}"; } || exit 1
+    for package in *.deb; do dpkg-deb -x "$package" . || exit 1; done
+    mv usr .. && rm -rf "$folder/new"
+  ) >/dev/null 2>&1 && return 0
+  echo "Error: micromamba could not download Kubernetes, or apt-get could not download: ${packages[*]}" >&2
+  return 1
+}
+
+# need_postgresql: installs the programs of Debian's PostgreSQL. It creates no database, so no server starts.
+need_postgresql() {
+  local setting=/etc/postgresql-common/createcluster.d/swarm.conf
+  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && return 0
+  (
+    if [ "$(id -u)" = 0 ]; then
+      trap 'rm -f "$setting"' EXIT
+      mkdir -p "${setting%/*}" && echo 'create_main_cluster = false' >"$setting"
+    fi
+    NEED_OPTIONS=--no-install-recommends need postgresql '/usr/lib/postgresql/*/bin/initdb'
+  )
+}
+
+# need_browser: installs Debian's Chromium and a font, if no browser of this family is installed.
+need_browser() {
+  local packages=() name font=/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf
+  for name in chromium chromium-browser google-chrome google-chrome-stable; do
+    ! command -v "$name" >/dev/null 2>&1 || return 0
+  done
+  packages+=(chromium chromium)
+  [ -e $font ] || packages+=(fonts-dejavu-core "$font")
+  NEED_OPTIONS=--no-install-recommends need "${packages[@]}"
+}
+
+# download_packages FOLDER VERSION PACKAGE...: downloads packages from NuGet, each to FOLDER/packages/NAME-IN-LOWER-CASE/VERSION.
+download_packages() (
+  local package downloads=""
+  mkdir -p "$1" && cd "$1" || return 1
+  for package in "${@:3}"; do downloads+="<PackageDownload Include=\"$package\" Version=\"[$2]\" />"; done
+  echo "<Project Sdk=\"Microsoft.NET.Sdk\"><ItemGroup>$downloads</ItemGroup></Project>" >download.csproj
+  dotnet restore -v:q -p:ArtifactsPath="$PWD" --packages packages >&2 && rm download.csproj
+)
+
+# need_net11: downloads the runtime of .NET 11 from NuGet to artifacts/tools/net11. It does not install it.
+need_net11() {
+  local folder=$PWD/artifacts/tools/net11 version=11.0.0 platform=linux-$architecture_here framework
+  [ ! -e "$folder/host/fxr/$version/libhostfxr.so" ] || return 0
+  echo "Downloading: the runtime of .NET 11"
+  rm -rf "$folder"
+  download_packages "$folder/new" $version Microsoft.{NETCore,AspNetCore}.App.Runtime."$platform" || return 1
+  for framework in Microsoft.NETCore.App Microsoft.AspNetCore.App; do
+    mkdir -p "$folder/shared/$framework/$version" || return 1
+    find "$folder/new/packages/${framework,,}.runtime.$platform/$version/runtimes" -type f -exec mv -t "$folder/shared/$framework/$version" {} + ||
+      return 1
+  done
+  rm -rf "$folder/new" && mkdir -p "$folder/host/fxr/$version" && mv "$folder"/shared/*/*/libhostfxr.so "$folder/host/fxr/$version"
+}
+
+# need_for_smoke_tests: installs what the smoke level needs. It continues after an error, so that the other tests can run.
+need_for_smoke_tests() {
+  need curl curl procps pgrep util-linux setsid iproute2 ip iptables iptables nftables nft unzip unzip shellcheck shellcheck
+  need user-mode-linux linux.uml kmod modprobe ipvsadm ipvsadm
+  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || need postgresql /usr/lib/postgresql/initdb
+  need_kernel_headers
+  need_engine
+  need_current_docker
+  need_browser
+  need_server nginx
+}
+
+# need_for_long_tests: installs what the long level needs in addition.
+need_for_long_tests() {
+  need git git openssl openssl faketime faketime pebble pebble debootstrap debootstrap systemd-container systemd-nspawn openssh-client ssh
+  need python3 /usr/bin/python3 gcc gcc
+  [ -e /usr/include/stdio.h ] || need libc6-dev /usr/include/stdio.h
+  need_server prometheus
+  need_python_client
+  need_docker_modules
+  need_kubernetes
+}
+
+# need_dotnet: checks that the .NET SDK of global.json is installed.
+need_dotnet() {
+  if ! command -v dotnet >/dev/null 2>&1 || ! dotnet --version >/dev/null 2>&1; then
+    echo "Error: the .NET SDK 10 is missing. Install it, and check that 'dotnet --version' works in this folder (see global.json)." >&2
+    return 1
+  fi
+}
+
+# ---- long commands
+
+# attended COMMAND...: runs a long command. Ctrl-C and SIGTERM stop it and this script immediately. Without this function, the shell waits for a foreground
+# command before it handles a signal, and a background command does not receive Ctrl-C.
+attended() {
+  "$@" &
+  attended_wait $!
+}
+
+# attended_wait PID: waits for a background command in the same way.
+attended_wait() {
+  attended_pid=$1
+  trap 'attended_end 130' INT
+  trap 'attended_end 143' TERM
+  wait "$attended_pid"
+  local code=$?
+  trap - INT TERM
+  return $code
+}
+
+attended_end() {
+  trap '' INT TERM
+  kill -TERM "$attended_pid" 2>/dev/null
+  wait "$attended_pid" 2>/dev/null
+  echo "Interrupted." >&2
+  exit "$1"
+}
+
+# ---- results of tests
+
+# count_tests LOG EXIT_CODE: prints how many tests have passed, have failed and were skipped.
+count_tests() {
+  local good bad skip
+  read -r good bad skip < <(awk '/^  succeeded: /{g=$2} /^  failed: /{b=$2} /^  skipped: /{s=$2} END{print g+0, b+0, s+0}' "$1")
+  # A program that crashes or ends early reports no failed test.
+  if [ "$bad" -eq 0 ] && { [ "$2" -ne 0 ] || ! grep -aq '^Test run summary' "$1"; }; then bad=1; fi
+  echo "$good $bad $skip"
+}
+
+# show_failures LOG: prints the first tests that failed.
+show_failures() {
+  { grep -a -m 10 -A 25 '^failed ' "$1" || tail -n 40 "$1"; } | cut -c 1-400
+  echo "The complete log is $1."
+}
+
+# ---- builds
+
+# build_with_dotnet ARGUMENT...: runs dotnet build. The settings switch off optimisations for long-running programs, which saves a third of the time.
+build_with_dotnet() {
+  DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 attended dotnet build "$@" -c Release -v:q -nologo -clp:ErrorsOnly
+}
+
+# build_and_run PROJECT [ARGUMENT...]: builds a project, for example samples/Simulate. Its program then replaces the script.
+build_and_run() {
+  build_with_dotnet "$1" || exit 1
+  exec "artifacts/bin/${1##*/}/release/${1##*/}" "${@:2}"
+}
+
+# build_and_test PROJECT ARGUMENT...: runs tests of a project in the same way, whatever their level is. The arguments select them.
+build_and_test() { build_and_run "$1" --progress off --filter-trait 'Level=*' "${@:2}"; }
+
+# triple_of ARCHITECTURE: prints the name of an architecture in the names of compilers.
+triple_of() { case "$1" in x64) echo x86_64-linux-gnu ;; arm64) echo aarch64-linux-gnu ;; esac; }
+
+# need_native ARCHITECTURE: installs a linker, if necessary for the other architecture.
+need_native() {
+  local triple
+  triple=$(triple_of "$1")
+  [ -n "$(triple_of "$architecture_here")" ] || { echo "Error: native programs can be built on x64 and arm64, not on $(uname -m)." >&2; return 1; }
+  need_dotnet || return 1
+  if [ "$1" != "$architecture_here" ]; then
+    local packages=(clang clang "gcc-${triple//_/-}" "$triple-gcc") library=libc6-dev-arm64-cross
+    [ "$1" = arm64 ] || library=libc6-dev-amd64-cross
+    [ -e "/usr/$triple/lib/libc.so" ] || packages+=("$library" "/usr/$triple/lib/libc.so")
+    need "${packages[@]}"
+    return
+  fi
+  command -v clang >/dev/null 2>&1 || need gcc gcc || return 1
+  [ -e /usr/include/zlib.h ] || need zlib1g-dev zlib-header
+}
+
+# publish_native PROGRAM ARCHITECTURE FOLDER: publishes a program into an empty folder. The log is in FOLDER.log.
+publish_native() {
+  local options=(-p:SwarmAot=true)
+  if [ "$2" != "$architecture_here" ]; then
+    options+=("-p:ObjCopyName=$(triple_of "$2")-objcopy")
+  elif ! command -v clang >/dev/null 2>&1; then
+    options+=(-p:CppCompilerAndLinker=gcc)
+  fi
+  rm -rf "$3"
+  mkdir -p "$3"
+  # Because of the option -r, the output of the usual build stays as it is.
+  # But the list of packages is shared, so the last command restores it.
+  attended dotnet publish "samples/$1" -c Release -r "linux-$2" -p:TreatWarningsAsErrors=false -o "$3" -v:q -nologo \
+    "${options[@]}" >"$3.log" 2>&1 </dev/null && dotnet restore "samples/$1" -v:q >>"$3.log" 2>&1 </dev/null && return 0
+  echo "Error: $1 cannot be published for $2. The complete log is in $3.log." >&2
+  grep -E 'error' "$3.log" | sed -E 's/ \[[^]]*\]$//' | sort -u | head -n 20 >&2
+  return 1
+}
+
+architecture_here=$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1
