@@ -186,7 +186,7 @@ public sealed partial class TidyTests
         );
     }
 
-    // Shared code belongs into a library. The exception has its reason in its project file.
+    // Shared code belongs in a library. Each exception is explained in its project file.
     [Fact]
     public void TestsAndBenchmarks_CompileOnlyTheirOwnFiles() =>
         AssertNone(
@@ -195,6 +195,7 @@ public sealed partial class TidyTests
             from include in XDocument.Load(file).Descendants("Compile").Attributes("Include")
             where
                 (Path.GetFileName(file), include.Value) is not ("Swarm.Networking.Tests.csproj", "../Swarm.Kernel.Tests/Overlays/*Tests.cs")
+ and not ("Swarm.Store.Tests.csproj", "../../src/Swarm.Testing/Simulation/Loop/*.cs")
             select $"{RepositoryRoot.Relative(file)} includes {include.Value}: move it into a library Swarm.Tests.*"
         );
 

@@ -9,7 +9,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
-using Swarm.Testing;
 
 namespace Swarm.Managers.Tests;
 

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Testing;
 
 namespace Swarm.Managers.Tests;
 

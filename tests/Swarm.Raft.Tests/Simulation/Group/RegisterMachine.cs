@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
-using Swarm.Testing;
 
 namespace Swarm.Raft.Tests.Simulation;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
-using Op = Swarm.Testing.HistoryOperation<Swarm.Testing.RegisterInput, long>;
+using Op = Swarm.Tests.HistoryOperation<Swarm.Tests.RegisterInput, long>;
 
 namespace Swarm.Testing.Tests;
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 /// <summary>
 /// Checks whether a concurrent history is linearizable: Wing and Gong, "Testing and Verifying Concurrent Objects" (1993), with the cache of

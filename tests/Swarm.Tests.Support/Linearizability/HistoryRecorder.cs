@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 /// <summary>Records a concurrent history. Thread-safe. One counter creates all sequence numbers, so clocks do not matter.</summary>
 /// <typeparam name="TInput">The type of a request.</typeparam>

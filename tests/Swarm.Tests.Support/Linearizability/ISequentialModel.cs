@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 /// <summary>
 /// Describes the behaviour of an object whose operations run one after the other. Implementations must be thread-safe, and return the same

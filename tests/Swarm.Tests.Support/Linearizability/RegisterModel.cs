@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 /// <summary>
 /// A model of registers with the operations read, write and compare-and-set. Each register starts with 0. Each register is a separate key.

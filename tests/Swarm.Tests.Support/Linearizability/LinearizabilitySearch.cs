@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 using System.Globalization;
 using System.Text;
