@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Reflection;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Rpc;
@@ -290,8 +291,10 @@ public sealed class CommandTests
     public async Task Version_IsPrinted()
     {
         await using TestManager manager = await TestManager.StartAsync();
+        Assembly program = typeof(Samples.Swarmctl.VersionCommand).Assembly;
+        string version = program.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
 
-        Assert.StartsWith("swarmctl Swarm.Client ", (await manager.CtlAsync("version")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Equal($"swarmctl Swarm.Client {version}\n", (await manager.CtlAsync("version")).Succeeded().Output);
     }
 
     internal static Task PutClusterAsync(TestManager manager) =>

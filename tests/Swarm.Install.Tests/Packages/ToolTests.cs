@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
+
 namespace Swarm.Packages.Tests;
 
 /// <summary>Tests the .NET tool as a user installs it.</summary>
@@ -38,6 +40,8 @@ public sealed class ToolTests(PackedPackages packages)
         ).Succeeded();
         ToolResult printed = (await Tool.RunProgramAsync(Path.Combine(folder, "swarmctl"), environment, "version")).Succeeded();
 
-        Assert.StartsWith("swarmctl ", printed.Output, StringComparison.Ordinal);
+        // ProductVersion is the assembly's informational version. It differs from the package version, which the fixture overrides.
+        string program = Assert.Single(Directory.GetFiles(folder, "swarmctl.dll", SearchOption.AllDirectories));
+        Assert.Equal($"swarmctl Swarm.Client {FileVersionInfo.GetVersionInfo(program).ProductVersion}", Assert.Single(printed.Lines));
     }
 }
