@@ -88,6 +88,8 @@ public sealed class ServiceSpecMapperTests
         );
 
         ContainerSpec container = spec.Task.Container;
+        Assert.Equal("web", spec.Annotations.Name);
+        Assert.Equal("nginx", container.Image);
         Assert.NotNull(spec.Global);
         Assert.Equal(["/bin/x"], container.Command);
         Assert.Equal(["a", "b"], container.Args);
@@ -99,22 +101,32 @@ public sealed class ServiceSpecMapperTests
         Assert.Equal(2_000_000_000, spec.Task.Resources.Limits.NanoCpus);
         Assert.Equal(1L << 30, spec.Task.Resources.Limits.MemoryBytes);
         Assert.Equal(500_000_000, spec.Task.Resources.Reservations.NanoCpus);
+        Assert.Equal(512L << 20, spec.Task.Resources.Reservations.MemoryBytes);
         Assert.Equal(["gpu", "ssd"], spec.Task.Resources.Reservations.Generic.Select(static g => g.DiscreteResourceSpec.Kind));
+        Assert.Equal([2L, 1L], spec.Task.Resources.Reservations.Generic.Select(static g => g.DiscreteResourceSpec.Value));
+        Assert.Equal("h", container.Hostname);
         Assert.True(container.Init is true && container.Tty && container.OpenStdin);
+        Assert.Equal("json-file", spec.Task.LogDriver.Name);
         Assert.Equal("1m", spec.Task.LogDriver.Options["max-size"]);
         Assert.Equal("net", Assert.Single(spec.Task.Networks).Target);
-        Assert.Equal(8080u, Assert.Single(spec.Endpoint.Ports).PublishedPort);
+        PortConfig port = Assert.Single(spec.Endpoint.Ports);
+        Assert.Equal(("web", 80u, 8080u), (port.Name, port.TargetPort, port.PublishedPort));
         Assert.Equal(RestartPolicy.Types.RestartCondition.None, spec.Task.Restart.Condition);
+        Assert.Equal(TimeSpan.FromSeconds(1), spec.Task.Restart.Delay.ToTimeSpan());
         Assert.Equal(3UL, spec.Task.Restart.MaxAttempts);
         Assert.Equal(60, spec.Task.Restart.Window.Seconds);
         Assert.Equal(0UL, spec.Update.Parallelism);
+        Assert.Equal(TimeSpan.FromSeconds(2), spec.Update.Delay.ToTimeSpan());
         Assert.Equal(UpdateConfig.Types.FailureAction.Rollback, spec.Update.FailureAction);
         Assert.Equal(UpdateConfig.Types.UpdateOrder.StartFirst, spec.Update.Order);
         Assert.Equal(4UL, spec.Rollback.Parallelism);
         Assert.Equal(["pw:pw", "key:file"], container.Secrets.Select(static s => s.SecretName + ":" + s.File.Name));
         Assert.Equal("cfg", Assert.Single(container.Configs).ConfigName);
-        Assert.Equal(20, Assert.Single(container.Ulimits).Hard);
+        Assert.Equal(["nofile=10:20"], container.Ulimits.Select(static u => $"{u.Name}={u.Soft}:{u.Hard}"));
+        Assert.Equal([Mount.Types.Type.Bind, Mount.Types.Type.Volume, Mount.Types.Type.Tmpfs], container.Mounts.Select(static m => m.Type));
+        Assert.Equal(["/a", "v", ""], container.Mounts.Select(static m => m.Source));
         Assert.Equal(["/b", "/c", "/d"], container.Mounts.Select(static m => m.Target));
+        Assert.Equal([false, true, false], container.Mounts.Select(static m => m.Readonly));
         Assert.Equal(["NET_ADMIN"], container.CapabilityAdd);
         Assert.Equal(["CHOWN"], container.CapabilityDrop);
     }
