@@ -33,40 +33,29 @@ public sealed class CertificateDirectoryTests : IDisposable
         Assert.True(FileRights.IsPrivate(_directory.Path));
     }
 
-    [Fact]
-    public void Save_CrashAtAnyPoint_LeavesTheOldOrTheNewPair()
+    [Theory]
+    [InlineData("swarm-former-roots.new", false)]
+    [InlineData("swarm-former-roots", false)]
+    [InlineData(CertificateDirectory.KeyFile + ".new", false)]
+    [InlineData(CertificateDirectory.RootFile + ".new", false)]
+    [InlineData(CertificateDirectory.CertificateFile + ".new", false)]
+    [InlineData(CertificateDirectory.KeyFile, false)]
+    [InlineData(CertificateDirectory.RootFile, true)]
+    [InlineData(CertificateDirectory.CertificateFile, true)]
+    public void Save_CrashAtAnyPoint_LeavesTheOldOrTheNewPair(string blockedFile, bool rollsForward)
     {
+        // Rotate the CA as well, so that all three files change and any mix of old and new is detected.
+        var nextCa = ClusterCa.Create(Issuer, TestTime.Now);
         NodeCredentials old = Credentials("old");
-        NodeCredentials renewed = Credentials("new");
-        (string File, Google.Protobuf.ByteString Content)[] writes =
-        [
-            (CertificateDirectory.KeyFile, renewed.Pair.KeyPem),
-            (CertificateDirectory.RootFile, renewed.RootPem),
-            (CertificateDirectory.CertificateFile, renewed.Pair.CertificatePem),
-        ];
-        for (int done = 0; done <= writes.Length * 2; done++)
-        {
-            _directory.Clear();
-            _directory.Save(old);
+        NodeCredentials renewed = nextCa.IssueCredentials("new", NodeRole.Worker, "c1", TimeSpan.FromDays(1), TestTime.Now);
+        _directory.Save(old);
 
-            // The steps of a save: write each new file, then rename each file, in this order.
-            for (int step = 0; step < done; step++)
-            {
-                string path = Path.Combine(_directory.Path, writes[step % 3].File);
-                if (step < 3)
-                {
-                    File.WriteAllBytes(path + ".new", writes[step].Content.ToByteArray());
-                }
-                else
-                {
-                    File.Move(path + ".new", path, overwrite: true);
-                }
-            }
+        InterruptSave(renewed, blockedFile);
 
-            Assert.Equal(done <= 3 ? "old" : "new", _directory.Load()!.NodeId);
-            _directory.Save(renewed);
-            Assert.Equal("new", _directory.Load()!.NodeId);
-        }
+        AssertLoads(rollsForward ? renewed : old);
+        _directory.Save(renewed);
+        AssertLoads(renewed);
+        Assert.Empty(Directory.GetFiles(_directory.Path, "*.new"));
     }
 
     [Theory]
@@ -146,6 +135,37 @@ public sealed class CertificateDirectoryTests : IDisposable
     {
         _directory.SaveRoot(new CertificateKeyPair(_ca.CertificatePem, ClusterCa.Create(Issuer, TestTime.Now).KeyPem));
         Assert.Contains("does not belong", Assert.Throws<SwarmException>(() => _directory.LoadRoot()).Message, StringComparison.Ordinal);
+    }
+
+    // A directory in place of the file makes the write or rename to that path fail. Save does not clean up after an error, so it leaves the
+    // same files behind as a crash just before that step.
+    private void InterruptSave(NodeCredentials credentials, string blockedFile)
+    {
+        string path = Path.Combine(_directory.Path, blockedFile);
+        string backup = Path.Combine(_root, "backup");
+        bool existed = File.Exists(path);
+        if (existed)
+        {
+            File.Move(path, backup);
+        }
+
+        Directory.CreateDirectory(path);
+        Assert.Throws<SwarmException>(() => _directory.Save(credentials));
+        Directory.Delete(path);
+        if (existed)
+        {
+            File.Move(backup, path);
+        }
+    }
+
+    private void AssertLoads(NodeCredentials expected)
+    {
+        NodeCredentials? loaded = new CertificateDirectory(_directory.Path, Issuer).Load();
+        Assert.NotNull(loaded);
+        Assert.Equal(expected.NodeId, loaded.NodeId);
+        Assert.Equal(expected.Pair.CertificatePem, loaded.Pair.CertificatePem);
+        Assert.Equal(expected.Pair.KeyPem, loaded.Pair.KeyPem);
+        Assert.Equal(expected.RootPem, loaded.RootPem);
     }
 
     private NodeCredentials Credentials(string id) => _ca.IssueCredentials(id, NodeRole.Worker, "c1", TimeSpan.FromDays(1), TestTime.Now);
