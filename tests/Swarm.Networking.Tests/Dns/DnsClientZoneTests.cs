@@ -7,25 +7,23 @@ using Swarm.Networking.Internal;
 namespace Swarm.Networking.Tests.Dns;
 
 /// <summary>Tests servers whose responses depend on the client, and servers that get other upstream servers.</summary>
-[Level(TestLevel.Long)]
-[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class DnsClientZoneTests
 {
     [Fact]
     public async Task Client_WithItsOwnZone_GetsItsNames_OverUdpAndTcp()
     {
-        await using var host = new DnsHost(ZoneWith("10.0.0.1"));
+        await using DnsServer server = StartServer(ZoneWith("10.0.0.1"));
         IPAddress known = IPAddress.Parse("127.0.0.2");
-        host.Server.ClientZones = new Dictionary<IPAddress, DnsZone> { [known] = ZoneWith("10.0.0.2") };
+        server.ClientZones = new Dictionary<IPAddress, DnsZone> { [known] = ZoneWith("10.0.0.2") };
 
         foreach (
             (IPAddress client, string address) in ((IPAddress, string)[])[(known, "10.0.0.2"), (IPAddress.Parse("127.0.0.3"), "10.0.0.1")]
         )
         {
-            using Socket udp = host.Connect(ProtocolType.Udp, client);
+            using Socket udp = Connect(server, ProtocolType.Udp, client);
             await udp.SendAsync(DnsText.Query("web"));
             Assert.Equal($"None {address}", DnsText.Read(await DnsHost.ReceiveAsync(udp)));
-            using Socket tcp = host.Connect(ProtocolType.Tcp, client);
+            using Socket tcp = Connect(server, ProtocolType.Tcp, client);
             await tcp.SendAsync(DnsHost.Framed(DnsText.Query("web")));
             Assert.Equal($"None {address}", DnsText.Read(await DnsHost.ReadFramedAsync(tcp)));
         }
@@ -36,14 +34,15 @@ public sealed class DnsClientZoneTests
     {
         using var old = new FakeUpstream();
         using var current = new FakeUpstream();
-        await using var host = new DnsHost(DnsZone.Empty, o => o.Upstreams = [old.EndPoint]);
-        Assert.Equal([old.EndPoint], host.Server.Upstreams);
-        host.Server.Upstreams = [current.EndPoint];
+        await using DnsServer server = StartServer(DnsZone.Empty, old.EndPoint);
+        Assert.Equal([old.EndPoint], server.Upstreams);
+        server.Upstreams = [current.EndPoint];
 
-        Task<byte[]> answer = host.AskAsync(DnsText.Query("example.com"));
+        using Socket udp = Connect(server, ProtocolType.Udp, IPAddress.Loopback);
+        await udp.SendAsync(DnsText.Query("example.com"));
         await current.SendAsync(FakeUpstream.Answer(await current.ReceiveAsync(), "1.2.3.4"));
 
-        Assert.Equal("None 1.2.3.4", DnsText.Read(await answer));
+        Assert.Equal("None 1.2.3.4", DnsText.Read(await DnsHost.ReceiveAsync(udp)));
         Assert.True(old.IsQuiet);
     }
 
@@ -55,6 +54,27 @@ public sealed class DnsClientZoneTests
         Assert.Equal("None 10.0.0.9", Ask(zone, "box"));
         Assert.Equal("None 10.0.0.9", Ask(zone, "db.back"));
         Assert.Equal("None box.back", Ask(zone, "9.0.0.10.in-addr.arpa", DnsRecordType.DomainPointer));
+    }
+
+    private static DnsServer StartServer(DnsZone zone, params IPEndPoint[] upstreams)
+    {
+        DnsServerOptions options = DnsHost.Options();
+        options.Upstreams = upstreams;
+
+        // A frozen clock keeps the idle and upstream timeouts from firing on a busy machine.
+        options.Time = new ManualTime();
+        (Socket udp, Socket tcp) = DnsServer.Listen(new IPEndPoint(IPAddress.Loopback, 0));
+        return new DnsServer(udp, tcp, zone, options);
+    }
+
+    // Linux treats all of 127.0.0.0/8 as local, so clients can have distinct addresses without a network namespace.
+    private static Socket Connect(DnsServer server, ProtocolType protocol, IPAddress client)
+    {
+        bool isTcp = protocol == ProtocolType.Tcp;
+        var socket = new Socket(AddressFamily.InterNetwork, isTcp ? SocketType.Stream : SocketType.Dgram, protocol);
+        socket.Bind(new IPEndPoint(client, 0));
+        socket.Connect(isTcp ? server.TcpEndPoint : server.UdpEndPoint);
+        return socket;
     }
 
     private static DnsZone ZoneWith(string address) =>
