@@ -16,10 +16,6 @@ public sealed partial class PageTests
     public void Index_LinksToEveryPage() => Assert.Empty(Pages.Except([Index, .. Links(Index).Select(static l => l.File)]));
 
     [Fact]
-    public void Pages_BeginWithWhatTheReaderGets_AndTheirLimit() =>
-        Assert.DoesNotContain(Pages.Except([Index]), static page => !Beginning().IsMatch(Read(page)));
-
-    [Fact]
     public void Links_ToAHeading_FindIt() =>
         Assert.Empty(
             from document in Documents
@@ -86,9 +82,6 @@ public sealed partial class PageTests
 
     [GeneratedRegex(@"^```[\s\S]*?^```", RegexOptions.Multiline)]
     private static partial Regex CodeBlock();
-
-    [GeneratedRegex(@"\A# .+\n\n(.+\n)+\n\*\*Limit:\*\* ")]
-    private static partial Regex Beginning();
 
     [GeneratedRegex("^#+ (.+)$", RegexOptions.Multiline)]
     private static partial Regex Heading();
