@@ -30,10 +30,7 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
     {
         Managers.Add(new ManagerProcess(options, "manager-0", []));
         NodeTLSInfo tls = await WaitForManagerAsync("manager-0", limit);
-        JoinTokens tokens =
-            options.Kind == ProgramKind.GrpcOnly
-                ? new JoinTokens()
-                : (await Control.ListClustersAsync(new(), cancellationToken: limit)).Clusters[0].RootCa.JoinTokens;
+        JoinTokens tokens = (await Control.ListClustersAsync(new(), cancellationToken: limit)).Clusters[0].RootCa.JoinTokens;
         for (int i = 1; i < options.Managers; i++)
         {
             Managers.Add(new ManagerProcess(options, $"manager-{i}", ["--join-addr", Managers[0].Address, "--join-token", tokens.Manager]));
@@ -163,12 +160,6 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
             Managers.ForEach(manager => manager.ThrowIfEnded());
             try
             {
-                if (options.Kind == ProgramKind.GrpcOnly)
-                {
-                    var root = await new CA.CAClient(Managers[^1].Channel).GetRootCACertificateAsync(new(), cancellationToken: limit);
-                    return new NodeTLSInfo { TrustRoot = root.Certificate };
-                }
-
                 await Managers[^1].Control.ListClustersAsync(new(), cancellationToken: limit);
                 if (
                     (await ListManagersAsync(limit)).FirstOrDefault(node => node.Description?.Hostname == name) is

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
-using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Net.Client;
@@ -13,14 +12,12 @@ internal sealed class ManagerProcess : IDisposable
 {
     private readonly ServerProcess _server;
     private readonly string _state;
-    private readonly bool _isGrpcOnly;
 
     public ManagerProcess(ScaleOptions options, string name, string[] joinArguments)
     {
         string folder = ServerProcess.CreateFolder($"{options.Name}-{name}");
         string socket = Path.Combine(folder, "control");
         _state = Path.Combine(folder, "state");
-        _isGrpcOnly = options.Kind == ProgramKind.GrpcOnly;
         _server = new ServerProcess(
             options.Program,
             folder,
@@ -39,7 +36,7 @@ internal sealed class ManagerProcess : IDisposable
                 .. options.Kind == ProgramKind.Swarm ? ["--executor", "process", "--networks", "off"] : Array.Empty<string>(),
             ]
         );
-        Channel = LoadChannels.Open(_isGrpcOnly ? IPEndPoint.Parse(Address) : new UnixDomainSocketEndPoint(socket));
+        Channel = LoadChannels.Open(new UnixDomainSocketEndPoint(socket));
         Control = new Control.ControlClient(Channel);
     }
 
@@ -53,9 +50,7 @@ internal sealed class ManagerProcess : IDisposable
 
     /// <summary>Gets a certificate with which a client can call this manager.</summary>
     public X509Certificate2 LoadCertificate() =>
-        _isGrpcOnly
-            ? LoadChannels.CreateCertificate()
-            : X509Certificate2.CreateFromPemFile($"{_state}/certificates/swarm-node.crt", $"{_state}/certificates/swarm-node.key");
+        X509Certificate2.CreateFromPemFile($"{_state}/certificates/swarm-node.crt", $"{_state}/certificates/swarm-node.key");
 
     public void ThrowIfEnded() => _server.ThrowIfEnded();
 

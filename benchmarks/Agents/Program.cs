@@ -18,8 +18,8 @@ try
         case ["compare-writes", .. var programs]:
             await WriteComparison.RunAsync(programs);
             break;
-        case ["compare-hosts", var application, var precompiled, var orleans, var grpcOnly]:
-            await new HostComparison(application, precompiled, orleans, grpcOnly).RunAsync();
+        case ["compare-hosts", var application, var precompiled, var orleans]:
+            await new HostComparison(application, precompiled, orleans).RunAsync();
             break;
         case ["plot", .. { Length: > 0 } files, "--out", var folder] when !args.Contains(""):
             ScalePlots.Write(files, folder);

@@ -5,9 +5,9 @@ namespace Agents;
 internal sealed class ScaleOptions
 {
     public const string Usage = """
-        usage: Agents (--swarmd PATH | --swarmkit PATH | --grpc-only PATH) [OPTION...] STEP...
-               Agents compare-nodes --swarmd PATH [--swarmkit PATH] [--grpc-only PATH]
-               Agents compare-writes --swarmd PATH [--etcd PATH] [--grpc-only PATH]
+        usage: Agents (--swarmd PATH | --swarmkit PATH) [OPTION...] STEP...
+               Agents compare-nodes --swarmd PATH [--swarmkit PATH]
+               Agents compare-writes --swarmd PATH [--etcd PATH]
                Agents plot CSV... --out DIRECTORY
 
         plot draws the join and create steps (KIND wait) of files from --csv, with one line for each --name.
@@ -16,7 +16,6 @@ internal sealed class ScaleOptions
           --swarmd PATH     the swarmd of this project
           --native PATH     the same, published with NativeAOT
           --swarmkit PATH   the swarmd of SwarmKit
-          --grpc-only PATH  the program GrpcOnly. It supports the steps join, idle and create
           --managers N      the number of managers (default: 1)
           --nodes N         the number of simulated nodes (default: 1000)
           --joins N         nodes that join or connect at the same time (default: 32)
@@ -80,14 +79,9 @@ internal sealed class ScaleOptions
                 rest.TryDequeue(out string? value) && value != "" ? value : throw new ScaleException($"{word} needs a value. See --help.");
             switch (word)
             {
-                case "--swarmd" or "--swarmkit" or "--grpc-only":
+                case "--swarmd" or "--swarmkit":
                     options.Program = Value();
-                    options.Kind = word switch
-                    {
-                        "--swarmd" => ProgramKind.Swarm,
-                        "--swarmkit" => ProgramKind.SwarmKit,
-                        _ => ProgramKind.GrpcOnly,
-                    };
+                    options.Kind = word == "--swarmd" ? ProgramKind.Swarm : ProgramKind.SwarmKit;
                     break;
                 case "--native":
                     options.Program = Value();
@@ -197,7 +191,6 @@ internal enum ProgramKind
 {
     Swarm,
     SwarmKit,
-    GrpcOnly,
 }
 
 internal sealed record ScaleStep(string Text, string Name, int Count, string Kind = "wait");

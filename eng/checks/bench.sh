@@ -14,9 +14,9 @@
 #   backplanes                SignalR on three processes, with this backplane and with that for Redis. It installs Redis, and starts a temporary
 #                             server (7 minutes)
 #   embedded                  a small web application without a node, with a node and with Orleans: start, memory and idle CPU time (4 minutes)
-#   nodes [SWARMKIT]          1,000 nodes join, idle and run 10,000 tasks: on the native swarmd, on the usual one, on this swarmd of SwarmKit,
-#                             and on GrpcOnly (15 minutes)
-#   writes                    writes per second on three processes of swarmd, etcd and GrpcOnly. It downloads Debian's etcd (3 minutes)
+#   nodes [SWARMKIT]          1,000 nodes join, idle and run 10,000 tasks: on native swarmd, on swarmd with the JIT, and on SwarmKit's
+#                             swarmd if you pass its path (up to 15 minutes)
+#   writes                    writes per second on three processes of swarmd and of etcd. It downloads Debian's etcd (3 minutes)
 #   scheduler [OPTION...]     BenchmarkDotNet measures the scheduler. The options are its own, for example --job short
 #   raft-parts [OPTION...]    the same for Raft: commits, appends, encryption and recovery
 #   costs [ROW...]            time and memory of the control plane for each task
@@ -42,7 +42,6 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 . eng/lib/need.sh
 scenarios=artifacts/bin/Scenarios/release/Scenarios
-grpc_only=artifacts/bin/GrpcOnly/release/GrpcOnly
 
 # calibrate [SECONDS]: builds the program with the scenarios, and measures this machine.
 calibrate() {
@@ -74,30 +73,28 @@ bench_scheduler() { build_and_run benchmarks/Swarm.Benchmarks --filter '*Schedul
 bench_raft_parts() { build_and_run benchmarks/Scenarios --filter '*Raft*' --inProcess "$@"; }
 
 bench_embedded() {
-  local project precompiled=artifacts/precompiled-host
-  for project in GrpcOnly Peers; do build_with_dotnet "benchmarks/$project"; done
+  local precompiled=artifacts/precompiled-host
+  build_with_dotnet benchmarks/Peers
   attended dotnet publish benchmarks/SmallHost --use-current-runtime -p:PublishReadyToRun=true -o $precompiled -v:q -nologo
   build_with_dotnet benchmarks/SmallHost
   build_and_run benchmarks/Agents compare-hosts artifacts/bin/SmallHost/release/SmallHost $precompiled/SmallHost \
-    artifacts/bin/Peers/release/Peers "$grpc_only"
+    artifacts/bin/Peers/release/Peers
 }
 
 bench_nodes() {
   need_native "$architecture_here" && publish_native swarmd "$architecture_here" artifacts/aot/swarmd || exit 1
   build_with_dotnet samples/swarmd
-  build_with_dotnet benchmarks/GrpcOnly
   # The configuration of a machine can prefer a key exchange that costs twice as much.
   export OPENSSL_CONF=/dev/null
   build_and_run benchmarks/Agents compare-nodes --native artifacts/aot/swarmd/swarmd --swarmd artifacts/bin/swarmd/release/swarmd \
-    ${1:+--swarmkit "$1"} --grpc-only "$grpc_only"
+    ${1:+--swarmkit "$1"}
 }
 
 bench_writes() {
   local etcd=$PWD/artifacts/tools/etcd
   [ -x "$etcd/usr/bin/etcd" ] || unpack_debian "$etcd" trixie download etcd-server
   build_with_dotnet samples/swarmd
-  build_with_dotnet benchmarks/GrpcOnly
-  build_and_run benchmarks/Agents compare-writes --swarmd artifacts/bin/swarmd/release/swarmd --etcd "$etcd/usr/bin/etcd" --grpc-only "$grpc_only"
+  build_and_run benchmarks/Agents compare-writes --swarmd artifacts/bin/swarmd/release/swarmd --etcd "$etcd/usr/bin/etcd"
 }
 
 bench_peers() {

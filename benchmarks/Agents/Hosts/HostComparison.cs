@@ -7,8 +7,7 @@ namespace Agents;
 /// <param name="application">The program SmallHost.</param>
 /// <param name="precompiled">The same program, published with ReadyToRun.</param>
 /// <param name="orleans">The program Peers.</param>
-/// <param name="grpcOnly">The program GrpcOnly.</param>
-internal sealed class HostComparison(string application, string precompiled, string orleans, string grpcOnly)
+internal sealed class HostComparison(string application, string precompiled, string orleans)
 {
     private const string ThreeHosts = "idle, each of three hosts: % of a CPU";
     private const string Secret = "3f9c1b7e5a8d42c6b0e7f1a9d4c8b2e6";
@@ -61,7 +60,6 @@ internal sealed class HostComparison(string application, string precompiled, str
         }
 
         idle.Add((ThreeHosts, "Swarm", await StartPeersAsync()));
-        idle.Add((ThreeHosts, "GrpcOnly", await StartGrpcOnlyAsync()));
         await Task.WhenAll([.. memory, Task.Delay(Settling)]);
         double[] shares = await Task.WhenAll(idle.Select(static group => MeasureCpuAsync(group.Processes)));
         foreach (((string work, string name, _), double share) in idle.Zip(shares))
@@ -128,21 +126,6 @@ internal sealed class HostComparison(string application, string precompiled, str
 
         await Task.WhenAll(hosts.Select(static host => host.WaitForLinesAsync("runs: web", 1)));
         return [.. hosts.Select(static host => host.Process)];
-    }
-
-    private async Task<Process[]> StartGrpcOnlyAsync()
-    {
-        string leader = ServerProcess.FindAddress();
-        var servers = new List<Process>();
-        for (int i = 0; i < 3; i++)
-        {
-            string[] arguments = i == 0 ? [leader] : [ServerProcess.FindAddress(), "--join-addr", leader];
-            ServerProcess server = Launch(grpcOnly, ServerProcess.CreateFolder($"grpc-{i}"), ["--listen-remote-api", .. arguments]);
-            await server.WaitForLinesAsync("runs: ", 1);
-            servers.Add(server.Process);
-        }
-
-        return [.. servers];
     }
 
     private ServerProcess Launch(string program, string folder, string[] arguments)
