@@ -45,7 +45,7 @@ build() {
   local name project samples=(swarmd swarmctl WebReplica) projects
   [ $build_only = no ] || samples+=(swarm-rafttool)
   projects=("${samples[@]/#/samples/}")
-  [ $mesh = no ] || projects+=(benchmarks/LoadClients)
+  [ $mesh = no ] || projects+=(benchmarks/Load)
   if [ $compile = yes ]; then
     echo "Building. The first build takes one or two minutes."
     for project in "${projects[@]}"; do
@@ -80,10 +80,10 @@ show_embedded() {
   need_dotnet || exit 1
   if [ $compile = yes ]; then
     echo "Building. The first build takes one or two minutes."
-    build_with_dotnet benchmarks/Scenarios || { echo "Error: benchmarks/Scenarios does not build. See the errors above." >&2; exit 1; }
+    build_with_dotnet benchmarks/Load || { echo "Error: benchmarks/Load does not build. See the errors above." >&2; exit 1; }
   fi
   [ $once = yes ] && mode=once || mode=stay
-  exec artifacts/bin/Scenarios/release/Scenarios shop "$root/artifacts/bin/Shop/release/Shop" "$mode"
+  exec artifacts/bin/Load/release/Load shop "$root/artifacts/bin/Shop/release/Shop" "$mode"
 }
 
 [ $embedded = no ] || show_embedded

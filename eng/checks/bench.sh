@@ -41,12 +41,13 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . eng/lib/need.sh
-scenarios=artifacts/bin/Scenarios/release/Scenarios
+load=artifacts/bin/Load/release/Load
+micro=artifacts/bin/Micro/release/Micro
 
-# calibrate [SECONDS]: builds the program with the scenarios, and measures this machine.
+# calibrate [SECONDS]: builds benchmarks/Load and measures this machine.
 calibrate() {
-  build_with_dotnet benchmarks/Scenarios
-  "$scenarios" calibrate "$@"
+  build_with_dotnet benchmarks/Load
+  "$load" calibrate "$@"
   echo
 }
 
@@ -55,29 +56,41 @@ with_engine() {
   need_engine || exit 1
   build_with_dotnet samples/swarmd
   calibrate 1
-  exec "$scenarios" "$1" artifacts/bin/swarmd/release/swarmd "${@:2}"
+  exec "$load" "$1" artifacts/bin/swarmd/release/swarmd "${@:2}"
+}
+
+# run_generator COMMAND [ARGUMENT...]: runs Load with low-overhead runtime settings, to leave the CPUs to the servers it measures.
+# The settings are in a file because those servers would inherit environment variables.
+run_generator() {
+  build_with_dotnet benchmarks/Load
+  exec dotnet exec --runtimeconfig "$PWD/${load%/*}/generator.runtimeconfig.json" "$load.dll" "$@"
 }
 
 bench_calibrate() { calibrate "$@"; }
-bench_limits() { calibrate 1; exec "$scenarios" limits "$@"; }
+bench_limits() { calibrate 1; exec "$load" limits "$@"; }
 
-bench_claims() { calibrate 1; exec "$scenarios" claims "$@"; }
-bench_costs() { build_and_run benchmarks/Swarm.Benchmarks costs "$@"; }
-bench_managers() { calibrate; build_and_run benchmarks/Swarm.Benchmarks managers "$@"; }
-bench_converge() { calibrate 1; exec "$scenarios" converge "$@"; }
-bench_inproc() { calibrate 1; exec "$scenarios" inproc "$@"; }
-bench_failover() { calibrate 1; exec "$scenarios" failover "$PWD/artifacts/bin/EmbeddedHost/release/EmbeddedHost" "${1:-100}"; }
+bench_claims() { calibrate 1; exec "$load" claims "$@"; }
+bench_costs() { build_and_run benchmarks/Micro costs "$@"; }
+bench_managers() { calibrate; build_and_run benchmarks/Micro managers "$@"; }
+bench_converge() { calibrate 1; exec "$load" converge "$@"; }
+bench_inproc() { calibrate 1; exec "$load" inproc "$@"; }
 bench_docker() { with_engine docker "$@"; }
 bench_waiting_clients() { with_engine waiting-clients "$@"; }
-bench_scheduler() { build_and_run benchmarks/Swarm.Benchmarks --filter '*Scheduling*' --inProcess "$@"; }
-bench_raft_parts() { build_and_run benchmarks/Scenarios --filter '*Raft*' --inProcess "$@"; }
+bench_scheduler() { build_and_run benchmarks/Micro --filter '*Scheduling*' --inProcess "$@"; }
+bench_raft_parts() { build_and_run benchmarks/Micro --filter '*Raft*' --inProcess "$@"; }
+
+bench_failover() {
+  build_with_dotnet samples/EmbeddedHost
+  calibrate 1
+  exec "$load" failover "$PWD/artifacts/bin/EmbeddedHost/release/EmbeddedHost" "${1:-100}"
+}
 
 bench_embedded() {
   local precompiled=artifacts/precompiled-host
   build_with_dotnet benchmarks/Peers
   attended dotnet publish benchmarks/SmallHost --use-current-runtime -p:PublishReadyToRun=true -o $precompiled -v:q -nologo
   build_with_dotnet benchmarks/SmallHost
-  build_and_run benchmarks/Agents compare-hosts artifacts/bin/SmallHost/release/SmallHost $precompiled/SmallHost \
+  run_generator compare-hosts artifacts/bin/SmallHost/release/SmallHost $precompiled/SmallHost \
     artifacts/bin/Peers/release/Peers
 }
 
@@ -86,7 +99,7 @@ bench_nodes() {
   build_with_dotnet samples/swarmd
   # The configuration of a machine can prefer a key exchange that costs twice as much.
   export OPENSSL_CONF=/dev/null
-  build_and_run benchmarks/Agents compare-nodes --native artifacts/aot/swarmd/swarmd --swarmd artifacts/bin/swarmd/release/swarmd \
+  run_generator compare-nodes --native artifacts/aot/swarmd/swarmd --swarmd artifacts/bin/swarmd/release/swarmd \
     ${1:+--swarmkit "$1"}
 }
 
@@ -94,7 +107,7 @@ bench_writes() {
   local etcd=$PWD/artifacts/tools/etcd
   [ -x "$etcd/usr/bin/etcd" ] || unpack_debian "$etcd" trixie download etcd-server
   build_with_dotnet samples/swarmd
-  build_and_run benchmarks/Agents compare-writes --swarmd artifacts/bin/swarmd/release/swarmd --etcd "$etcd/usr/bin/etcd"
+  run_generator compare-writes --swarmd artifacts/bin/swarmd/release/swarmd --etcd "$etcd/usr/bin/etcd"
 }
 
 bench_peers() {
@@ -103,7 +116,7 @@ bench_peers() {
   need_postgresql || exit 1
   build_with_dotnet benchmarks/Peers
   calibrate 1
-  "$scenarios" claims "$keys"
+  "$load" claims "$keys"
   echo
   exec artifacts/bin/Peers/release/Peers "$@"
 }
@@ -127,21 +140,22 @@ bench_scale() {
     build_with_dotnet samples/swarmd
     set -- --swarmd artifacts/bin/swarmd/release/swarmd "$@"
   fi
-  build_and_run benchmarks/Agents "$@"
+  run_generator scale "$@"
 }
 
 bench_raft() {
   calibrate
-  "$scenarios" raft-core "${1:-5}"
+  build_with_dotnet benchmarks/Micro
+  "$micro" raft-core "${1:-5}"
   echo
-  "$scenarios" raft-log "${1:-5}"
+  "$micro" raft-log "${1:-5}"
 }
 
 bench_net() {
   need util-linux taskset user-mode-linux linux.uml kmod modprobe iproute2 ip iptables iptables nftables nft ipvsadm ipvsadm
-  build_with_dotnet benchmarks/Scenarios
-  "$scenarios" net "$@"
-  [ -e /proc/net/ip_vs ] || exec eng/labs/kernel-lab.sh -m 2G -t 900 -- "$scenarios" net "$@"
+  build_with_dotnet benchmarks/Load
+  "$load" net "$@"
+  [ -e /proc/net/ip_vs ] || exec eng/labs/kernel-lab.sh -m 2G -t 900 -- "$load" net "$@"
 }
 
 run_named bench "$@"

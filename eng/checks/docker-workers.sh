@@ -20,7 +20,7 @@ done
 if [ -z "${KERNEL_LAB:-}" ]; then
   need_native "$architecture_here" && need_engine || exit 1
   need user-mode-linux linux.uml kmod modprobe iptables iptables ipvsadm ipvsadm jq jq || exit 1
-  build_with_dotnet benchmarks/LoadClients || exit 1
+  build_with_dotnet benchmarks/Load || exit 1
   # On this kernel, native programs start three times as fast. Their compilation takes five minutes.
   for program in swarmd swarmctl; do publish_native "$program" "$architecture_here" "artifacts/aot/$program" || exit 1; done
   failed=0
@@ -69,7 +69,7 @@ join() {
 start_load() {
   # The client may start late, and the line "running" of an earlier one must not count.
   : >"$state/load"
-  artifacts/bin/LoadClients/release/LoadClients mesh "$@" >"$state/load" 2>&1 &
+  artifacts/bin/Load/release/Load mesh "$@" >"$state/load" 2>&1 &
   loader=$!
   eventually "$2 responds" grep -q running "$state/load"
 }

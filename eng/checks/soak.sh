@@ -42,12 +42,12 @@ soak_manager_kills() {
 }
 
 soak_large_snapshot() {
-  size=${1:-3} program=artifacts/bin/Scenarios/release/Scenarios
+  size=${1:-3} program=artifacts/bin/Load/release/Load
   directory=$(mktemp -d) || exit 1
   trap 'rm -rf "$directory"' EXIT
   free=$(($(df --output=avail -k "$directory" | tail -1) / 1024 / 1024))
   [ "$free" -ge "$((3 * ${size%.*} + 1))" ] || { echo "Error: $directory has only $free GiB free. Set TMPDIR to a directory on a larger disk." >&2; exit 1; }
-  build_with_dotnet benchmarks/Scenarios || exit 1
+  build_with_dotnet benchmarks/Load || exit 1
   export DOTNET_TieredPGO=0 # as in swarmd
   attended "$program" large-snapshot write "$directory" "$size" && attended "$program" large-snapshot restart "$directory"
 }
@@ -86,8 +86,8 @@ soak_many_tasks() {
 }
 
 soak_strangers() {
-  seconds=${1:-60} clients=${2:-500} program=artifacts/bin/LoadClients/release/LoadClients
-  ./run.sh --build && build_with_dotnet benchmarks/LoadClients || exit 1
+  seconds=${1:-60} clients=${2:-500} program=artifacts/bin/Load/release/Load
+  ./run.sh --build && build_with_dotnet benchmarks/Load || exit 1
   . eng/lib/tour.sh
   must_be_free "$remote"
   memory() { awk -v name="$1:" '$1 == name { print int($2 / 1024) }' "/proc/${pids[0]}/status"; } # VmRSS: now, VmHWM: the maximum; in MiB

@@ -43,7 +43,7 @@ if [ -z "${SWARM_OWN_NETWORK:-}" ]; then
   flock 9
   {
     if [ $compile = yes ]; then
-      ./run.sh --build && build_with_dotnet benchmarks/LoadClients || exit 1
+      ./run.sh --build && build_with_dotnet benchmarks/Load || exit 1
     else
       ./run.sh --build --no-compile || exit 1 # creates the folder bin
     fi
@@ -195,7 +195,7 @@ check_requests() {
 start_load() {
   # The client may start late, and the line "running" of an earlier one must not count.
   : >"$state/load-$1"
-  SWARM_MESH_LOG=$state/failures-$1 "$root/artifacts/bin/LoadClients/release/LoadClients" mesh "${@:2}" >"$state/load-$1" 2>&1 &
+  SWARM_MESH_LOG=$state/failures-$1 "$root/artifacts/bin/Load/release/Load" mesh "${@:2}" >"$state/load-$1" 2>&1 &
   loaders+=($!)
   eventually "the first request gets its page" grep -q running "$state/load-$1"
 }

@@ -25,7 +25,7 @@ leave() {
 start_load() {
   # The client may start late, and the line "running" of an earlier one must not count.
   : >"$state/load"
-  "$root/artifacts/bin/LoadClients/release/LoadClients" mesh "$1" "${addresses[@]}" >"$state/load" 2>&1 &
+  "$root/artifacts/bin/Load/release/Load" mesh "$1" "${addresses[@]}" >"$state/load" 2>&1 &
   loader=$!
   eventually "the first request gets its page" grep -q running "$state/load"
 }

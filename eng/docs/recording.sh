@@ -6,7 +6,7 @@ cd "$(dirname "$0")/../.."
 help_if_requested "$@"
 need_dotnet
 need termtosvg termtosvg
-build_with_dotnet benchmarks/Scenarios
+build_with_dotnet benchmarks/Load
 rm -f artifacts/embedded.passed
 # The recording would stop at the end of its input. This pipe has no end.
 exec 3<> <(:)

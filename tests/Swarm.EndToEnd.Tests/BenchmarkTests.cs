@@ -32,15 +32,13 @@ public sealed class BenchmarkTests
     [Needs(TestMachine.Root, "linux.uml", "ipvsadm")]
     public Task Script_WithTheKernel_Succeeds() => RunScriptAsync("net 1");
 
-    [Theory]
-    [InlineData("Swarm.Benchmarks")]
-    [InlineData("Scenarios")]
-    public async Task BenchmarkDotNet_RunsEachMethodOnce(string program)
+    [Fact]
+    public async Task BenchmarkDotNet_RunsEachMethodOnce()
     {
-        string results = Path.Combine(Tool.Root, "artifacts", "benchmarks", program);
+        string results = Path.Combine(Tool.Root, "artifacts", "benchmarks", "Micro");
 
         ToolResult run = await Tool.RunLongProgramAsync(
-            Tool.Path(program),
+            Tool.Path("Micro"),
             null,
             "--filter",
             "*",

@@ -90,7 +90,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
     [Level(TestLevel.Long)]
     public async Task ThreeProcesses_KeepTheRateOfAnApi_AndRunEachScheduleOnce()
     {
-        ToolResult run = await Tool.RunLongProgramAsync(Tool.Path("Scenarios"), null, "limits", "20000", "20000");
+        ToolResult run = await Tool.RunLongProgramAsync(Tool.Path("Load"), null, "limits", "20000", "20000");
 
         Assert.True(run.ExitCode == 0, run.Output + run.Error);
         Assert.Contains("| 50 accepted, 0 refused,", run.Output, StringComparison.Ordinal);

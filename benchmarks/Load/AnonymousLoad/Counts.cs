@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Load.AnonymousLoad;
+
+/// <summary>The work of all clients.</summary>
+internal sealed class Counts
+{
+    public int Connections;
+
+    public long Requests;
+
+    public long Bytes;
+}

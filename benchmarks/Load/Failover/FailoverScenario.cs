@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Threading.Channels;
+
+namespace Load.Failover;
+
+/// <summary>Measures what <c>kill -9</c> interrupts in three processes of the sample EmbeddedHost, while each of them calls a service by its name.</summary>
+internal sealed class FailoverScenario(string program, string directory, CancellationToken stop)
+{
+    private const int Hosts = 3;
+    private const int Copies = 6;
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan CallInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly HttpClient Http = new();
+
+    private readonly Channel<(int Host, string[] Words, TimeSpan Time)> _events = Channel.CreateUnbounded<(int, string[], TimeSpan)>();
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
+    private readonly string _secret = RandomNumberGenerator.GetHexString(64);
+    private readonly string[] _addresses = ProcessRun.FindFreeAddresses(2 * Hosts);
+    private readonly Process?[] _processes = new Process?[Hosts];
+    private readonly string[] _roles = ["", "", ""];
+    private readonly Dictionary<string, int> _copies = [];
+    private readonly Queue<string> _lastLines = new();
+    private int _holder = -1;
+    private int _failures;
+    private TimeSpan _now;
+    private TimeSpan _lastFailure;
+    private TimeSpan _lastStart;
+
+    /// <summary>Kills the leader and a follower, each for a number of times.</summary>
+    public async Task RunAsync(int kills)
+    {
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        Task[] calls = [.. Enumerable.Range(0, Hosts).Select(host => CallAsync(host, end.Token))];
+        try
+        {
+            Enumerable.Range(0, Hosts).ToList().ForEach(Start);
+            await MeasureAsync(kills);
+        }
+        finally
+        {
+            await end.CancelAsync();
+            await Task.WhenAll([.. calls, .. Enumerable.Range(0, Hosts).Select(KillAsync)]);
+        }
+    }
+
+    private static string Summarize(IEnumerable<Round> rounds, Func<Round, double> value)
+    {
+        double[] sorted = [.. rounds.Select(value).Order()];
+        return sorted.Length == 0
+            ? "-"
+            : string.Create(CultureInfo.InvariantCulture, $"{sorted[sorted.Length / 2]:0.00} ({sorted[^1]:0.00})");
+    }
+
+    private async Task MeasureAsync(int kills)
+    {
+        var all = new List<Round>();
+        for (int round = 0; round < 2 * kills; round++)
+        {
+            string role = round % 2 == 0 ? "leader" : "follower";
+            all.Add(
+                await RunRoundAsync(() => Enumerable.Range(0, Hosts).Where(h => _roles[h] == role).DefaultIfEmpty(-1).MaxBy(CountCopies))
+            );
+        }
+
+        foreach (IGrouping<string, Round> rounds in all.GroupBy(r => r.Role).OrderBy(g => g.Key))
+        {
+            Console.WriteLine(
+                $"{rounds.Key}, {rounds.Count()} kills, median (max) in s: copies {Summarize(rounds, r => r.Copies)}, "
+                    + $"leader-only work {Summarize(rounds.Where(r => r.LeaderOnly > 0), r => r.LeaderOnly)}, "
+                    + $"last failed call {Summarize(rounds, r => r.LastFailure)}"
+            );
+        }
+    }
+
+    private async Task<Round> RunRoundAsync(Func<int> select)
+    {
+        await WaitForQuietAsync(() => CountCopies(select()) is > 0 and < Copies);
+        int killed = select();
+        int lost = CountCopies(killed);
+        string role = _roles[killed];
+        bool wasHolder = _holder == killed;
+        TimeSpan start = _clock.Elapsed;
+        _failures = 0;
+        _lastFailure = start;
+        await KillAsync(killed);
+        await ReadUntilAsync("the copies run elsewhere", () => _now > start && !_copies.ContainsValue(killed));
+        TimeSpan copies = _now - start;
+        await ReadUntilAsync("the leader-only work runs elsewhere", () => _holder != killed);
+        TimeSpan leaderOnly = wasHolder ? _now - start : TimeSpan.Zero;
+        await ReadUntilAsync("no call fails", () => _now - _lastFailure > QuietTime);
+        var round = new Round(role, copies.TotalSeconds, leaderOnly.TotalSeconds, (_lastFailure - start).TotalSeconds);
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"kill -9 of host-{killed + 1} ({role}): {lost} copies ran again after {round.Copies:0.00} s; leader-only work was interrupted for "
+                    + $"{round.LeaderOnly:0.00} s; {_failures} calls failed, the last after {round.LastFailure:0.00} s"
+            )
+        );
+        _roles[killed] = "";
+        Start(killed);
+        return round;
+    }
+
+    private int CountCopies(int host) => _copies.Values.Count(h => h == host);
+
+    private Task WaitForQuietAsync(Func<bool> condition) =>
+        ReadUntilAsync("three managers run all work", () =>
+            !_roles.Contains("")
+            && _holder >= 0
+            && _copies.Count == Copies
+            && _now - _lastStart > QuietTime
+            && _now - _lastFailure > QuietTime
+            && condition()
+        );
+
+    private void Start(int host)
+    {
+        string[] arguments =
+        [
+            "--node-name",
+            $"host-{host + 1}",
+            "--cluster-dir",
+            directory,
+            "--peers",
+            string.Join(',', _addresses[..Hosts]),
+            "--listen",
+            _addresses[host],
+            "--urls",
+            $"http://{_addresses[Hosts + host]}",
+        ];
+        var info = new ProcessStartInfo(program, arguments)
+        {
+            RedirectStandardOutput = true,
+            Environment = { ["Cluster__Secret"] = _secret },
+        };
+        Process process = _processes[host] = Process.Start(info)!;
+        process.OutputDataReceived += (_, e) => Report(host, e.Data ?? "");
+        process.BeginOutputReadLine();
+    }
+
+    private async Task KillAsync(int host)
+    {
+        using Process? process = _processes[host];
+        _processes[host] = null;
+        process?.Kill();
+        await (process?.WaitForExitAsync(CancellationToken.None) ?? Task.CompletedTask);
+    }
+
+    private void Report(int host, string line) => _events.Writer.TryWrite((host, line.Split(' '), _clock.Elapsed));
+
+    // Reports the result of each call, so the time also advances if nothing else happens. Only the calls of managers count.
+    private async Task CallAsync(int host, CancellationToken end)
+    {
+        var server = new Uri($"http://{_addresses[Hosts + host]}");
+        using var timer = new PeriodicTimer(CallInterval);
+        while (!end.IsCancellationRequested && await timer.WaitForNextTickAsync(CancellationToken.None))
+        {
+            try
+            {
+                string[] managers = (await Http.GetStringAsync(new Uri(server, "managers"), end)).Split('\n');
+                string? own =
+                    managers.Length == Hosts
+                        ? Array.Find(managers, m => m.StartsWith(_addresses[host] + " ", StringComparison.Ordinal))
+                        : null;
+                using HttpResponseMessage? response = own is null ? null : await Http.GetAsync(new Uri(server, "greeter"), end);
+                Report(host, response is null ? "starts" : $"call {response.StatusCode} {own}");
+            }
+            catch (Exception e) when (e is HttpRequestException or SocketException or OperationCanceledException)
+            {
+                Report(host, "starts");
+            }
+        }
+    }
+
+    private async Task ReadUntilAsync(string what, Func<bool> condition)
+    {
+        TimeSpan end = _clock.Elapsed + Limit;
+        while (!condition())
+        {
+            (int host, string[] words, _now) = await _events.Reader.ReadAsync(stop);
+            Record(host, words);
+            if (_now > end)
+            {
+                throw new TimeoutException(
+                    $"this did not happen within {Limit}: {what}. The last output:\n{string.Join('\n', _lastLines)}"
+                );
+            }
+        }
+    }
+
+    private void Record(int host, string[] words)
+    {
+        switch (words)
+        {
+            case ["copy", string slot, ..]:
+                _copies[slot] = host;
+                _lastStart = _now;
+                break;
+            case ["term", ..]:
+                _holder = host;
+                _lastStart = _now;
+                break;
+            case ["call", string status, _, string role]:
+                _lastStart = _roles[host].Length == 0 ? _now : _lastStart;
+                _roles[host] = role;
+                (_failures, _lastFailure) = status == nameof(HttpStatusCode.OK) ? (_failures, _lastFailure) : (_failures + 1, _now);
+                break;
+            case not ["starts"]:
+                _lastLines.Enqueue($"host-{host + 1}: {string.Join(' ', words)}");
+                _ = _lastLines.Count > 60 && _lastLines.TryDequeue(out _);
+                break;
+        }
+    }
+
+    private sealed record Round(string Role, double Copies, double LeaderOnly, double LastFailure);
+}

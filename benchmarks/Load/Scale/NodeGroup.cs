@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text.Json;
+using Swarm.Api;
+
+namespace Load.Scale;
+
+/// <summary>The settings of a process with nodes. It has each <c>Groups</c>-th node, from the number <c>Index</c>.</summary>
+internal sealed record GroupSettings(
+    int Index,
+    int Groups,
+    int Nodes,
+    int Joins,
+    bool AllStates,
+    bool IsSwarmKit,
+    string Token,
+    string[] Managers,
+    byte[] Tls
+);
+
+/// <summary>A request for the nodes with the numbers from <c>From</c> to <c>To</c> - 1.</summary>
+internal sealed record GroupRequest(GroupAction Action, int From = 0, int To = 0, Measured Measured = Measured.Nothing);
+
+/// <summary>The counters of nodes. <c>Running</c> excludes drained nodes: their tasks are <c>Draining</c>.</summary>
+internal sealed record GroupStatus(
+    int Sessions,
+    int Running,
+    int Draining,
+    int Samples,
+    int Late,
+    int Reopened,
+    long Bytes,
+    double[] Delays,
+    string? Error
+);
+
+internal enum GroupAction
+{
+    Status,
+    Begin,
+    End,
+    Join,
+    Drain,
+    Kill,
+}
+
+internal enum Measured
+{
+    Nothing,
+    Join,
+    Heartbeat,
+    Assigned,
+    LastState,
+}
+
+/// <summary>The nodes of one child process. Each line of the input is a request, and each line of the output is a status.</summary>
+internal sealed class NodeGroup(GroupSettings settings)
+{
+    public const string Command = "node-group";
+
+    private readonly ConcurrentQueue<double> _delays = [];
+    private volatile Measured _measured;
+    private int _late;
+    private int _reopened;
+
+    public GroupSettings Settings => settings;
+
+    public NodeTLSInfo Tls { get; } = NodeTLSInfo.Parser.ParseFrom(settings.Tls);
+
+    /// <summary>Gets the limit for nodes that join or connect. A node has a slot until the TLS handshake of its session has ended.</summary>
+    public SemaphoreSlim Slots { get; } = new(settings.Joins);
+
+    /// <summary>Gets the start of the step. All processes of a machine have the same <see cref="Stopwatch"/> clock.</summary>
+    public long StepStart { get; private set; }
+
+    public string? LastError { get; set; }
+
+    /// <summary>Runs until the input ends. So this process ends with its parent.</summary>
+    public static void Serve()
+    {
+        GroupSettings settings = JsonSerializer.Deserialize<GroupSettings>(Console.ReadLine() ?? "")!;
+        var group = new NodeGroup(settings);
+        ThinNode[] nodes =
+        [
+            .. Enumerable.Range(0, settings.Nodes).Where(n => n % settings.Groups == settings.Index).Select(n => new ThinNode(n, group)),
+        ];
+
+        while (Console.ReadLine() is { } line)
+        {
+            Console.WriteLine(JsonSerializer.Serialize(group.Execute(JsonSerializer.Deserialize<GroupRequest>(line)!, nodes)));
+        }
+    }
+
+    public void Record(Measured what, long start)
+    {
+        if (what == _measured)
+        {
+            _delays.Enqueue(Math.Round(Stopwatch.GetElapsedTime(Math.Max(start, StepStart)).TotalMilliseconds, 2));
+        }
+    }
+
+    public void CountLateHeartbeat() => Interlocked.Increment(ref _late);
+
+    public void CountReopenedSession() => Interlocked.Increment(ref _reopened);
+
+    private GroupStatus Execute(GroupRequest request, ThinNode[] nodes)
+    {
+        if (request.Action == GroupAction.Begin)
+        {
+            _delays.Clear();
+            StepStart = Stopwatch.GetTimestamp();
+            _measured = request.Measured;
+            LastError = null;
+        }
+
+        int sessions = 0;
+        int running = 0;
+        int draining = 0;
+        foreach (ThinNode node in nodes)
+        {
+            switch (node.Number >= request.From && node.Number < request.To ? request.Action : GroupAction.Status)
+            {
+                case GroupAction.Join:
+                    _ = Task.Run(node.RunAsync);
+                    break;
+                case GroupAction.Drain:
+                    node.IsDrained = true;
+                    break;
+                case GroupAction.Kill:
+                    node.Dispose();
+                    break;
+            }
+
+            if (!node.IsKilled)
+            {
+                sessions += node.HasSession ? 1 : 0;
+                (node.IsDrained ? ref draining : ref running) += node.Tasks.Running;
+            }
+        }
+
+        double[] delays = request.Action == GroupAction.End ? [.. _delays] : [];
+        return new(sessions, running, draining, _delays.Count, _late, _reopened, LoadChannels.Bytes, delays, LastError);
+    }
+}

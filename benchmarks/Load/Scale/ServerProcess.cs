@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Load.Scale;
+
+/// <summary>A server in its own process, with its state and its log in a temporary directory.</summary>
+internal sealed class ServerProcess : IDisposable
+{
+    private readonly string _program;
+    private readonly string _folder;
+    private readonly Process _guard;
+
+    public ServerProcess(string program, string folder, string[] arguments)
+    {
+        _program = program;
+        _folder = folder;
+        Process = Process.Start("sh", ["-c", """exec "$@" </dev/null >"$0/log" 2>&1""", folder, Path.GetFullPath(program), .. arguments]);
+
+        // The input of the guard ends with this program, even after kill -9.
+        string script =
+            $"""trap '' INT TERM HUP; read -r line; kill -9 {Process.Id} 2>/dev/null; rm -rf "$0" 2>/dev/null || (sleep 1; rm -rf "$0")""";
+        _guard = Process.Start(new ProcessStartInfo("sh", ["-c", script, folder]) { RedirectStandardInput = true })!;
+    }
+
+    public Process Process { get; }
+
+    public static string CreateFolder(string name)
+    {
+        string disk = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
+        return Directory.CreateDirectory(Path.Combine(disk, $"scale-{Environment.ProcessId}-{name}")).FullName;
+    }
+
+    public static string FindAddress()
+    {
+        using var free = new TcpListener(IPAddress.Loopback, 0);
+        free.Start();
+        return free.LocalEndpoint.ToString()!;
+    }
+
+    /// <summary>Waits until the log has a number of lines that start with a text.</summary>
+    public async Task WaitForLinesAsync(string start, int count)
+    {
+        string log = Path.Combine(_folder, "log");
+        var time = Stopwatch.StartNew();
+        while (!File.Exists(log) || File.ReadLines(log).Count(line => line.StartsWith(start, StringComparison.Ordinal)) < count)
+        {
+            ThrowIfEnded();
+            if (time.Elapsed > TimeSpan.FromMinutes(2))
+            {
+                throw new ScaleException($"{_program} has not printed '{start}' within two minutes.");
+            }
+
+            await Task.Delay(10);
+        }
+    }
+
+    public void ThrowIfEnded()
+    {
+        if (Process.HasExited)
+        {
+            string log = string.Join('\n', File.ReadLines(Path.Combine(_folder, "log")).TakeLast(20));
+            throw new ScaleException($"{_program} ended with code {Process.ExitCode}. The end of its log:\n{log}");
+        }
+    }
+
+    /// <summary>Kills the server and deletes its state.</summary>
+    public void Dispose()
+    {
+        _guard.StandardInput.Close();
+        _guard.WaitForExit();
+        _guard.Dispose();
+        Process.Dispose();
+    }
+}

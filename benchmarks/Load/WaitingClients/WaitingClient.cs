@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
+using System.Net.Sockets;
+using System.Text;
+
+namespace Load.WaitingClients;
+
+/// <summary>Sends the same requests as a docker command that waits for a service, on one connection.</summary>
+internal sealed class WaitingClient : IDisposable
+{
+    // The docker command asks again after this time.
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
+
+    private readonly HttpClient _http;
+
+    /// <summary>Creates a client.</summary>
+    /// <param name="socket">The path of the socket with Docker's API.</param>
+    public WaitingClient(string socket) =>
+        _http = new HttpClient(
+            new SocketsHttpHandler
+            {
+                ConnectCallback = async (_, stop) =>
+                {
+                    var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+                    await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), stop);
+                    return new NetworkStream(connection, ownsSocket: true);
+                },
+            }
+        )
+        {
+            BaseAddress = new Uri("http://docker/v1.41/"),
+        };
+
+    /// <summary>Waits until the server responds.</summary>
+    public async Task ConnectAsync(TimeSpan limit)
+    {
+        var watch = Stopwatch.StartNew();
+        while (true)
+        {
+            try
+            {
+                await _http.GetStringAsync(new Uri("version", UriKind.Relative));
+                return;
+            }
+            catch (Exception e) when (e is HttpRequestException or SocketException && watch.Elapsed < limit)
+            {
+                await Task.Delay(Interval);
+            }
+        }
+    }
+
+    /// <summary>Sends JSON and returns the response.</summary>
+    public async Task<string> PostAsync(string path, string json)
+    {
+        using var content = new StringContent(json, Encoding.UTF8, "application/json");
+        using HttpResponseMessage response = await _http.PostAsync(new Uri(path, UriKind.Relative), content);
+        string text = await response.Content.ReadAsStringAsync();
+        return response.IsSuccessStatusCode ? text : throw new HttpRequestException($"{path}: {text}");
+    }
+
+    /// <summary>Waits for a service that never runs.</summary>
+    /// <param name="service">The id of the service.</param>
+    /// <param name="duration">How long to wait.</param>
+    /// <returns>The time until each response was complete, in milliseconds.</returns>
+    public async Task<List<double>> WaitAsync(string service, TimeSpan duration)
+    {
+        string filters = Uri.EscapeDataString($$$"""{"_up-to-date":{"true":true},"service":{"{{{service}}}":true}}""");
+        Uri[] requests =
+        [
+            new($"services/{service}?insertDefaults=false", UriKind.Relative),
+            new($"tasks?filters={filters}", UriKind.Relative),
+            new("nodes", UriKind.Relative),
+        ];
+        var times = new List<double>();
+        var watch = Stopwatch.StartNew();
+        using var timer = new PeriodicTimer(Interval);
+        while (watch.Elapsed < duration)
+        {
+            foreach (Uri request in requests)
+            {
+                long start = Stopwatch.GetTimestamp();
+                await _http.GetByteArrayAsync(request);
+                times.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
+            }
+
+            await timer.WaitForNextTickAsync();
+        }
+
+        return times;
+    }
+
+    public void Dispose() => _http.Dispose();
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+
+namespace Micro;
+
+/// <summary>Runs the posted work on the thread of the benchmark, on request.</summary>
+internal sealed class BenchmarkMailbox : Mailbox
+{
+    private readonly Queue<(SendOrPostCallback Work, object? State)> _queue = new();
+
+    /// <inheritdoc/>
+    public override string Name => "benchmark";
+
+    /// <inheritdoc/>
+    public override TimeProvider Time => TimeProvider.System;
+
+    /// <inheritdoc/>
+    public override void Post(SendOrPostCallback d, object? state)
+    {
+        lock (_queue)
+        {
+            _queue.Enqueue((d, state)); // Timers post from other threads.
+        }
+    }
+
+    /// <summary>Runs all posted work, including new work that it posts.</summary>
+    public void RunAll()
+    {
+        while (true)
+        {
+            (SendOrPostCallback Work, object? State) item;
+            lock (_queue)
+            {
+                if (!_queue.TryDequeue(out item))
+                {
+                    return;
+                }
+            }
+
+            item.Work(item.State);
+        }
+    }
+}
