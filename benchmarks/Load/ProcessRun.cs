@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Net.NetworkInformation;
 using System.Runtime.InteropServices;
 
 namespace Load;
 
-/// <summary>Gives a scenario with real processes its directory and its ports. SWARM_BENCH_DIR selects the disk.</summary>
+/// <summary>Provides a temporary state directory and signal handling for multi-process scenarios.</summary>
 internal static class ProcessRun
 {
     /// <summary>Runs a scenario, and returns the exit code. A signal cancels its token, so that it can end its processes.</summary>
@@ -13,8 +12,7 @@ internal static class ProcessRun
         using var stop = new CancellationTokenSource();
         using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
         using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-        string root = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
-        DirectoryInfo state = Directory.CreateDirectory(Path.Combine(root, Path.GetRandomFileName()));
+        DirectoryInfo state = Directory.CreateDirectory(Path.Combine(BenchmarkDisk.Root, Path.GetRandomFileName()));
         try
         {
             await scenario(state.FullName, stop.Token);
@@ -39,19 +37,5 @@ internal static class ProcessRun
             signal.Cancel = true;
             stop.Cancel();
         }
-    }
-
-    // A killed process needs its ports again. The kernel selects higher ports for outgoing connections, so these cannot take them.
-    public static string[] FindFreeAddresses(int count)
-    {
-        HashSet<int> used = [.. IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(listener => listener.Port)];
-        return
-        [
-            .. Enumerable
-                .Range(10_000 + (Environment.ProcessId % 95 * 20), 100)
-                .Except(used)
-                .Take(count)
-                .Select(port => $"127.0.0.1:{port}"),
-        ];
     }
 }

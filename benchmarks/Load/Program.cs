@@ -86,8 +86,9 @@ switch (args)
         return await ReportErrorsAsync(new HostComparison(application, precompiled, orleans).RunAsync);
 
     // Child processes of the commands above.
-    case ["claims-host", string directory, string address, string peers]:
-        return await ClaimHost.RunAsync(directory, address, peers);
+    case ["host", "claims", string directory, string address, string peers]:
+        await new ClaimHost(directory, address, peers).RunAsync();
+        return 0;
     case [NodeGroup.Command]:
         NodeGroup.Serve();
         return 0;

@@ -4,9 +4,9 @@ using Peers;
 
 if (args is ["host", var name, .. var settings])
 {
-    PeerHost host = name switch
+    CommandHost host = name switch
     {
-        "swarm" => new SwarmPeer(settings[0], settings[1], settings[2]),
+        "swarm" => new SwarmJobHost(settings[0], settings[1], settings[2]),
         "wolverine" => new WolverinePeer(settings[0]),
         "hangfire" => new HangfirePeer(settings[0]),
         "orleans" => new OrleansPeer(int.Parse(settings[0]), int.Parse(settings[1])),

@@ -23,7 +23,7 @@ internal static class Calibration
         }
 
         TimeSpan time = TimeSpan.FromSeconds(seconds);
-        string directory = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
+        string directory = BenchmarkDisk.Root;
         Console.WriteLine(
             $"This machine: {Environment.ProcessorCount} CPUs, {Environment.OSVersion.VersionString}, .NET {Environment.Version}, disk {directory}"
         );

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
+using Load.Hosts;
 
 namespace Load.ClaimLoad;
 
@@ -20,8 +21,8 @@ internal sealed partial class ClaimScenario
 
     private async Task MeasureLimitsAsync(int jobs, int schedules)
     {
-        await WaitAsync("manager", hosts.Count);
-        await CallAllAsync("lock");
+        await hosts.WaitAsync("manager", HostGroup.Size);
+        await hosts.CallAllAsync("lock");
         Console.WriteLine("| work | result |\n|---|---|");
         await CallApiAsync();
         await MeasureSmallTenantAsync(jobs);
@@ -34,8 +35,8 @@ internal sealed partial class ClaimScenario
             partitioned.Add(await MeasureBacklogAsync("fill-partitions", jobs));
         }
 
-        Console.WriteLine($"| jobs per second from a backlog of {jobs:N0} | {ClaimHost.Median(plain):N0} |");
-        Console.WriteLine($"| the same, each in its own partition | {ClaimHost.Median(partitioned):N0} |");
+        Console.WriteLine($"| jobs per second from a backlog of {jobs:N0} | {plain.Median():N0} |");
+        Console.WriteLine($"| the same, each in its own partition | {partitioned.Median():N0} |");
         if (schedules > 0)
         {
             await MeasureSchedulesAsync(schedules);
@@ -48,12 +49,12 @@ internal sealed partial class ClaimScenario
         var time = Stopwatch.StartNew();
         await Task.WhenAll(
             Enumerable
-                .Range(0, hosts.Count)
+                .Range(0, HostGroup.Size)
                 .Select(async host =>
                 {
-                    for (int call = host; call < ApiCalls; call += hosts.Count)
+                    for (int call = host; call < ApiCalls; call += HostGroup.Size)
                     {
-                        await CallAsync(hosts[host], "call", api.Port);
+                        await hosts.CallAsync(host, "call", api.Port);
                     }
                 })
         );
@@ -66,15 +67,15 @@ internal sealed partial class ClaimScenario
     private async Task MeasureSmallTenantAsync(int jobs)
     {
         await FillPausedAsync("fill", jobs);
-        await CallAsync(hosts[0], "pause", 0);
+        await hosts.CallAsync(0, "pause", 0);
         for (int i = 0; i < SmallTenantProbes; i++)
         {
-            await CallAsync(hosts[i % hosts.Count], "probe-partition");
+            await hosts.CallAsync(i % HostGroup.Size, "probe-partition");
         }
 
-        double waiting = _handled + jobs + SmallTenantProbes - (await CallAllAsync("handled")).Sum();
+        double waiting = _handled + jobs + SmallTenantProbes - (await hosts.CallAllAsync("handled")).Sum();
         Console.WriteLine(
-            $"| from enqueue to start behind {jobs:N0} jobs of another tenant, the slowest of {SmallTenantProbes} | {(await CallAllAsync("slowest")).Max():0} ms ({waiting:N0} still waited) |"
+            $"| from enqueue to start behind {jobs:N0} jobs of another tenant, the slowest of {SmallTenantProbes} | {(await hosts.CallAllAsync("slowest")).Max():0} ms ({waiting:N0} still waited) |"
         );
         await WaitForJobsAsync(jobs + SmallTenantProbes);
     }
@@ -83,7 +84,7 @@ internal sealed partial class ClaimScenario
     {
         await FillPausedAsync(command, jobs);
         var time = Stopwatch.StartNew();
-        await CallAsync(hosts[0], "pause", 0);
+        await hosts.CallAsync(0, "pause", 0);
         await WaitForJobsAsync(jobs);
         return jobs / time.Elapsed.TotalSeconds;
     }
@@ -91,19 +92,19 @@ internal sealed partial class ClaimScenario
     private async Task MeasureSchedulesAsync(int schedules)
     {
         var time = Stopwatch.StartNew();
-        DateTimeOffset due = DateTimeOffset.FromUnixTimeSeconds((long)await CallAsync(hosts[0], "schedules", schedules));
+        DateTimeOffset due = DateTimeOffset.FromUnixTimeSeconds((long)await hosts.CallAsync(0, "schedules", schedules));
         Console.WriteLine($"| set {schedules:N0} schedules | {time.Elapsed.TotalSeconds:0.0} s |");
         await WaitForJobsAsync(schedules);
         Console.WriteLine($"| from their common time until all their jobs have run | {(DateTimeOffset.UtcNow - due).TotalSeconds:0.0} s |");
-        Console.WriteLine($"| jobs that have run twice | {(await CallAllAsync("handled")).Sum() - _handled} |");
-        Console.WriteLine($"| memory of a host | {ClaimHost.Median(await CallAllAsync("memory")):0} MiB |");
+        Console.WriteLine($"| jobs that have run twice | {(await hosts.CallAllAsync("handled")).Sum() - _handled} |");
+        Console.WriteLine($"| memory of a host | {(await hosts.CallAllAsync("memory")).Median():0} MiB |");
     }
 
     private async Task FillPausedAsync(string command, int jobs)
     {
-        await CallAsync(hosts[0], "pause", 1);
-        await CallAsync(hosts[0], command, jobs);
+        await hosts.CallAsync(0, "pause", 1);
+        await hosts.CallAsync(0, command, jobs);
     }
 
-    private Task WaitForJobsAsync(int count) => WaitAsync("handled", _handled += count);
+    private Task WaitForJobsAsync(int count) => hosts.WaitAsync("handled", _handled += count);
 }

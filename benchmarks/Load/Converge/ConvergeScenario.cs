@@ -34,12 +34,11 @@ internal static class ConvergeScenario
         }
 
         times.Sort();
-        taskBytes.Sort();
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{nodes} nodes, {tasks} tasks, {runs} runs: median {times[times.Count / 2]:0} ms, maximum {times[^1]:0} ms; "
-                    + $"{times[times.Count / 2] * 1000 / tasks:0} µs and {taskBytes[taskBytes.Count / 2]:0} bytes per task"
+                $"{nodes} nodes, {tasks} tasks, {runs} runs: median {times.Median():0} ms, maximum {times[^1]:0} ms; "
+                    + $"{times.Median() * 1000 / tasks:0} µs and {taskBytes.Median():0} bytes per task"
             )
         );
         return 0;

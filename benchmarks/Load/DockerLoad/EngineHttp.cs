@@ -11,10 +11,11 @@ internal sealed class EngineHttp : IDisposable
 {
     private readonly HttpClient _http;
 
-    public EngineHttp(Uri endpoint)
-    {
-        string path = endpoint.LocalPath;
-        _http = new HttpClient(
+    public EngineHttp(Uri endpoint) => _http = CreateClient(endpoint.LocalPath);
+
+    /// <summary>Creates a client for the Engine API on a Unix socket.</summary>
+    public static HttpClient CreateClient(string path) =>
+        new(
             new SocketsHttpHandler
             {
                 ConnectCallback = async (_, stop) =>
@@ -29,7 +30,6 @@ internal sealed class EngineHttp : IDisposable
             BaseAddress = new Uri("http://engine/v1.41/"),
             Timeout = TimeSpan.FromMinutes(2),
         };
-    }
 
     public async Task<JsonDocument> PostAsync(string path, string body = "")
     {

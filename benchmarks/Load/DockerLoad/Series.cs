@@ -16,19 +16,12 @@ internal sealed class Series(string name)
     public string Ratio(Series other) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{Median(_times) / Median(other._times):0.00} (medians), {Median(_times.Zip(other._times, static (a, b) => a / b)):0.00} (by round)"
+            $"{_times.Median() / other._times.Median():0.00} (medians), {_times.Zip(other._times, static (a, b) => a / b).Median():0.00} (by round)"
         );
 
     public override string ToString() =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{name, -28} median {Median(_times), 7:0} ms, min {_times.Min(), 7:0} ms, max {_times.Max(), 7:0} ms"
+            $"{name, -28} median {_times.Median(), 7:0} ms, min {_times.Min(), 7:0} ms, max {_times.Max(), 7:0} ms"
         );
-
-    private static double Median(IEnumerable<double> values)
-    {
-        double[] sorted = [.. values.Order()];
-        int half = sorted.Length / 2;
-        return sorted.Length % 2 == 1 ? sorted[half] : (sorted[half - 1] + sorted[half]) / 2;
-    }
 }

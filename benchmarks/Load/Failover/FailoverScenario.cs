@@ -21,7 +21,7 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     private readonly Channel<(int Host, string[] Words, TimeSpan Time)> _events = Channel.CreateUnbounded<(int, string[], TimeSpan)>();
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly string _secret = RandomNumberGenerator.GetHexString(64);
-    private readonly string[] _addresses = ProcessRun.FindFreeAddresses(2 * Hosts);
+    private readonly string[] _addresses = Loopback.FindStableAddresses(2 * Hosts);
     private readonly Process?[] _processes = new Process?[Hosts];
     private readonly string[] _roles = ["", "", ""];
     private readonly Dictionary<string, int> _copies = [];
@@ -52,9 +52,7 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     private static string Summarize(IEnumerable<Round> rounds, Func<Round, double> value)
     {
         double[] sorted = [.. rounds.Select(value).Order()];
-        return sorted.Length == 0
-            ? "-"
-            : string.Create(CultureInfo.InvariantCulture, $"{sorted[sorted.Length / 2]:0.00} ({sorted[^1]:0.00})");
+        return sorted.Length == 0 ? "-" : string.Create(CultureInfo.InvariantCulture, $"{sorted.Median():0.00} ({sorted[^1]:0.00})");
     }
 
     private async Task MeasureAsync(int kills)

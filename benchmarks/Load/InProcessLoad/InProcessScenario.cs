@@ -41,13 +41,11 @@ internal static class InProcessScenario
         }
 
         times.Sort();
-        worked.Sort();
-        held.Sort();
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{tasks} tasks in one host, {rounds} rounds: median {times[rounds / 2]:0} µs (max {times[^1]:0}), "
-                    + $"{worked[rounds / 2]:0} µs CPU time, and {held[rounds / 2]:0} bytes per task"
+                $"{tasks} tasks in one host, {rounds} rounds: median {times.Median():0} µs (max {times[^1]:0}), "
+                    + $"{worked.Median():0} µs CPU time, and {held.Median():0} bytes per task"
             )
         );
         return 0;

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Net;
-using System.Net.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -31,7 +29,7 @@ internal sealed class LoadHost : IAsyncDisposable
             .Services.AddSwarmNode(node =>
             {
                 node.StateDirectory = Path.Combine(state.FullName, "node");
-                node.Addresses.Listen = FreeAddress();
+                node.Addresses.Listen = Loopback.FindAddress();
             })
             .UseInProcessExecutor(work => work.Register(Work, (context, stop) => Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop)));
         _host = builder.Build();
@@ -40,8 +38,7 @@ internal sealed class LoadHost : IAsyncDisposable
 
     internal static async Task<LoadHost> StartAsync()
     {
-        string root = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
-        var host = new LoadHost(Directory.CreateDirectory(Path.Combine(root, Path.GetRandomFileName())));
+        var host = new LoadHost(Directory.CreateDirectory(Path.Combine(BenchmarkDisk.Root, Path.GetRandomFileName())));
         await host._host.StartAsync();
         await host.WatchAsync((view, _) => view.All<Node>().Any(n => n.Status?.State == NodeStatus.Types.State.Ready));
         return host;
@@ -85,13 +82,6 @@ internal sealed class LoadHost : IAsyncDisposable
         await _host.StopAsync();
         _host.Dispose();
         _state.Delete(recursive: true);
-    }
-
-    private static string FreeAddress()
-    {
-        using var probe = new TcpListener(IPAddress.Loopback, 0);
-        probe.Start();
-        return probe.LocalEndpoint.ToString()!;
     }
 
     // Checks every new commit until the condition is true.

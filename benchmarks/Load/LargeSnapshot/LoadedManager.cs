@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Net;
-using System.Net.Sockets;
 using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Core;
@@ -85,9 +83,7 @@ internal sealed class LoadedManager : IAsyncDisposable
         string file = path + ".address";
         if (!File.Exists(file))
         {
-            using var listener = new TcpListener(IPAddress.Loopback, 0);
-            listener.Start();
-            File.WriteAllText(file, listener.LocalEndpoint.ToString());
+            File.WriteAllText(file, Loopback.FindAddress());
         }
 
         return File.ReadAllText(file);

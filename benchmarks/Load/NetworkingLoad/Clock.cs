@@ -23,7 +23,7 @@ internal static class Clock
         }
 
         times.Sort();
-        Console.WriteLine($"{what, -72} {times[times.Count / 2], 10:F2}   ({times[0]:F2} - {times[^1]:F2})");
+        Console.WriteLine($"{what, -72} {times.Median(), 10:F2}   ({times[0]:F2} - {times[^1]:F2})");
     }
 
     /// <summary>Runs a program with the given input, and ignores its output.</summary>

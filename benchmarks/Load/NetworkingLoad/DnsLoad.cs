@@ -50,11 +50,11 @@ internal static class DnsLoad
         server.StandardInput.Close();
         server.WaitForExit();
         rates.Sort();
-        double bytes = rates.Select(static r => r.Bytes).Order().ElementAt(rates.Count / 2);
+        double bytes = rates.Select(static r => r.Bytes).Median();
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"DNS responses per second on one core: {rates[rates.Count / 2].Answers:F0} "
+                $"DNS responses per second on one core: {rates.Select(static r => r.Answers).Median():F0} "
                     + $"({rates[0].Answers:F0} - {rates[^1].Answers:F0}), {bytes:F1} bytes each"
             )
         );

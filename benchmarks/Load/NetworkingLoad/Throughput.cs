@@ -54,10 +54,9 @@ internal static class Throughput
                 service.Add(await SendAsync(namespaces[0], namespaces[1], Virtual));
             }
 
-            double Median(List<double> values) => values.Order().ElementAt(values.Count / 2);
             Console.WriteLine(
-                $"one TCP connection between hosts, {networking[0].Balancer}: direct {Median(direct):F2} GB/s, "
-                    + $"overlay {Median(overlay) / Median(direct):P0} of it, virtual address {Median(service) / Median(overlay):P0} of the overlay"
+                $"one TCP connection between hosts, {networking[0].Balancer}: direct {direct.Median():F2} GB/s, "
+                    + $"overlay {overlay.Median() / direct.Median():P0} of it, virtual address {service.Median() / overlay.Median():P0} of the overlay"
             );
         }
         finally

@@ -41,9 +41,6 @@ internal sealed class Comparison
         return value < 100 ? $"{value:0.00}" : $"{value:N0}";
     }
 
-    private double GetMedian(string work, string program)
-    {
-        double[] sorted = [.. _figures.Where(f => f.Work == work && f.Program == program).Select(f => f.Value).Order()];
-        return sorted.Length == 0 ? double.NaN : sorted[sorted.Length / 2];
-    }
+    private double GetMedian(string work, string program) =>
+        _figures.Where(f => f.Work == work && f.Program == program).Select(f => f.Value).Median();
 }

@@ -33,8 +33,8 @@ internal sealed class EtcdTarget(string program) : IWriteTarget
     public async Task StartAsync(CancellationToken limit)
     {
         X509Certificate2 certificate = LoadChannels.CreateCertificate();
-        string[] clients = [ServerProcess.FindAddress(), ServerProcess.FindAddress(), ServerProcess.FindAddress()];
-        string[] peers = [ServerProcess.FindAddress(), ServerProcess.FindAddress(), ServerProcess.FindAddress()];
+        string[] clients = Loopback.FindAddresses(3);
+        string[] peers = Loopback.FindAddresses(3);
         string cluster = string.Join(',', peers.Select(static (peer, i) => $"m{i}=https://{peer}"));
         for (int i = 0; i < peers.Length; i++)
         {

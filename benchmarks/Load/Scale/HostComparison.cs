@@ -45,7 +45,7 @@ internal sealed class HostComparison(string application, string precompiled, str
             ("Swarm", application, state, [$"--Swarm:StateDirectory={state}/state"]),
             ("ReadyToRun", precompiled, precompiledState, [$"--Swarm:StateDirectory={precompiledState}/state"]),
             ("empty", application, ServerProcess.CreateFolder("empty"), []),
-            ("Orleans", orleans, ServerProcess.CreateFolder("orleans"), ["small-orleans", ServerProcess.FindAddress()]),
+            ("Orleans", orleans, ServerProcess.CreateFolder("orleans"), ["small-orleans", Loopback.FindAddress()]),
         ];
 
         // The programs start one after the other. Idle programs do not disturb each other.
@@ -105,7 +105,7 @@ internal sealed class HostComparison(string application, string precompiled, str
 
     private async Task<Process[]> StartPeersAsync()
     {
-        string[] peers = [ServerProcess.FindAddress(), ServerProcess.FindAddress(), ServerProcess.FindAddress()];
+        string[] peers = Loopback.FindAddresses(3);
         var hosts = new List<ServerProcess>();
         foreach (string peer in peers)
         {

@@ -40,7 +40,7 @@ internal sealed class ManagerProcess : IDisposable
         Control = new Control.ControlClient(Channel);
     }
 
-    public string Address { get; } = ServerProcess.FindAddress();
+    public string Address { get; } = Loopback.FindAddress();
 
     public Process Process => _server.Process;
 

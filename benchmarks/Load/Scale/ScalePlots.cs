@@ -45,7 +45,7 @@ internal static class ScalePlots
                     .. programs.Select(program =>
                         rows.Where(row => row["program"] == program && row["step"].Split(':')[0] == step)
                             .GroupBy(row => Number(row[x]), row => Number(row[y]))
-                            .Select(same => (same.Key, same.Order().ElementAt(same.Count() / 2)))
+                            .Select(same => (same.Key, same.Median()))
                             .Order()
                             .ToArray()
                     ),

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 
 namespace Load.Scale;
 
@@ -26,18 +24,8 @@ internal sealed class ServerProcess : IDisposable
 
     public Process Process { get; }
 
-    public static string CreateFolder(string name)
-    {
-        string disk = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
-        return Directory.CreateDirectory(Path.Combine(disk, $"scale-{Environment.ProcessId}-{name}")).FullName;
-    }
-
-    public static string FindAddress()
-    {
-        using var free = new TcpListener(IPAddress.Loopback, 0);
-        free.Start();
-        return free.LocalEndpoint.ToString()!;
-    }
+    public static string CreateFolder(string name) =>
+        Directory.CreateDirectory(Path.Combine(BenchmarkDisk.Root, $"scale-{Environment.ProcessId}-{name}")).FullName;
 
     /// <summary>Waits until the log has a number of lines that start with a text.</summary>
     public async Task WaitForLinesAsync(string start, int count)

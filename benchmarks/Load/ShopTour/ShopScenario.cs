@@ -26,7 +26,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
     private readonly string _secret = RandomNumberGenerator.GetHexString(64);
 
     // Each old and each new host has a node and a web server.
-    private readonly string[] _addresses = ProcessRun.FindFreeAddresses(4 * Hosts);
+    private readonly string[] _addresses = Loopback.FindStableAddresses(4 * Hosts);
 
     public async Task RunAsync(bool stays)
     {

@@ -2,6 +2,7 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text;
+using Load.DockerLoad;
 
 namespace Load.WaitingClients;
 
@@ -15,21 +16,7 @@ internal sealed class WaitingClient : IDisposable
 
     /// <summary>Creates a client.</summary>
     /// <param name="socket">The path of the socket with Docker's API.</param>
-    public WaitingClient(string socket) =>
-        _http = new HttpClient(
-            new SocketsHttpHandler
-            {
-                ConnectCallback = async (_, stop) =>
-                {
-                    var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-                    await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), stop);
-                    return new NetworkStream(connection, ownsSocket: true);
-                },
-            }
-        )
-        {
-            BaseAddress = new Uri("http://docker/v1.41/"),
-        };
+    public WaitingClient(string socket) => _http = EngineHttp.CreateClient(socket);
 
     /// <summary>Waits until the server responds.</summary>
     public async Task ConnectAsync(TimeSpan limit)

@@ -18,8 +18,7 @@ internal static class BulkWrites
     /// <summary>Measures one object. The allocated memory is the sum of all three managers.</summary>
     public static async System.Threading.Tasks.Task<Cost> MeasureAsync()
     {
-        string disk = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
-        string directory = Path.Combine(disk, $"swarm-costs-{Environment.ProcessId}");
+        string directory = Path.Combine(BenchmarkDisk.Root, $"swarm-costs-{Environment.ProcessId}");
         await using ManagerCluster cluster = await ManagerCluster.StartAsync(directory, 3);
         await WriteAsync(cluster, WarmUp);
         long bytes = GC.GetTotalAllocatedBytes();

@@ -23,10 +23,7 @@ internal static class ManagerTable
         Dictionary<string, int[]> rows = (args.Length > 1 ? args[1..] : ["three", "control", "bulk", "one"])
             .Select(r => r.Split(':'))
             .ToDictionary(r => r[0], r => r[1..].Select(c => int.Parse(c, CultureInfo.InvariantCulture)).ToArray());
-        string directory = Path.Combine(
-            Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath(),
-            $"swarm-bench-{Environment.ProcessId}"
-        );
+        string directory = Path.Combine(BenchmarkDisk.Root, $"swarm-bench-{Environment.ProcessId}");
         Load.PrintHead();
         if (rows.Keys.Any(r => r != "one"))
         {

@@ -36,8 +36,7 @@ public class AppendBenchmarks : IDisposable
     [GlobalSetup]
     public void Open()
     {
-        string root = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
-        _directory = Path.Combine(root, $"raft-log-{Environment.ProcessId}");
+        _directory = Path.Combine(BenchmarkDisk.Root, $"raft-log-{Environment.ProcessId}");
         _disk = RaftDisk.Open(
             new RaftDiskOptions { Directory = _directory, Cipher = LatencyTable.Cipher(Encrypted) },
             new LogIdentity("bench", 1),

@@ -15,11 +15,10 @@ internal static class LatencyTable
 
     internal static void Print(int seconds)
     {
-        string root = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
         Console.WriteLine("| batch | what | appends/s | entries/s | p50 us | p90 us | p99 us |\n|---|---|---|---|---|---|---|");
         foreach (int batch in (int[])[1, 16, 128])
         {
-            string directory = Path.Combine(root, $"raft-latency-{Environment.ProcessId}-{batch}");
+            string directory = Path.Combine(BenchmarkDisk.Root, $"raft-latency-{Environment.ProcessId}-{batch}");
             try
             {
                 Measure(directory, batch, TimeSpan.FromSeconds(seconds));

@@ -21,8 +21,7 @@ public class RecoveryBenchmarks : IDisposable
     [GlobalSetup]
     public void Write()
     {
-        string root = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
-        _directory = Path.Combine(root, $"raft-recovery-{Environment.ProcessId}");
+        _directory = Path.Combine(BenchmarkDisk.Root, $"raft-recovery-{Environment.ProcessId}");
         using RaftDisk disk = Open(out _);
         byte[] data = new byte[Bytes];
         new Random(1).NextBytes(data);

@@ -13,7 +13,7 @@ namespace Peers;
 
 /// <summary>A host of a hub with one connection, which has no socket. So only the backplane counts.</summary>
 /// <param name="settings">The address of Redis. Or for Swarm: the state directory, the own address and the peers.</param>
-internal sealed class BackplaneHost(string[] settings) : PeerHost
+internal sealed class BackplaneHost(string[] settings) : CommandHost
 {
     public const int Callers = 50;
 
@@ -63,7 +63,7 @@ internal sealed class BackplaneHost(string[] settings) : PeerHost
                 await Hub.SendAllAsync("news", [Stopwatch.GetTimestamp(), Text]);
                 return 0;
             default:
-                double median = HostGroup.Median(_connection.Delays!);
+                double median = _connection.Delays!.Median();
                 _connection.Delays = null;
                 return median;
         }

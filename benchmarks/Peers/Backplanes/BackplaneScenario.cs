@@ -16,7 +16,7 @@ internal static class BackplaneScenario
     public static async Task RunAsync(string peer, TimeSpan roundTime, CancellationToken stop)
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("backplane-");
-        string[] addresses = [.. Enumerable.Range(0, HostGroup.Size).Select(static _ => $"127.0.0.1:{HostGroup.FindPort()}")];
+        string[] addresses = Loopback.FindAddresses(HostGroup.Size);
         string[] options = ["--bind", "127.0.0.1", "--port", addresses[0].Split(':')[1], "--save", "", "--logfile", "/dev/null"];
         using Process? redis = peer == "signalr-redis" ? Process.Start("redis-server", options) : null;
         try
@@ -56,7 +56,7 @@ internal static class BackplaneScenario
 
         string all = string.Join("; ", rates.Select(static rate => $"{rate:N0}"));
         Console.WriteLine(
-            $"| {peer} | messages per second, each to three hosts | {HostGroup.Median(rates.Skip(WarmUpRounds)):N0} (all rounds: {all}) |"
+            $"| {peer} | messages per second, each to three hosts | {rates.Skip(WarmUpRounds).Median():N0} (all rounds: {all}) |"
         );
         List<double> delays = [];
         for (int round = 0; round < 2; round++)

@@ -47,7 +47,7 @@ internal static class JobScenario
 
         string all = string.Join("; ", rates.Select(static rate => $"{rate:N0}"));
         Console.WriteLine(
-            $"| {peer} | empty jobs per second, {Callers} callers | {HostGroup.Median(rates[WarmUpRounds..]):N0} (all rounds: {all}) |"
+            $"| {peer} | empty jobs per second, {Callers} callers | {rates[WarmUpRounds..].Median():N0} (all rounds: {all}) |"
         );
 
         time.Restart();
@@ -62,7 +62,7 @@ internal static class JobScenario
             await hosts.WaitAsync("handled", sent + probes, intervalMs: 10);
         }
 
-        double latency = HostGroup.Median((await hosts.CallAllAsync("latency")).Where(double.IsFinite));
+        double latency = (await hosts.CallAllAsync("latency")).Where(double.IsFinite).Median();
         Console.WriteLine($"| {peer} | from enqueue to start, idle | {latency:0.0} ms ({probes} jobs) |");
     }
 }

@@ -10,9 +10,7 @@ internal sealed class PrivatePostgres : IDisposable
     private const string Versions = "/usr/lib/postgresql";
 
     private readonly string _programs = FindPrograms();
-    private readonly string _directory = Path.GetFullPath(
-        Path.Combine(Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath(), $"peers-{Guid.NewGuid():N}")
-    );
+    private readonly string _directory = Path.GetFullPath(Path.Combine(BenchmarkDisk.Root, $"peers-{Guid.NewGuid():N}"));
 
     private string Data => Path.Combine(_directory, "data");
 
@@ -28,7 +26,7 @@ internal sealed class PrivatePostgres : IDisposable
         RunPostgres("initdb", "--username=bench", "--auth=md5", $"--pwfile={passwordFile}", "--no-locale", "--encoding=UTF8");
 
         // Each of the three hosts has a pool of up to 100 connections.
-        int port = HostGroup.FindPort();
+        int port = Loopback.FindPort();
         File.AppendAllLines(
             Path.Combine(Data, "postgresql.conf"),
             [

@@ -6,8 +6,7 @@ namespace Peers;
 /// <summary>Measures what 50 single jobs per second cost. It counts the whole machine, so that a database counts, too.</summary>
 internal static class QuietScenario
 {
-    public const int JobsPerSecond = 50;
-
+    private const int JobsPerSecond = JobHost.TrickleJobsPerSecond;
     private const int FirstSeconds = 60;
     private const int Seconds = 15;
 
@@ -18,7 +17,7 @@ internal static class QuietScenario
         {
             using PrivatePostgres? database = peer == "swarm" ? null : new();
             string? connection = database?.Start();
-            string[] addresses = [.. Enumerable.Range(0, HostGroup.Size).Select(static _ => $"127.0.0.1:{HostGroup.FindPort()}")];
+            string[] addresses = Loopback.FindAddresses(HostGroup.Size);
             using var hosts = new HostGroup(peer, stop);
             await hosts.StartAsync(
                 i =>

@@ -4,7 +4,7 @@ using System.Diagnostics;
 namespace Peers;
 
 /// <summary>The commands of <see cref="KeyScenario"/>. An actor starts with its first message, so a host calls each key until it responds.</summary>
-internal abstract class KeyHost : PeerHost
+internal abstract class KeyHost : CommandHost
 {
     // A call to the killed host must not wait for the default timeout of the peer.
     protected static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(1);

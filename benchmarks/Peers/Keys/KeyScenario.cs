@@ -11,15 +11,15 @@ internal static class KeyScenario
     public static async Task RunAsync(string peer, int keys, CancellationToken stop)
     {
         using var hosts = new HostGroup(peer, stop);
-        int first = HostGroup.FindPort();
-        await hosts.StartAsync(i => [$"{(i == 0 ? first : HostGroup.FindPort())}", $"{first}"]);
+        int first = Loopback.FindPort();
+        await hosts.StartAsync(i => [$"{(i == 0 ? first : Loopback.FindPort())}", $"{first}"]);
         await hosts.WaitAsync("members", HostGroup.Size * HostGroup.Size);
 
         var time = Stopwatch.StartNew();
         await StartKeysAsync(hosts, keys);
         Console.WriteLine($"| {peer} | {keys:N0} keys in new processes, until all run | {time.Elapsed.TotalSeconds:0.0} s |");
         Console.WriteLine($"| {peer} | keys of each host | {string.Join("; ", await hosts.CallAllAsync("running"))} |");
-        double memory = HostGroup.Median(await hosts.CallAllAsync("memory"));
+        double memory = (await hosts.CallAllAsync("memory")).Median();
         Console.WriteLine($"| {peer} | memory of a host with a third of these keys | {memory:0} MiB |");
 
         // The first host has the membership table of Orleans, so it must survive.

@@ -2,10 +2,10 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
-namespace Peers;
+namespace Load.Hosts;
 
-/// <summary>One process of a peer. It reads a command and a number from each line, and responds with one number.</summary>
-internal abstract class PeerHost
+/// <summary>A child process of a <see cref="HostGroup"/>. It answers each "COMMAND COUNT" input line with one number.</summary>
+internal abstract class CommandHost
 {
     protected IServiceProvider Services { get; private set; } = null!;
 
@@ -22,10 +22,10 @@ internal abstract class PeerHost
         await host.StartAsync();
 
         // The read blocks, so it must not use the thread pool.
-        while (await Task.Factory.StartNew(Console.ReadLine, TaskCreationOptions.LongRunning) is { } line)
+        while (await Task.Factory.StartNew(Console.ReadLine, default, TaskCreationOptions.LongRunning, TaskScheduler.Default) is { } line)
         {
             string[] words = line.Split(' ');
-            responses.WriteLine(words[0] == "started" ? 1 : await ExecuteAsync(words[0], int.Parse(words[1])));
+            responses.WriteLine(words[0] == "started" ? 1 : await ExecuteAsync(words[0], int.Parse(words[1], null)));
         }
     }
 

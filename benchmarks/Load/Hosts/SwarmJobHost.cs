@@ -2,13 +2,16 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Hosting;
+using Swarm.Runtime;
 
-namespace Peers;
+namespace Load.Hosts;
 
 /// <summary>Swarm with one queue. Each process is a manager.</summary>
-internal sealed class SwarmPeer(string directory, string address, string peers) : JobHost
+internal class SwarmJobHost(string directory, string address, string peers) : JobHost
 {
-    protected override void Configure(HostApplicationBuilder builder) =>
+    protected override void Configure(HostApplicationBuilder builder) => AddNode(builder);
+
+    protected ISwarmBuilder AddNode(HostApplicationBuilder builder) =>
         builder
             .Services.AddSwarmNode(node =>
             {
@@ -18,7 +21,11 @@ internal sealed class SwarmPeer(string directory, string address, string peers) 
                 node.Peers = peers.Split(',');
                 node.Secret = "0123456789abcdefghijklmnopqrstuvwxyz";
             })
-            .AddJobQueue<Mail, Handler>(static queue => queue.Concurrency = 100);
+            .AddJobQueue<Mail, Handler>(static queue =>
+            {
+                queue.Concurrency = 100;
+                queue.MaxJobs = 5_000_000;
+            });
 
     protected override async Task EnqueueAsync(int requests, Func<Mail> create)
     {

@@ -2,11 +2,14 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 
-namespace Peers;
+namespace Load.Hosts;
 
-/// <summary>The commands of <see cref="JobScenario"/>.</summary>
-internal abstract class JobHost : PeerHost
+/// <summary>The job workload, shared by Swarm and the libraries it is compared with.</summary>
+internal abstract class JobHost : CommandHost
 {
+    /// <summary>The rate of the "trickle" command, across all hosts.</summary>
+    public const int TrickleJobsPerSecond = 50;
+
     private static readonly ConcurrentQueue<double> Latencies = new();
     private static int _handled;
     private int _callers;
@@ -18,8 +21,10 @@ internal abstract class JobHost : PeerHost
             Latencies.Enqueue(Stopwatch.GetElapsedTime(request.Sent).TotalMilliseconds);
         }
 
-        Interlocked.Increment(ref _handled);
+        CountHandled();
     }
+
+    public static void CountHandled() => Interlocked.Increment(ref _handled);
 
     /// <summary>Runs one caller. It creates the next request when the last one is stored.</summary>
     protected abstract Task EnqueueAsync(int requests, Func<Mail> create);
@@ -44,7 +49,9 @@ internal abstract class JobHost : PeerHost
             case "handled":
                 return _handled;
             case "latency":
-                return Latencies.IsEmpty ? double.NaN : HostGroup.Median(Latencies);
+                return Latencies.Median();
+            case "slowest":
+                return Latencies.DefaultIfEmpty().Max();
             default:
                 throw new ArgumentException($"unknown command '{command}'");
         }
@@ -53,7 +60,7 @@ internal abstract class JobHost : PeerHost
     // Callers do not wait for each other, and the hosts do not call at the same moment.
     private async Task TrickleAsync(TimeSpan duration)
     {
-        TimeSpan interval = TimeSpan.FromSeconds(HostGroup.Size) / QuietScenario.JobsPerSecond;
+        TimeSpan interval = TimeSpan.FromSeconds(HostGroup.Size) / TrickleJobsPerSecond;
         var calls = new List<Task>();
         var time = Stopwatch.StartNew();
         while (calls.Count * interval < duration)

@@ -1,54 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 
-namespace Peers;
+namespace Load.Hosts;
 
-/// <summary>Starts, calls and kills the processes of one peer.</summary>
-internal sealed class HostGroup(string peer, CancellationToken stop) : IDisposable
+/// <summary>Runs copies of the current program as <see cref="CommandHost"/> processes and sends them commands.</summary>
+internal sealed class HostGroup(string kind, CancellationToken stop) : IDisposable
 {
     public const int Size = 3;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
-
     private readonly List<Process> _hosts = [];
 
-    public static int FindPort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
-
-    public static double Median(IEnumerable<double> values)
-    {
-        double[] sorted = [.. values.Order()];
-        return sorted[sorted.Length / 2];
-    }
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>Starts the first host, which creates the tables or the cluster, and then the others. Or all at once.</summary>
     public async Task StartAsync(Func<int, string[]> settings, bool together = false)
     {
         for (int i = 0; i < Size; i++)
         {
-            var start = new ProcessStartInfo(Environment.ProcessPath!, ["host", peer, .. settings(i)])
-            {
-                RedirectStandardInput = true,
-                RedirectStandardOutput = true,
-            };
-            _hosts.Add(Process.Start(start)!);
+            Add(settings(i));
             await (together ? Task.CompletedTask : CallAsync(0, "started"));
         }
 
         await CallAllAsync("started");
     }
 
+    public void Add(string[] settings)
+    {
+        var start = new ProcessStartInfo(Environment.ProcessPath!, ["host", kind, .. settings])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        };
+        _hosts.Add(Process.Start(start)!);
+    }
+
     public async Task<double> CallAsync(int host, string command, int count = 0)
     {
         await _hosts[host].StandardInput.WriteLineAsync($"{command} {count}");
         string? response = await _hosts[host].StandardOutput.ReadLineAsync().WaitAsync(Timeout, stop);
-        return double.Parse(response ?? throw new IOException($"a host has ended during the command '{command}'. Its error is above"));
+        return double.Parse(response ?? throw new IOException($"host {host} exited during the '{command}' command; see above"), null);
     }
 
     public Task<double[]> CallAllAsync(string command, int count = 0) =>
@@ -68,9 +58,11 @@ internal sealed class HostGroup(string peer, CancellationToken stop) : IDisposab
         }
     }
 
-    public void KillLast()
+    public void KillLast() => Kill(_hosts.Count - 1);
+
+    public void Kill(int index)
     {
-        using Process host = _hosts[^1];
+        using Process host = _hosts[index];
         _hosts.Remove(host);
         host.Kill();
         host.WaitForExit();
