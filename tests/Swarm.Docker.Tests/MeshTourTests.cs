@@ -9,6 +9,8 @@ public sealed class MeshTourTests
     [Fact]
     public async Task Tour_OfThreeHostsOnce_NamesAndPortsWork_AndNoRequestFailsDuringTheUpdate()
     {
+        Tool.RequireBuilt("Load");
+
         // Other tests run at the same time. So the load is lower than in the demonstration, and responses can take longer.
         var environment = new Dictionary<string, string>
         {

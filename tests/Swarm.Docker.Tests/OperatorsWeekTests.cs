@@ -14,6 +14,8 @@ public sealed class OperatorsWeekTests
     [Fact]
     public async Task ShortWeek_EveryServiceSurvives_AndNoPlannedStepLosesARequest()
     {
+        Tool.RequireBuilt("Load");
+
         // On a slow machine, the replacement of lost tasks takes longer.
         var environment = new Dictionary<string, string> { ["SWARM_WEEK_RATE"] = "10", ["SWARM_WEEK_GRACE"] = "60" };
 

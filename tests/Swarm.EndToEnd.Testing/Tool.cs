@@ -13,6 +13,9 @@ public static class Tool
 
     public static string Replica => Path("WebReplica");
 
+    /// <summary>Fails early, with build instructions, if a program that a script will launch has not been built.</summary>
+    public static void RequireBuilt(string name) => _ = Path(name);
+
     /// <summary>Runs a sample and waits until it ends.</summary>
     public static Task<ToolResult> RunAsync(string name, IReadOnlyDictionary<string, string>? env, params string[] args) =>
         RunProgramAsync(Path(name), env, args);

@@ -79,6 +79,8 @@ public sealed partial class EmbeddedHostTests : IDisposable
     [Fact]
     public async Task Tour_KillsAndReplacesEachHost_AndTheWorkContinues()
     {
+        Tool.RequireBuilt("Load");
+
         ToolResult tour = await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "run.sh"), null, "--embedded", "--once", "--no-compile");
 
         Assert.True(tour.ExitCode == 0, tour.Output + tour.Error);

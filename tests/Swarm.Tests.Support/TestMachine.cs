@@ -30,15 +30,20 @@ internal static class TestMachine
 
     /// <summary>Gets the path of a program of the solution. It has the configuration of the tests: Debug or Release.</summary>
     /// <param name="project">The name of its project.</param>
+    /// <exception cref="FileNotFoundException">The project has not been built.</exception>
     public static string BuiltProgram(string project)
     {
         var configuration = new DirectoryInfo(AppContext.BaseDirectory);
-        return Path.Combine(
-            configuration.Parent!.Parent!.FullName,
-            project,
-            configuration.Name,
-            OperatingSystem.IsWindows() ? $"{project}.exe" : project
-        );
+        string program = Path.Combine(configuration.Parent!.Parent!.FullName, project, configuration.Name, project);
+
+        // Look for the assembly, because the executable's name depends on the platform it was built for.
+        if (!File.Exists($"{program}.dll"))
+        {
+            string name = CultureInfo.InvariantCulture.TextInfo.ToTitleCase(configuration.Name);
+            throw new FileNotFoundException($"{project} has not been built. Run 'dotnet build Swarm.sln -c {name}'.", $"{program}.dll");
+        }
+
+        return OperatingSystem.IsWindows() ? $"{program}.exe" : program;
     }
 
     /// <summary>Gets the path of a program that is installed, or that <c>./test.sh</c> has downloaded. Null if there is none.</summary>
