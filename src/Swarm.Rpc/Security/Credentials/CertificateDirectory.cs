@@ -73,12 +73,17 @@ public sealed class CertificateDirectory
         ByteString? certificate = Read(CertificateFile);
         ByteString? key = ReadKey(KeyFile, out bool isCurrent);
         ByteString? root = Read(RootFile);
-        if (certificate is null && key is null && Read(CertificateFile + SafeFile.NewSuffix) is null)
+        if (Read(CertificateFile + SafeFile.NewSuffix) is not null)
+        {
+            (certificate, key, root) = FinishInterruptedSave(certificate, key, root);
+        }
+
+        // Either nothing was ever saved, or the first save crashed before all of its files were written.
+        if (certificate is null && key is null)
         {
             return null;
         }
 
-        (certificate, key, root) = FinishInterruptedSave(certificate, key, root);
         if (certificate is null || key is null || root is null)
         {
             string missing;

@@ -34,6 +34,23 @@ public sealed class CertificateDirectoryTests : IDisposable
     }
 
     [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    public void Load_FirstSaveLeftATornCertificate_FindsNoCredentials(int bytesWritten)
+    {
+        NodeCredentials first = Credentials("first");
+        InterruptSave(first, CertificateDirectory.CertificateFile + ".new");
+        File.WriteAllBytes(
+            Path.Combine(_directory.Path, CertificateDirectory.CertificateFile + ".new"),
+            first.Pair.CertificatePem.Span[..bytesWritten]
+        );
+
+        Assert.Null(_directory.Load());
+        _directory.Save(first);
+        AssertLoads(first);
+    }
+
+    [Theory]
     [InlineData("swarm-former-roots.new", false)]
     [InlineData("swarm-former-roots", false)]
     [InlineData(CertificateDirectory.KeyFile + ".new", false)]
