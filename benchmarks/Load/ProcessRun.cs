@@ -22,9 +22,11 @@ internal static class ProcessRun
         {
             return 130;
         }
-        catch (Exception e) when (e is TimeoutException or InvalidDataException)
+        catch (Exception e)
         {
-            Console.Error.WriteLine($"Error: {e.Message}");
+            // The details can fill a screen, so finish with the reason alone.
+            Console.Error.WriteLine(e is TimeoutException or InvalidDataException ? e.Message : e);
+            Console.Error.WriteLine($"Error: {e.Message.Split('\n')[0]}");
             return 1;
         }
         finally

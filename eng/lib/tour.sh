@@ -45,15 +45,18 @@ cleanup() {
   leave
   wait 2>/dev/null
   rm -rf "$state"
+  [ -z "${failure:-}" ] || printf '\nError: %s\n' "$failure" >&2
 }
 trap cleanup EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
+# die REASON: prints diagnostics and exits. The cleanup repeats the reason, so that it is the last line of output.
 die() {
-  printf '\nError: %s\n' "$*" >&2
+  failure=$*
+  printf '\nError: %s\n' "$failure" >&2
   local log
-  for log in "$state"/node-*.log; do echo "--- ${log##*/}" >&2; tail -n 15 "$log" >&2; done
+  for log in "$state"/node-*.log; do [ ! -e "$log" ] || { echo "--- ${log##*/}"; tail -n 15 "$log"; } >&2; done
   ctl task ls --all 2>/dev/null >&2
   [ "${keep:-no}" = no ] || stay
   exit 1
@@ -63,7 +66,7 @@ die() {
 check_nodes() {
   local i
   for i in "${!pids[@]}"; do
-    [ -z "${pids[$i]}" ] || kill -0 "${pids[$i]}" 2>/dev/null || die "node-$((i + 1)) ended unexpectedly; see its log below"
+    [ -z "${pids[$i]}" ] || kill -0 "${pids[$i]}" 2>/dev/null || die "node-$((i + 1)) exited unexpectedly: $(tail -n 1 "$state/node-$((i + 1)).log")"
   done
 }
 
@@ -73,7 +76,7 @@ eventually() {
   shift
   until "$@" >/dev/null 2>&1; do
     check_nodes
-    [ $SECONDS -lt $end ] || die "this did not happen within $limit s: $what"
+    [ $SECONDS -lt $end ] || die "timed out after $limit s waiting until $what"
     sleep "$pause"
   done
 }

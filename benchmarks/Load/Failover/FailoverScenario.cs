@@ -185,9 +185,7 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
             Record(host, words);
             if (_now > end)
             {
-                throw new TimeoutException(
-                    $"this did not happen within {Limit}: {what}. The last output:\n{string.Join('\n', _lastLines)}"
-                );
+                throw new TimeoutException($"this did not happen within {Limit}: {what}.\nRecent output:\n{string.Join('\n', _lastLines)}");
             }
         }
     }

@@ -149,7 +149,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
         Console.WriteLine($"{orders:N0} orders: lost {lost}, overlaps {overlaps}, mails sent twice {_journal.RepeatedMails}");
         if (lost + overlaps > 0)
         {
-            throw new InvalidDataException($"a mail was lost, or a tenant had two owners. The last output:\n{_journal.LastLines}");
+            throw new InvalidDataException($"a mail was lost, or a tenant had two owners.\nRecent output:\n{_journal.LastLines}");
         }
 
         await WaitAsync($"the history of the new hosts counts {orders} mails", async () =>
@@ -253,6 +253,6 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
             await Task.Delay(CheckInterval, stop);
         }
 
-        throw new TimeoutException($"this did not happen within {Limit}: {what}. The last output:\n{_journal.LastLines}");
+        throw new TimeoutException($"this did not happen within {Limit}: {what}.\nRecent output:\n{_journal.LastLines}");
     }
 }
