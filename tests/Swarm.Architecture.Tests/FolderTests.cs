@@ -81,6 +81,7 @@ public sealed class FolderTests
         );
 
     [Fact]
+    [Slow]
     public void OrchestrationAndControlApi_NameNoTypeOfScalingOrGateways()
     {
         static IEnumerable<SyntaxNode> Parse(string file) => CSharpSyntaxTree.ParseText(File.ReadAllText(file)).GetRoot().DescendantNodes();
@@ -108,6 +109,7 @@ public sealed class FolderTests
     }
 
     [Theory]
+    [Slow]
     [MemberData(nameof(Packages))]
     public void Folders_OfEachPackage_UseEachOtherOnlyAsTheRuleAllows(string package)
     {
@@ -122,6 +124,7 @@ public sealed class FolderTests
     }
 
     [Theory]
+    [Slow]
     [InlineData("class A { B1 b; Shared s; Options o; int B2 => 0; int C => B2; }", "", "", "")]
     [InlineData("class A { B1 b; int c = B2.Limit; }", "", "", "")]
     [InlineData("class A { int c = 1.Twice(); }", "A a;", "", "A and B use each other: B2 | B and A use each other: A")]
@@ -145,6 +148,7 @@ public sealed class FolderTests
     }
 
     [Theory]
+    [Slow]
     [InlineData("", "")]
     [InlineData("A a;", "A uses B in a cycle: B1, B2 | B uses C in a cycle: C | C uses A in a cycle: A")]
     public void Rule_InLayers_FindsOnlyCycles(string inC, string expected)

@@ -6,6 +6,14 @@ namespace Swarm.Architecture.Tests;
 /// <summary>Checks that tests run the C# examples of the pages in docs/. <see cref="ReadmeTests"/> compiles them.</summary>
 public sealed partial class PageExampleTests
 {
+    private static readonly string[] TestsThatRunExamples =
+    [
+        .. TextFiles
+            .All.Where(static f => f.StartsWith("tests/", StringComparison.Ordinal) && f.EndsWith(".cs", StringComparison.Ordinal))
+            .Select(Read)
+            .Where(static test => test.Contains("DocumentedCode.RunAsync(", StringComparison.Ordinal)),
+    ];
+
     public static TheoryData<string> Pages =>
         [
             .. TextFiles
@@ -23,10 +31,7 @@ public sealed partial class PageExampleTests
         // DocumentedCode.RunAsync selects an example by the name of the page and a text that only this example contains.
         string[] texts =
         [
-            .. TextFiles
-                .All.Where(static f => f.StartsWith("tests/", StringComparison.Ordinal) && f.EndsWith(".cs", StringComparison.Ordinal))
-                .Select(Read)
-                .Where(static test => test.Contains("DocumentedCode.RunAsync(", StringComparison.Ordinal))
+            .. TestsThatRunExamples
                 .Where(test => test.Contains($"\"{page}\"", StringComparison.Ordinal))
                 .SelectMany(static test => Literal().Matches(test))
                 .Select(static m => m.Groups[1].Value.Replace("\\\"", "\"", StringComparison.Ordinal))

@@ -9,6 +9,7 @@ namespace Swarm.Architecture.Tests;
 public sealed class PlainStatementTests
 {
     [Theory]
+    [Slow]
     [InlineData("src")]
     [InlineData("samples")]
     public void Code_HasNoDenseForms(string folder)

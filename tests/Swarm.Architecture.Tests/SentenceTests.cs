@@ -26,6 +26,7 @@ public sealed partial class SentenceTests
     private static readonly string[] Searches = ["Contains", "StartsWith", "EndsWith", "IndexOf", "LastIndexOf", "Equals", "Split"];
 
     [Fact]
+    [Slow]
     public void Code_ComparesNoSentence()
     {
         SyntaxTree[] files =

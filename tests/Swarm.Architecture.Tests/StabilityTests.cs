@@ -74,6 +74,7 @@ public sealed class StabilityTests
         );
 
     [Theory]
+    [Slow]
     [MemberData(nameof(Samples))]
     public void Package_IsUsefulAlone_ItsSampleUsesNothingHidden(string package, string sample)
     {

@@ -194,8 +194,11 @@ public sealed partial class TidyTests
             where Path.GetExtension(file) is ".csproj" or ".props" or ".targets"
             from include in XDocument.Load(file).Descendants("Compile").Attributes("Include")
             where
-                (Path.GetFileName(file), include.Value) is not ("Swarm.Networking.Tests.csproj", "../Swarm.Kernel.Tests/Overlays/*Tests.cs")
- and not ("Swarm.Store.Tests.csproj", "../../src/Swarm.Testing/Simulation/Loop/*.cs")
+                (Path.GetFileName(file), include.Value)
+                    is not
+                        ("Swarm.Networking.Tests.csproj", "../Swarm.Kernel.Tests/Overlays/*Tests.cs")
+                        and not
+                        ("Swarm.Store.Tests.csproj", "../../src/Swarm.Testing/Simulation/Loop/*.cs")
             select $"{RepositoryRoot.Relative(file)} includes {include.Value}: move it into a library Swarm.Tests.*"
         );
 

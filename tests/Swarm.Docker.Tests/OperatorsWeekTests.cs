@@ -19,7 +19,12 @@ public sealed class OperatorsWeekTests
         // On a slow machine, the replacement of lost tasks takes longer.
         var environment = new Dictionary<string, string> { ["SWARM_WEEK_RATE"] = "10", ["SWARM_WEEK_GRACE"] = "60" };
 
-        ToolResult week = await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "checks", "week.sh"), environment, "--short", "--no-compile");
+        ToolResult week = await Tool.RunLongProgramAsync(
+            Path.Combine(Tool.Root, "eng", "checks", "week.sh"),
+            environment,
+            "--short",
+            "--no-compile"
+        );
 
         Assert.True(week.ExitCode == 0, week.Output + week.Error);
         Assert.Contains("All steps succeeded", week.Output, StringComparison.Ordinal);

@@ -97,7 +97,9 @@ public sealed class PackedPackages : IAsyncLifetime
     }
 
     public async ValueTask InitializeAsync() =>
-        (await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "release", "pack.sh"), Variables, "--no-build", Packages)).Succeeded();
+        (
+            await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "release", "pack.sh"), Variables, "--no-build", Packages)
+        ).Succeeded();
 
     public ValueTask DisposeAsync()
     {

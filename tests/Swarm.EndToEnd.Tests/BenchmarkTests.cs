@@ -54,7 +54,11 @@ public sealed class BenchmarkTests
 
     private static async Task RunScriptAsync(string arguments)
     {
-        ToolResult run = await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "checks", "bench.sh"), NoServers, arguments.Split(' '));
+        ToolResult run = await Tool.RunLongProgramAsync(
+            Path.Combine(Tool.Root, "eng", "checks", "bench.sh"),
+            NoServers,
+            arguments.Split(' ')
+        );
 
         Assert.True(run.ExitCode == 0, run.Output + run.Error);
     }

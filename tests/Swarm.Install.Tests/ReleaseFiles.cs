@@ -16,7 +16,8 @@ internal static class ReleaseFiles
 
     /// <summary>Runs eng/release/release.sh.</summary>
     /// <param name="arguments">The arguments.</param>
-    public static Task ReleaseAsync(params string[] arguments) => BuildAsync(Path.Combine(Tool.Root, "eng", "release", "release.sh"), arguments);
+    public static Task ReleaseAsync(params string[] arguments) =>
+        BuildAsync(Path.Combine(Tool.Root, "eng", "release", "release.sh"), arguments);
 
     /// <summary>Runs a program that builds. Two builds of the same repository would change each other's files, so the second one waits.</summary>
     /// <param name="program">The program.</param>

@@ -39,8 +39,10 @@ internal static class TestMachine
         // Look for the assembly, because the executable's name depends on the platform it was built for.
         if (!File.Exists($"{program}.dll"))
         {
-            string name = CultureInfo.InvariantCulture.TextInfo.ToTitleCase(configuration.Name);
-            throw new FileNotFoundException($"{project} has not been built. Run 'dotnet build Swarm.sln -c {name}'.", $"{program}.dll");
+            throw new FileNotFoundException(
+                $"{project} has not been built. Run 'dotnet build Swarm.sln -c Release', and test with '-c Release'.",
+                $"{program}.dll"
+            );
         }
 
         return OperatingSystem.IsWindows() ? $"{program}.exe" : program;
@@ -73,7 +75,9 @@ internal static class TestMachine
             case Root:
                 return MayCreateNamespaces() ? null : "This test needs root. Use sudo. A container also needs the option --privileged.";
             case Ipvs:
-                return File.Exists("/proc/net/ip_vs") ? null : "This test needs a kernel with IPVS. Run it with eng/checks/kernel-tests.sh.";
+                return File.Exists("/proc/net/ip_vs")
+                    ? null
+                    : "This test needs a kernel with IPVS. Run it with eng/checks/kernel-tests.sh.";
             case CurrentDocker:
                 bool isDownloaded = File.Exists(Path.Combine(Repository, "artifacts", "tools", "docker", "usr", "sbin", "dockerd"));
                 return isDownloaded ? null : $"This test needs {need}. {Install}";

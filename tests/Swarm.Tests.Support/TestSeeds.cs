@@ -5,8 +5,8 @@ namespace Swarm.Tests;
 
 /// <summary>Selects the seeds of simulations.</summary>
 /// <remarks>
-/// The fast level always has the same seeds. The variable SWARM_SEEDS selects others: <c>1234</c>, a range such as <c>1-5000</c>, or
-/// <c>random</c>. <c>./test.sh --all</c> sets <c>random</c>, which adds more fixed seeds and some random ones.
+/// The fast suite uses fixed seeds. Set SWARM_SEEDS to a seed or range such as <c>1234</c> or <c>1-5000</c> to choose your own, to
+/// <c>random</c> for the long suite's larger, partly random set, or to <c>quick</c> for a small sample.
 /// </remarks>
 internal static class TestSeeds
 {
@@ -18,10 +18,13 @@ internal static class TestSeeds
     public static bool AreRandom => Setting == "random";
 
     /// <summary>Gets whether SWARM_SEEDS names a seed or a range.</summary>
-    public static bool AreChosen => Setting.Length > 0 && !AreRandom;
+    public static bool AreChosen => Setting is not ("" or "quick" or "random");
+
+    /// <summary>Gets whether this is the quick run of a plain <c>./test.sh</c>, which samples seeds and leaves out slow tests.</summary>
+    public static bool IsQuickRun => Setting == "quick";
 
     /// <summary>Gets the seeds of a simulation for this run. Each of them fits into an <see cref="int"/>, unless it was chosen.</summary>
-    /// <param name="fast">The number of seeds in the fast level.</param>
+    /// <param name="fast">The number of seeds in the fast suite. The quick run uses the first quarter, rounded up.</param>
     /// <param name="all">The number of fixed seeds in the long level. A quarter of this number is added as random seeds.</param>
     /// <param name="failedBefore">Random seeds that have found a fault. They run in both levels.</param>
     public static ulong[] Of(int fast, int all, params ulong[] failedBefore)
@@ -29,6 +32,11 @@ internal static class TestSeeds
         if (AreChosen)
         {
             return ParseRange(Setting);
+        }
+
+        if (IsQuickRun && fast > 0)
+        {
+            return [.. Range(1, (fast + 3) / 4)];
         }
 
         if (!AreRandom)
@@ -71,7 +79,7 @@ internal static class TestSeeds
         )
         {
             throw new InvalidOperationException(
-                $"SWARM_SEEDS is '{text}'. Set it to a seed such as 1234, a range such as 1-5000, or random."
+                $"SWARM_SEEDS is '{text}'. Set it to a seed such as 1234, a range such as 1-5000, quick or random."
             );
         }
 

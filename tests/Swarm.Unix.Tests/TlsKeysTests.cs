@@ -23,6 +23,7 @@ public sealed class TlsKeysTests
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(false, false)]
     [InlineData(false, true)]
     [InlineData(true, false)]

@@ -9,7 +9,6 @@ namespace Swarm.Wine.Tests;
 /// simulated, and they have no TLS.
 /// </summary>
 [SupportedOSPlatform("linux")]
-[Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "apt-get")]
 public sealed class WindowsNodeTests : IAsyncDisposable
 {

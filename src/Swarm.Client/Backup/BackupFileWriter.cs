@@ -29,10 +29,10 @@ internal sealed class BackupFileWriter(Stream stream, BackupKey? key) : IDisposa
         if (key is not null)
         {
             salt = OperatingSystemCertificateIssuer.Instance.CreateTokenSecret();
-            _cipher = new AesGcm(key.Derive(salt, BackupFormat.Rounds), BackupFormat.TagBytes);
+            _cipher = new AesGcm(key.Derive(salt, key.Rounds), BackupFormat.TagBytes);
         }
 
-        await WriteAsync(BackupFormat.Preamble(salt), cancellationToken);
+        await WriteAsync(BackupFormat.Preamble(salt, key?.Rounds ?? 0), cancellationToken);
     }
 
     /// <summary>Writes a part.</summary>

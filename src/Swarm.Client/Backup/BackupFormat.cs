@@ -55,7 +55,8 @@ internal static class BackupFormat
 
     /// <summary>Creates a preamble.</summary>
     /// <param name="salt">The salt. Null if the file is not encrypted.</param>
-    public static byte[] Preamble(byte[]? salt)
+    /// <param name="rounds">The PBKDF2 iteration count. Ignored without a salt.</param>
+    public static byte[] Preamble(byte[]? salt, int rounds)
     {
         byte[] preamble = new byte[PreambleBytes];
         Magic.CopyTo(preamble);
@@ -64,7 +65,7 @@ internal static class BackupFormat
         {
             BinaryPrimitives.WriteUInt32LittleEndian(preamble.AsSpan(12), EncryptedFlag);
             salt.CopyTo(preamble, 16);
-            BinaryPrimitives.WriteInt32LittleEndian(preamble.AsSpan(32), Rounds);
+            BinaryPrimitives.WriteInt32LittleEndian(preamble.AsSpan(32), rounds);
         }
 
         return preamble;

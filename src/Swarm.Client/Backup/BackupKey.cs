@@ -37,6 +37,9 @@ public sealed class BackupKey
         }
     }
 
+    /// <summary>Gets the PBKDF2 iteration count for new backups. Readers take the count from the file header.</summary>
+    internal int Rounds { get; init; } = BackupFormat.Rounds;
+
     /// <summary>Reads a key from a file.</summary>
     /// <param name="path">The path of the file. The file contains only the text of the key.</param>
     /// <returns>The key.</returns>

@@ -23,6 +23,7 @@ public sealed class DrainSimulationTests
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

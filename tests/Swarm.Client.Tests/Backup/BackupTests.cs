@@ -14,7 +14,7 @@ namespace Swarm.Client.Tests.Backup;
 /// <summary>Tests backup files with the client and with the command line.</summary>
 public sealed class BackupTests : IDisposable
 {
-    private static readonly BackupKey Key = new("correct horse battery staple");
+    private static readonly BackupKey Key = new("correct horse battery staple") { Rounds = 1_000 };
 
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-backup-").FullName;
 
@@ -157,6 +157,10 @@ public sealed class BackupTests : IDisposable
         SwarmException error = await CheckDamagedAsync(forged, Key, SwarmErrorCode.PermissionDenied);
         Assert.Contains("is encrypted with another key", error.Message, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void Key_ByDefault_UsesTheIterationCountThatOwaspRecommends() =>
+        Assert.Equal(600_000, new BackupKey("any long enough key").Rounds);
 
     [Fact]
     public async Task Check_WithAnotherKeyOrNone_SaysSo()
@@ -349,6 +353,7 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public async Task Swarmctl_BackupAndRestore()
     {
         await using TestManager from = await OldClusterAsync(3);

@@ -29,6 +29,7 @@ public sealed partial class OperationsDocumentTests
     }
 
     [Fact]
+    [Slow]
     public async Task Commands_OfBackups_BringBackWhatRan()
     {
         string directory = Directory.CreateTempSubdirectory("swarm-operations-").FullName;

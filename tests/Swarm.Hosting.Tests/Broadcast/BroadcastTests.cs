@@ -69,6 +69,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
 
     // SignalR#3364, #3837
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(0, false)]
     [InlineData(0, true)]
     [InlineData(1, true)]
@@ -90,6 +91,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
 
     // aspnetcore#38944
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(0, 8)]
     [InlineData(0, 120)]
     [InlineData(3, 8)]

@@ -11,6 +11,7 @@ public sealed class WrongClockTests : IDisposable
     public void Dispose() => _world.Dispose();
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(2, false)]
     [InlineData(2, true)]
     [InlineData(-0.5, false)]

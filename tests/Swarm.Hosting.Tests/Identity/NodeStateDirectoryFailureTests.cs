@@ -66,6 +66,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(FileDamage.Shortened)]
     [InlineData(FileDamage.Deleted)]
     [InlineData(FileDamage.ZeroedBlock)]
@@ -73,9 +74,11 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
     public void Load_AnyOneFileIsDamaged_GivesWhatWasSaved(FileDamage damage) => DamageEachFile(damage);
 
     [Fact]
+    [Slow]
     public void Load_AnyOneFileHasAFlippedBit_GivesWhatWasSaved() => DamageEachFile(FileDamage.FlippedBit);
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(CertificateDirectory.CertificateFile)]
     [InlineData(CertificateDirectory.RootFile)]
     [InlineData(CertificateDirectory.KeyFile)]

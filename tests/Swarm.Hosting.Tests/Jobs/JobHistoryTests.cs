@@ -35,7 +35,7 @@ public sealed class JobHistoryTests : IDisposable
             await run.WorkAsync(3);
             await run.ReturnAsync("sent");
         };
-        _world.Start().Call(0, static c => c.Mails.PauseAsync());
+        _world.Start(hosts: 1).Call(0, static c => c.Mails.PauseAsync());
         long added = _world.Loop.Now.ToUnixTimeMilliseconds();
         _world.Enqueue("ann", new() { Id = "a", Partition = "acme" });
         _world.RunFor(5);
@@ -418,6 +418,7 @@ public sealed class JobHistoryTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public void FiveHundredQueues_EachKeepAShorterHistory_AndTheReportSaysWhatIsMissing()
     {
         const long Memory = 2 * SmallMemory;

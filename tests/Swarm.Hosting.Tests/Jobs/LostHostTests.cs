@@ -60,6 +60,7 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData("pause")]
     [InlineData("network")]
     [InlineData("stop")]
@@ -271,6 +272,7 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData("outage")]
     [InlineData("pause")]
     [InlineData("managers die")]

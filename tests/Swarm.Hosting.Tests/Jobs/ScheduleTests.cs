@@ -191,6 +191,7 @@ public sealed class ScheduleTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public void ManySchedules_AreDueInTheSameMinute_EachRunsOnce_AlsoAcrossAnElection_AndTheListHasPages()
     {
         const int Count = 2_500;

@@ -22,6 +22,7 @@ public sealed class WaitingJobTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public void Caller_WaitsForAJob_SendsNothingUntilItsEnd()
     {
         const int Worker = 3;
@@ -126,6 +127,7 @@ public sealed class WaitingJobTests : IDisposable
     }
 
     [Fact]
+    [Slow]
     public void NoHostHasTheHandler_AfterMinutes_AllHostsSaySoOnce()
     {
         _world.With(static queue => queue.Concurrency = 0).Start();

@@ -67,6 +67,7 @@ public sealed class SharedKeysTests
 
     // aspnet/DataProtection#233, dotnet/aspnetcore#30752. The clock stands still, so a call that waits for the cluster would hang.
     [Fact]
+    [Slow]
     public async Task Quorum_IsLost_LoginsWork_AlsoAfterARestart()
     {
         await using TestCluster cluster = await StartAsync(managers: 3);

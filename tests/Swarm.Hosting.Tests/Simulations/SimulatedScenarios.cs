@@ -22,7 +22,7 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
     private int _started;
     private int _ended;
 
-    /// <summary>Runs the seeds of a test, and fails if one of them fails. A single seed prints everything that happens.</summary>
+    /// <summary>Runs the seeds of a test, and fails if one of them fails. A single chosen seed prints everything that happens.</summary>
     /// <typeparam name="TKind">The kinds of actions. If all seeds run, each kind must have an effect. Otherwise it was not tested.</typeparam>
     /// <param name="fast">The number of seeds in the fast level.</param>
     /// <param name="all">The number of seeds in the long level.</param>
@@ -32,7 +32,7 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
         where TKind : struct, Enum
     {
         ulong[] seeds = TestSeeds.Of(fast, all, failedBefore);
-        if (seeds is [ulong seed])
+        if (TestSeeds.AreChosen && seeds is [ulong seed])
         {
             Replay(create(seed));
             return;

@@ -9,6 +9,7 @@ namespace Swarm.Manager.Tests.EndToEnd;
 public sealed class ChurnTests
 {
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

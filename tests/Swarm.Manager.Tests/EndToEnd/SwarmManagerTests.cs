@@ -182,6 +182,7 @@ public sealed class SwarmManagerTests
     }
 
     [Fact]
+    [Slow]
     public void Node_ComesBackWithMoreWorkThanMostMessagesHold_KeepsAllOfIt()
     {
         var world = new ManagerWorld();

@@ -10,6 +10,7 @@ namespace Swarm.Manager.Tests.Networking;
 public sealed class NetworksSimulationTests
 {
     [Fact]
+    [Slow]
     public void Changes_On50Nodes_ArriveWithin100Milliseconds()
     {
         const int nodes = 50;

@@ -6,6 +6,7 @@ using Swarm.Manager.Tests.Orchestration.Support;
 namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>The costs of a task do not depend on the number of tasks, so the costs of a service grow linearly.</summary>
+[Slow]
 public sealed class CostTests
 {
     private const int Few = 1_000;

@@ -24,6 +24,7 @@ public sealed class FlatCostTests
     private const int ExtraBytes = 8_000;
 
     [Fact]
+    [Slow]
     public void Step_InALargerCluster_ReadsAndAllocatesNoMore()
     {
         // The first run also pays for static fields.

@@ -57,7 +57,7 @@ public sealed class HistoryTests
             lost += world.LeadershipLosses;
         }
 
-        Assert.True(lost > 30, $"leadership was lost only {lost} times");
+        Assert.True(lost > (TestSeeds.IsQuickRun ? 7 : 30), $"leadership was lost only {lost} times");
     }
 
     [Fact]

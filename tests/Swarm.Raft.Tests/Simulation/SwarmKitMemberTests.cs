@@ -8,6 +8,7 @@ namespace Swarm.Raft.Tests.Simulation;
 public sealed class SwarmKitMemberTests(ITestOutputHelper output)
 {
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(3, 1)]
     [InlineData(5, 2)]
     [InlineData(5, 3)]
@@ -40,6 +41,7 @@ public sealed class SwarmKitMemberTests(ITestOutputHelper output)
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(3, 1)]
     [InlineData(5, 2)]
     [InlineData(5, 3)]

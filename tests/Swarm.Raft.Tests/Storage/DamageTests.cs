@@ -59,6 +59,7 @@ public sealed class DamageTests : DiskTestBase
     private static string Summary(RaftRecovery found) => $"{found.State.HardState} {found.State.Snapshot} {Text(found.State.Entries)}";
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(true, false)]
     [InlineData(false, false)]
     [InlineData(true, true)]

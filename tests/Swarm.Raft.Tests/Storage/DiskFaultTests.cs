@@ -45,6 +45,7 @@ public sealed class DiskFaultTests : DiskTestBase
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(NoSpace, true)]
     [InlineData(InputOutput, true)]
     [InlineData(InputOutput, false)]

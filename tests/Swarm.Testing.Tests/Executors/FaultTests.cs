@@ -78,6 +78,7 @@ public sealed class FaultTests
     public Task Model_WithoutExitCodes_PassesItsCases(string name) => ConformanceRun.RunAsync(WithoutExitCodes(), name);
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [MemberData(nameof(Faults))]
     public async Task Model_WithAFault_IsFound(Fault fault, string cases)
     {

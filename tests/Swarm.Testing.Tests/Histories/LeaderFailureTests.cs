@@ -22,6 +22,7 @@ public sealed class LeaderFailureTests
         }.Run();
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(Order.StopFirst)]
     [InlineData(Order.StartFirst)]
     public void UpdateService_EachTaskIsReplacedOnce(Order order) =>

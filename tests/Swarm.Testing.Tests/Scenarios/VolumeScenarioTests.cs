@@ -19,6 +19,7 @@ public sealed class VolumeScenarioTests
     private readonly SimulatedStorage _storage = new();
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(1ul)]
     [InlineData(2ul)]
     [InlineData(3ul)]

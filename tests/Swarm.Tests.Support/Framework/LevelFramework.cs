@@ -55,8 +55,16 @@ public sealed class LevelFramework : XunitTestFramework
 
             string? lack = TestMachine.FindLack(needs);
             lack ??= LeftOutTests.FindReason(testMethod.TestClass.Class, testMethod.MethodName);
+            SlowAttribute? slow = TestSeeds.IsQuickRun ? AttributesOf<SlowAttribute>(testMethod).FirstOrDefault() : null;
+            int rows = 0;
             return base.FindTestsForMethod(testMethod, discoveryOptions, found =>
             {
+                rows++;
+                if (slow is not null && !(slow.KeepFirstRow && rows == 1))
+                {
+                    return ValueTask.FromResult(true);
+                }
+
                 var test = (XunitTestCase)found;
                 test.Traits[Trait] = [level.ToString()];
                 if (lack is not null)

@@ -20,6 +20,7 @@ public sealed class GossipGroupTests
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(1, 3)]
     [InlineData(2, 7)]
     [InlineData(3, 15)]
@@ -53,6 +54,7 @@ public sealed class GossipGroupTests
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(1, 4)]
     [InlineData(2, 12)]
     [InlineData(3, 30)]
@@ -109,6 +111,7 @@ public sealed class GossipGroupTests
 
     /// <summary>After an hour, the members of both sides no longer know each other.</summary>
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(1, 2)]
     [InlineData(2, 120)]
     [InlineData(3, 4000)]
@@ -164,6 +167,7 @@ public sealed class GossipGroupTests
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(1, 6, 15)]
     [InlineData(2, 30, 10)]
     public void LivingMembers_WithLoss_AreNotLostForLongAndSendFewPackets(int seed, int members, int loss)

@@ -34,6 +34,7 @@ public sealed class CommandsDuringElectionTests
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [MemberData(nameof(Faults))]
     public void Writes_LeaderIsLostAtEachOfThem_AreAppliedOnce(Fault fault, bool callsLeader)
     {
@@ -62,6 +63,7 @@ public sealed class CommandsDuringElectionTests
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [MemberData(nameof(Faults))]
     public void Logs_LeaderIsLostAtAnyTime_HaveEachLineOnce(Fault fault, bool callsLeader)
     {
@@ -101,6 +103,7 @@ public sealed class CommandsDuringElectionTests
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [MemberData(nameof(Faults))]
     public void EventsUsageAndWait_LeaderIsLost_Continue(Fault fault, bool callsLeader)
     {
@@ -134,6 +137,7 @@ public sealed class CommandsDuringElectionTests
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [MemberData(nameof(Faults))]
     public void Promote_LeaderIsLostBeforeTheResponse_CompletesTheUpdate(Fault fault, bool callsLeader)
     {
@@ -156,6 +160,7 @@ public sealed class CommandsDuringElectionTests
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [MemberData(nameof(Faults))]
     public void Drain_LeaderIsLost_EndsWithAnEmptyNode(Fault fault, bool callsLeader)
     {

@@ -19,6 +19,7 @@ public sealed class DamagedManagerTests : IDisposable
     public void Dispose() => _world.Dispose();
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData("last segment", FileDamage.Shortened)]
     [InlineData("last segment", FileDamage.Deleted)]
     [InlineData("last segment", FileDamage.OlderVersion)]
@@ -173,6 +174,7 @@ public sealed class DamagedManagerTests : IDisposable
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(0)]
     [InlineData(2)]
     public void StateOfOneManagerDiffers_OnlyThisOneIsUnhealthy_AlsoIfItLeads(int index)

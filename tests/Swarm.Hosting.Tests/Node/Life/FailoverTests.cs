@@ -14,6 +14,7 @@ public sealed class FailoverTests
     public static MatrixTheoryData<int, ulong> KilledNodes => new([0, 1, 3], [1, 2, 3]);
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [MemberData(nameof(KilledNodes))]
     public void NodeIsKilled_OnlyItsCopiesRunElsewhereAfterOneSecond_AndLeaderOnlyWorkAfterSix(int index, ulong seed)
     {

@@ -10,6 +10,7 @@ public sealed class ServedNodesTests
     private const string Opened = " is open with manager ";
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(1UL, true)]
     [InlineData(2UL, false)]
     public void LeaderLosesItsPower_NodesOfTheOtherManagersKeepTheirSessions(ulong seed, bool isNoticed)

@@ -10,6 +10,7 @@ namespace Swarm.Hosting.Tests.Hosts;
 /// Counts the costs that do not depend on the machine, for complete hosts in a simulation. So nobody makes them slower without notice.
 /// The limits for bytes are about 1.5 times the measured costs. If a change is worth its costs, raise its limit.
 /// </summary>
+[Slow]
 public sealed class HostCostTests
 {
     private const int Repeats = 100;

@@ -2,6 +2,7 @@
 namespace Swarm.Hosting.Tests.Hosts;
 
 /// <summary>Runs complete applications through faults. <c>eng/checks/simulate.sh hosts</c> runs any number of seeds, and can repeat one.</summary>
+[Slow]
 public sealed class SimulatedHostsTests
 {
     private const ulong ThreeHosts = 5;

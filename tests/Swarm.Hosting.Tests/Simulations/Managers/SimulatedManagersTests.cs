@@ -15,6 +15,7 @@ public sealed class SimulatedManagersTests
 
     /// <summary>The machine has the same options as before. Nobody demotes its former node.</summary>
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(1UL)]
     [InlineData(2UL)]
     [InlineData(3UL)]
@@ -70,6 +71,7 @@ public sealed class SimulatedManagersTests
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(1UL)]
     [InlineData(2UL)]
     [InlineData(3UL)]
@@ -87,6 +89,7 @@ public sealed class SimulatedManagersTests
 
     /// <summary>While there is no leader, the backoff of each agent grows, and most addresses that it knows reject it.</summary>
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(1UL, false)]
     [InlineData(2UL, false)]
     [InlineData(3UL, false)]
@@ -122,6 +125,7 @@ public sealed class SimulatedManagersTests
     /// addresses that the workers know stay dead.
     /// </summary>
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(3, false, 1UL)]
     [InlineData(3, true, 2UL)]
     [InlineData(5, false, 3UL)]

@@ -4,6 +4,7 @@ using System.Globalization;
 namespace Swarm.Hosting.Tests.Life;
 
 /// <summary>Runs each event of a simulated year once. <c>eng/checks/soak.sh year</c> runs a complete year instead.</summary>
+[Slow]
 public sealed class SimulatedYearTests
 {
     // The script sets these variables.

@@ -5,6 +5,7 @@ using Swarm.Api.Objects;
 namespace Swarm.Hosting.Tests.Rollouts;
 
 /// <summary>What a platform does to the hosts of an application, in simulated time. All options have their defaults, and <see cref="RolloutRules"/> has the rules.</summary>
+[Slow]
 public sealed class RolloutTests : IDisposable
 {
     private readonly RolloutRules _world = new(seed: 1);
@@ -14,6 +15,7 @@ public sealed class RolloutTests : IDisposable
     public void Dispose() => Platform.Dispose();
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(0.25, 0)]
     [InlineData(0.25, 30)]
     [InlineData(1, 0)]

@@ -20,6 +20,7 @@ public sealed class TwoClustersTests
     public static TheoryData<ulong> Seeds => [.. TestSeeds.Of(fast: 3, all: 40)];
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(false, false)]

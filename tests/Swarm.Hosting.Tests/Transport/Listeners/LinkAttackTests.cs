@@ -210,6 +210,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
     }
 
     [Fact]
+    [Slow]
     public async Task Worker_NeverReads_LosesItsLink()
     {
         using RawLink link = await ConnectAsync("w1", NodeRole.Worker);
@@ -223,6 +224,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
     }
 
     [Fact]
+    [Slow]
     public async Task Workers_OpenTooManyLinks_GetNoMore_ButAManagerDoes()
     {
         List<RawLink> links = [];

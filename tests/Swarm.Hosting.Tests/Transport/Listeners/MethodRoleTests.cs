@@ -168,7 +168,8 @@ public class MethodRoleTests : IAsyncLifetime
 
     private async Task CheckRejectedAsync(NodeCredentials credentials)
     {
-        foreach (string method in MethodRoles.All.Keys.Order(StringComparer.Ordinal))
+        int methods = TestSeeds.IsQuickRun ? 3 : MethodRoles.All.Count;
+        foreach (string method in MethodRoles.All.Keys.Order(StringComparer.Ordinal).Take(methods))
         {
             // Use a new connection for each method. The rejection must not depend on the method or on earlier calls.
             await using IRpcConnection connection = Connect(_server, With(credentials));

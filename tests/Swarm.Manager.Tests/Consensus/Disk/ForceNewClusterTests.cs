@@ -62,6 +62,7 @@ public sealed class ForceNewClusterTests
     }
 
     [Fact]
+    [Slow]
     public void ForceNewCluster_StoppedAtEachOperation_LeavesTheOldOrTheNewGroup()
     {
         SimulatedDisk start = OneOfThree(snapshot: true);

@@ -52,6 +52,7 @@ public sealed class KeyChangeCrashTests
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [MemberData(nameof(Cases))]
     public void Change_StoppedAtEveryOperation_NeverLocksOut_NeverLosesAnEntry(Change change, End end)
     {

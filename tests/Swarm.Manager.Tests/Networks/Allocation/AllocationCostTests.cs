@@ -6,6 +6,7 @@ using Swarm.Manager.Tests.Orchestration.Support;
 namespace Swarm.Manager.Tests.Orchestration.Allocation;
 
 /// <summary>The costs of a task with a network do not depend on the number of tasks.</summary>
+[Slow]
 public sealed class AllocationCostTests
 {
     private const int Few = 1_000;

@@ -59,7 +59,7 @@ public sealed class AllocationHistoryTests
             lost += world.LeadershipLosses;
         }
 
-        Assert.True(lost > 30, $"leadership was lost only {lost} times");
+        Assert.True(lost > (TestSeeds.IsQuickRun ? 7 : 30), $"leadership was lost only {lost} times");
     }
 
     private static void Play(World world, ulong seed, bool changesLeader)
