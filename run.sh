@@ -40,18 +40,20 @@ while [ $# -gt 0 ]; do
   esac
 done
 
+# compile_projects PROJECT...
+compile_projects() {
+  need_dotnet || exit 1
+  [ $compile = yes ] || return 0
+  echo "Building. The first build takes up to two minutes on two cores, plus package downloads."
+  build_with_dotnet "$@" || { echo "Error: the build failed. See the errors above." >&2; exit 1; }
+}
+
 build() {
-  need_dotnet || return 1
-  local name project samples=(swarmd swarmctl WebReplica) projects
+  local name samples=(swarmd swarmctl WebReplica) projects
   [ $build_only = no ] || samples+=(swarm-rafttool)
   projects=("${samples[@]/#/samples/}")
   [ $mesh = no ] || projects+=(benchmarks/Load)
-  if [ $compile = yes ]; then
-    echo "Building. The first build takes one or two minutes."
-    for project in "${projects[@]}"; do
-      build_with_dotnet "$project" || { echo "Error: $project does not build. See the errors above." >&2; return 1; }
-    done
-  fi
+  compile_projects "${projects[@]}"
 
   mkdir -p bin
   for name in "${samples[@]}"; do
@@ -63,25 +65,20 @@ build() {
 # With --once, it runs with IPVS and without. The exit code is 0 if the processes received the correct shares of the connections.
 show_balancer() {
   local program=artifacts/bin/Balancer/release/Balancer
-  need_dotnet && need iproute2 ip iptables iptables nftables nft || exit 1
+  need iproute2 ip iptables iptables nftables nft || exit 1
   [ "$(id -u)" = 0 ] || { echo "Error: only root can create network namespaces. Run: sudo ./run.sh --balancer" >&2; exit 1; }
-  echo "Building."
-  build_with_dotnet samples/Balancer || { echo "Error: samples/Balancer does not build. See the errors above." >&2; exit 1; }
+  compile_projects samples/Balancer
   [ $once = yes ] || exec "$program"
 
   "$program" --once || exit 1
   [ ! -e /proc/net/ip_vs ] || exit 0
-  echo "This kernel has no IPVS. Starting a separate kernel that has it. This takes some seconds."
+  echo "This kernel has no IPVS. Starting a separate kernel that has it."
   need user-mode-linux linux.uml kmod modprobe || exit 1
   exec eng/labs/kernel-lab.sh -m 1G -t 120 -- "$program" --once
 }
 
 show_embedded() {
-  need_dotnet || exit 1
-  if [ $compile = yes ]; then
-    echo "Building. The first build takes one or two minutes."
-    build_with_dotnet benchmarks/Load || { echo "Error: benchmarks/Load does not build. See the errors above." >&2; exit 1; }
-  fi
+  compile_projects benchmarks/Load
   [ $once = yes ] && mode=once || mode=stay
   exec artifacts/bin/Load/release/Load shop "$root/artifacts/bin/Shop/release/Shop" "$mode"
 }

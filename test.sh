@@ -1,20 +1,22 @@
 #!/usr/bin/env bash
-# Builds everything and runs the tests. The last line is 'N passed, N failed, N skipped'. The exit code is 0 if tests passed, and none failed.
+# Builds and runs the tests. The last line is 'N passed, N failed, N skipped', and the exit code is 0 only if tests ran and none failed.
 # usage: ./test.sh [--smoke | --all] [--net11] [--fail-skips] [NAME...]
 #
-#   (no level)      the fast level, as 'dotnet test' runs it, and the walkthrough with real processes. This needs no root
-#   --smoke         the fast level, then the smoke level: each real part once, such as a Docker Engine, a second kernel and a browser
-#   --all           the fast level with more and random seeds, the smoke level, then the long level, .NET 11 and Wine. This takes hours
-#   --net11         also the fast level on the runtime of .NET 11, which it downloads to artifacts/tools
-#   --fail-skips    a test fails if this machine lacks something that it needs. Without this option, it is skipped
-#   NAME...         only the projects with NAME in their name, such as Store. If there is none, only the classes, such as Tree
+#   (default)       the quick run: the fast suite with fewer seeds and without its [Slow] tests, then a walkthrough with real processes.
+#                   It skips analyzers, and needs no root
+#   --smoke         what CI runs: the whole solution with analyzers, the full fast suite, and the smoke suite, which uses a real
+#                   Docker Engine, kernel and browser
+#   --all           adds random seeds, the long suite, .NET 11 and Wine. This takes hours
+#   --net11         reruns the fast suite on .NET 11, which it downloads to artifacts/tools
+#   --fail-skips    fails a test whose prerequisites are missing, instead of skipping it
+#   NAME...         all tests of the projects whose name contains NAME, such as Store, or else of the classes, such as Tree
 #
-# If you are root, the script installs what the level needs. The logs are in artifacts/test-logs.
+# As root, the script installs what the tests need. Logs are written to artifacts/test-logs.
 set -uo pipefail
 cd "$(dirname "$0")" || exit 1
 . eng/lib/need.sh
 
-levels=() names=() options=(--no-ansi --progress off --ignore-exit-code 8) precompile=false net11=false
+levels=() names=() options=(--no-ansi --progress off --output Detailed --ignore-exit-code 8) precompile=false net11=false
 for argument in "$@"; do
   help_if_requested "$argument"
   case "$argument" in
@@ -24,13 +26,16 @@ for argument in "$@"; do
     --fail-skips) options+=(--fail-skips on) ;;
     *[!A-Za-z0-9.]* | "") echo "Error: unknown argument '$argument'. See ./test.sh --help." >&2; exit 2 ;;
     *)
-      compgen -G "tests/*$argument*/*.Tests.csproj" >/dev/null || grep -rqE "class \w*$argument" tests ||
+      compgen -G "tests/*$argument*/*.Tests.csproj" >/dev/null || grep -rqE "class \w*$argument" tests/*.Tests ||
         { echo "Error: no project and no class in tests/ has '$argument' in its name." >&2; exit 2; }
       [[ " ${names[*]} " == *" $argument "* ]] || names+=("$argument")
       ;;
   esac
 done
-passed=0 failed=0 skipped=0
+quick=false
+[ $((${#levels[@]} + ${#names[@]})) -gt 0 ] || quick=true
+passed=0 failed=0 skipped=0 logs=()
+declare -A running=() started=()
 
 finish() {
   echo "$passed passed, $failed failed, $skipped skipped"
@@ -45,20 +50,63 @@ fail() {
 
 counted() { echo $((passed + failed + skipped)); }
 
-# run PART COMMAND...: runs tests, keeps their log, and adds their results.
-run() {
-  local log=artifacts/test-logs/$1.log started=$SECONDS code good bad skip
-  # A background command ignores Ctrl-C, and so would the programs that the tests interrupt.
-  env --default-signal=INT,QUIT "${@:2}" "${options[@]}" >"$log" 2>&1 &
-  attended_wait $!
-  code=$?
-  read -r good bad skip < <(count_tests "$log" $code)
+# start PART COMMAND...: starts a test program in the background as soon as a core is free.
+start() {
+  wait_for_tests $(($(nproc) - 1))
+  # Background commands ignore Ctrl-C by default, and so would the programs that the tests interrupt.
+  env --default-signal=INT,QUIT "${@:2}" "${options[@]}" >"artifacts/test-logs/$1.log" 2>&1 &
+  running[$!]=$1 started[$1]=$SECONDS
+}
+
+# wait_for_tests [COUNT]: reports test programs as they finish, until at most COUNT are still running.
+wait_for_tests() {
+  local pid
+  trap 'interrupt 130 "${!running[@]}"' INT
+  trap 'interrupt 143 "${!running[@]}"' TERM
+  while [ ${#running[@]} -gt "${1:-0}" ]; do
+    # Poll, because 'wait -n' misses a program that exited before the call.
+    sleep 0.1
+    for pid in "${!running[@]}"; do
+      ! kill -0 "$pid" 2>/dev/null || continue
+      wait "$pid"
+      report "${running[$pid]}" $?
+      unset "running[$pid]"
+    done
+  done
+}
+
+# report PART EXIT_CODE
+report() {
+  local log=artifacts/test-logs/$1.log good bad skip
+  read -r good bad skip < <(count_tests "$log" "$2")
   passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + skip))
   [ $((good + bad + skip)) -gt 0 ] || { rm "$log"; return; }
 
-  printf '%-40s %5d passed %3d failed %3d skipped %5d s\n' "$1" "$good" "$bad" "$skip" $((SECONDS - started))
+  logs+=("$log")
+  printf '%-40s %5d passed %3d failed %3d skipped %5d s\n' "$1" "$good" "$bad" "$skip" $((SECONDS - ${started[$1]}))
   [ "$skip" -eq 0 ] || grep -aho 'This test needs .*' "$log" | sort -u
   [ "$bad" -eq 0 ] || show_failures "$log"
+}
+
+# run PART COMMAND...: runs a test program and waits for it.
+run() {
+  start "$@"
+  wait_for_tests
+}
+
+# show_slowest: adds up log lines such as 'passed NAME(ARGUMENTS) (1m 02s 345ms)' by test method.
+show_slowest() {
+  echo "Slowest tests:"
+  awk '
+    BEGIN { unit["h"] = 3600; unit["m"] = 60; unit["s"] = 1; unit["ms"] = 0.001 }
+    /^(passed|failed) / && match($0, /\([0-9hms ]+\)$/) {
+      name = $2
+      sub(/\(.*/, "", name)
+      for (n = split(substr($0, RSTART + 1, RLENGTH - 2), parts); n > 0; n--) {
+        seconds[name] += parts[n] * unit[substr(parts[n], match(parts[n], /[hms]/))]
+      }
+    }
+    END { for (name in seconds) printf "%7.1f s  %s\n", seconds[name], name }' "${logs[@]}" | sort -rn | sed -n 1,10p
 }
 
 # run_under_wine: repeats the fast level on the runtime for Windows. The script lists the tests that it leaves out. They are not counted here.
@@ -78,25 +126,55 @@ run_on_net11() {
     "artifacts/bin/$1/release/$1" "${@:2}"
 }
 
+names_a_project() { compgen -G "tests/*$1*/*.Tests.csproj" >/dev/null; }
+
+# projects_for NAME: prints the test projects that NAME selects. The slowest start first, so that all cores stay busy until the end.
+projects_for() {
+  local folder
+  for folder in tests/Swarm.{Hosting,Manager,Testing}.Tests tests/*.Tests; do
+    if [ -z "$1" ]; then
+      # Projects that default to the long suite have next to no fast tests.
+      ! $quick || ! grep -qsF 'assembly: Level(TestLevel.Long)' "$folder/AssemblyAttributes.cs" || continue
+    elif names_a_project "$1"; then
+      [[ ${folder#tests/} == *"$1"* ]] || continue
+    else
+      # The long suite has classes that two projects share, so only the fast suite can be narrowed down by source file.
+      [ ${#levels[@]} -gt 0 ] || grep -rqiE "(class|namespace) [[:alnum:]_.]*$1" "$folder" || continue
+    fi
+    echo "${folder#tests/}"
+  done | awk '!seen[$0]++'
+}
+
+build() {
+  local name projects
+  if [ ${#levels[@]} -gt 0 ]; then
+    echo "Building the solution with analyzers."
+    build_with_dotnet Swarm.sln -p:SwarmSkipAnalysis=false "-p:Precompile=$precompile"
+  else
+    echo "Building the tests without analyzers."
+    mapfile -t projects < <(for name in "${names[@]:-}"; do projects_for "$name"; done | sort -u)
+    ! $quick || projects+=(Swarm.EndToEnd.Tests) # for the walkthrough
+    build_with_dotnet "${projects[@]/#/tests/}"
+  fi
+}
+
 # run_levels NAME: runs the projects or classes with this name. The empty name runs all.
 run_levels() {
-  local projects filter=() modules=() level project start before
+  local projects filter=() level project start before
   start=$(counted)
-  mapfile -t projects < <(compgen -G "tests/*$1*/*.Tests.csproj" | cut -d/ -f2 | sort)
-  if [ ${#projects[@]} -eq 0 ]; then
-    mapfile -t projects < <(compgen -G "tests/*/*.Tests.csproj" | cut -d/ -f2 | sort)
-    filter=(--filter-class "*$1*")
-  fi
+  mapfile -t projects < <(projects_for "$1")
+  names_a_project "$1" || filter=(--filter-class "*$1*")
 
   for project in "${projects[@]}"; do
-    modules+=("$project/release/$project.dll")
-    [ -e "artifacts/bin/${modules[-1]}" ] || fail "$project was not built. Add it to Swarm.sln."
+    start "Fast-$project${filter:+-$1}" "artifacts/bin/$project/release/$project" "${filter[@]}"
   done
-  run "Fast${1:+-$1}" dotnet test --root-directory artifacts/bin --test-modules "$(IFS=';'; echo "${modules[*]}")" "${filter[@]}"
+  wait_for_tests
   if $net11; then
     for project in "${projects[@]}"; do run_on_net11 "$project" "${filter[@]}"; done
   fi
 
+  # Smoke and long tests start many short-lived .NET programs, which these settings make cheaper.
+  local -x DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=0x2000 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
   for level in "${levels[@]}"; do
     before=$(counted)
     for project in "${projects[@]}"; do
@@ -104,7 +182,7 @@ run_levels() {
       if [ "$project" = Swarm.Kernel.Tests ] && [ "$(id -u)" = 0 ] && command -v linux.uml >/dev/null; then
         program=(eng/checks/kernel-tests.sh --no-build)
       fi
-      run "$level-$project" "${program[@]}" --filter-trait "Level=$level" --parallel none "${filter[@]}"
+      run "$level-$project${filter:+-$1}" "${program[@]}" --filter-trait "Level=$level" --parallel none "${filter[@]}"
     done
     [ -n "$1" ] || [ "$(counted)" -gt "$before" ] || fail "the level $level has no tests."
   done
@@ -118,8 +196,7 @@ if [ "${levels[1]:-}" = Long ]; then
   # The long level starts swarmd and swarmctl thousands of times. Compiling them to machine code first saves time.
   [[ ${#names[@]} -gt 0 && ${names[*]} != *Kubernetes* ]] || precompile=true
 fi
-# These settings make the start of a .NET program cheaper.
-export DOTNET_EnableWriteXorExecute=0 DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=0x2000 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
+! $quick || export SWARM_SEEDS=${SWARM_SEEDS:-quick}
 
 if [ "$(id -u)" != 0 ] && [ -n "$(find artifacts -maxdepth 3 -user root -print -quit 2>/dev/null)" ]; then
   fail "files in artifacts belong to root. Run: sudo chown -R $(id -un) artifacts"
@@ -130,8 +207,7 @@ fi
 if [ "$(id -u)" = 0 ]; then
   for level in "${levels[@]}"; do "need_for_${level,,}_tests"; done
 fi
-echo "Building."
-if ! need_dotnet || ! build_with_dotnet Swarm.sln "-p:Precompile=$precompile"; then
+if ! need_dotnet || ! build; then
   fail "the build failed."
   finish
 fi
@@ -141,11 +217,15 @@ if $net11 && ! need_net11; then
   finish
 fi
 
+# W^X slows down JIT compilation, which is much of the work in a test run.
+export DOTNET_EnableWriteXorExecute=0
 [ ${#names[@]} -gt 0 ] || rm -rf artifacts/test-logs
 mkdir -p artifacts/test-logs
+echo "Running the tests. Each project is reported as it finishes."
 for name in "${names[@]:-}"; do run_levels "$name"; done
-if [ ${#levels[@]} -eq 0 ] && [ ${#names[@]} -eq 0 ]; then
+if $quick; then
   run Walkthrough artifacts/bin/Swarm.EndToEnd.Tests/release/Swarm.EndToEnd.Tests --filter-trait Level=Smoke --filter-class '*.WalkthroughTests' \
     --minimum-expected-tests 1
 fi
+[ ${#logs[@]} -eq 0 ] || show_slowest
 finish

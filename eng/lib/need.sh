@@ -270,24 +270,19 @@ need_dotnet() {
 # command before it handles a signal, and a background command does not receive Ctrl-C.
 attended() {
   "$@" &
-  attended_wait $!
-}
-
-# attended_wait PID: waits for a background command in the same way.
-attended_wait() {
-  attended_pid=$1
-  trap 'attended_end 130' INT
-  trap 'attended_end 143' TERM
-  wait "$attended_pid"
+  trap 'interrupt 130 $!' INT
+  trap 'interrupt 143 $!' TERM
+  wait $!
   local code=$?
   trap - INT TERM
   return $code
 }
 
-attended_end() {
+# interrupt EXIT_CODE PID...: stops these background commands, and exits.
+interrupt() {
   trap '' INT TERM
-  kill -TERM "$attended_pid" 2>/dev/null
-  wait "$attended_pid" 2>/dev/null
+  kill -TERM "${@:2}" 2>/dev/null
+  wait "${@:2}" 2>/dev/null
   echo "Interrupted." >&2
   exit "$1"
 }
@@ -305,15 +300,36 @@ count_tests() {
 
 # show_failures LOG: prints the first tests that failed.
 show_failures() {
-  { grep -a -m 10 -A 25 '^failed ' "$1" || tail -n 40 "$1"; } | cut -c 1-400
+  { grep -a -m 10 -A 25 '^failed ' "$1" || tail -n 40 "$1"; } | grep -av '^passed ' | cut -c 1-400
   echo "The complete log is $1."
 }
 
 # ---- builds
 
-# build_with_dotnet ARGUMENT...: runs dotnet build. The settings switch off optimisations for long-running programs, which saves a third of the time.
+# tuned_dotnet ARGUMENT...: runs an SDK command with runtime settings that suit MSBuild and the compiler. The important one is the
+# tiering delay: by default, the compiler's hot methods are not optimized until it stops calling new ones.
+tuned_dotnet() {
+  DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=0x1000 \
+    DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x8000000 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 attended dotnet "$@"
+}
+
+# build_with_dotnet (Swarm.sln | PROJECT_FOLDER...) [OPTION...]: builds in Release and reports each project as it finishes.
+# Analyzers and nullable analysis are skipped unless you pass -p:SwarmSkipAnalysis=false.
 build_with_dotnet() {
-  DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 attended dotnet build "$@" -c Release -v:q -nologo -clp:ErrorsOnly
+  local target=$1 projects=() code=0
+  while [[ $# -gt 0 && $1 != -* ]]; do
+    projects+=("\"$1/${1##*/}.csproj\"")
+    shift
+  done
+  if [ ${#projects[@]} -gt 1 ]; then
+    # A solution filter restores and evaluates shared dependencies only once.
+    target=artifacts/build-$$.slnf
+    mkdir -p artifacts
+    (IFS=,; echo "{ \"solution\": { \"path\": \"../Swarm.sln\", \"projects\": [${projects[*]}] } }") >"$target" || return 1
+  fi
+  tuned_dotnet build "$target" -c Release -nologo -p:SwarmSkipAnalysis=true "$@" || code=$?
+  rm -f "artifacts/build-$$.slnf"
+  return $code
 }
 
 # build_and_run PROJECT [ARGUMENT...]: builds a project, for example samples/Simulate. Its program then replaces the script.

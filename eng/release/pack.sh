@@ -11,6 +11,7 @@ cd "$(dirname "$0")/../.."
 help_if_requested "$@"
 need_dotnet
 need unzip unzip
+export SwarmStampVersion=true SwarmSkipAnalysis=true
 prefix=$(dotnet msbuild src/Swarm.Api -getProperty:SwarmPackagePrefix)
 
 # pack_baseline COMMIT: creates the packages of a release, and prints their folder.
@@ -64,14 +65,14 @@ case "${1:-}" in
 esac
 if [ "${1:-}" = --precompile ]; then
   shift
-  [ "${options[0]}" = --no-build ] || dotnet build Swarm.sln -c Release -v:q -nologo -clp:ErrorsOnly "${options[@]}"
+  [ "${options[0]}" = --no-build ] || build_with_dotnet Swarm.sln "${options[@]}"
   precompile artifacts/precompiled
   options+=(--no-build "-p:SwarmPrecompiled=$PWD/artifacts/precompiled")
 fi
 out=${1:-artifacts/package}
 mkdir -p "$out"
 rm -f "$out"/*.nupkg "$out"/*.snupkg
-dotnet pack Swarm.sln -c Release -o "$out" -v:q -nologo -clp:ErrorsOnly "${options[@]}"
+tuned_dotnet pack Swarm.sln -c Release -o "$out" -nologo "${options[@]}"
 
 bad=0
 complain() {
