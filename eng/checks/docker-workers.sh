@@ -43,7 +43,7 @@ if [ -z "${SWARM_OWN_NETWORK:-}" ]; then
   export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
   mkdir -p /lab/bin && cp artifacts/aot/swarmd/swarmd artifacts/aot/swarmctl/swarmctl /lab/bin/ || exit 1
 fi
-[ "$part" != rollout ] || SWARM_MESH_HOSTS=2 SWARM_MESH_REPLICAS=5 SWARM_MESH_RATE=half exec eng/demos/mesh.sh yes
+[ "$part" != rollout ] || SWARM_MESH_HOSTS=2 SWARM_MESH_REPLICAS=5 exec eng/demos/mesh.sh yes
 
 executor=docker
 . eng/lib/docker.sh

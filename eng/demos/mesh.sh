@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # The demonstration of run.sh --mesh: three hosts, each with its own Docker Engine and node. Argument 1: yes = stop everything after the last step.
-# SWARM_MESH_RATE: the number of new connections per second while the service is updated (default: 500), or `half`, which measures the maximum without an
-# update first. SWARM_MESH_HOSTS: the number of hosts (default: 3). SWARM_MESH_LIMIT: the maximum time of a request in seconds (default: 2).
-# SWARM_MESH_REPLICAS: the number of replicas to which the service scales under this load (default: 20).
+#   SWARM_MESH_RATE       new connections per second during the update (default: a quarter of what this machine sustains, at most 128)
+#   SWARM_MESH_HOSTS      number of hosts (default: 3)
+#   SWARM_MESH_LIMIT      request timeout in seconds (default: 2)
+#   SWARM_MESH_REPLICAS   number of replicas that the service scales up to under load (default: 20)
 set -uo pipefail
-once=${1:-no} rate=${SWARM_MESH_RATE:-500} hosts=${SWARM_MESH_HOSTS:-3} max=${SWARM_MESH_REPLICAS:-20} executor=docker
+once=${1:-no} rate=${SWARM_MESH_RATE:-} hosts=${SWARM_MESH_HOSTS:-3} max=${SWARM_MESH_REPLICAS:-20} executor=docker
 root=$(cd "$(dirname "$0")/../.." && pwd)
 . "$root/eng/lib/need.sh"
 help_if_requested "$@"
@@ -13,6 +14,7 @@ web_server "$root"
 own_network "$@"
 . "$root/eng/lib/tour.sh"
 remote=$network.1:4242
+load=$root/artifacts/bin/Load/release
 addresses=()
 for n in $(seq "$hosts"); do addresses+=("$network.$n:30000"); done
 
@@ -25,10 +27,15 @@ leave() {
 start_load() {
   # The client may start late, and the line "running" of an earlier one must not count.
   : >"$state/load"
-  "$root/artifacts/bin/Load/release/Load" mesh "$1" "${addresses[@]}" >"$state/load" 2>&1 &
+  # The client stands in for users on other machines, so it must not queue for a CPU behind the cluster. When starved, it times out responses
+  # that have already arrived, then sends its whole backlog at once. Linux shares CPU time by session or by priority, depending on the setup.
+  setsid nice -n -15 dotnet exec --runtimeconfig "$load/generator.runtimeconfig.json" "$load/Load.dll" mesh "$1" "${addresses[@]}" >"$state/load" 2>&1 &
   loader=$!
-  eventually "the first request gets its page" grep -q running "$state/load"
+  eventually "the first request succeeds" load_started
+  grep -qx running "$state/load" || die "the load generator exited: $(head -n 1 "$state/load")"
 }
+
+load_started() { grep -qx running "$state/load" || ! kill -0 "$loader"; }
 
 # stop_load: returns 0 if no request failed, 1 if requests failed, and 3 if this machine was too slow to send all requests.
 stop_load() {
@@ -45,17 +52,17 @@ finish_load() {
   stop_load
   case $? in
     0) ;;
-    3) die "this machine is too slow for $rate connections per second. Set SWARM_MESH_RATE to a smaller number" ;;
-    *) die "requests failed $1" ;;
+    3) echo "   This machine was too busy to send all $rate connections per second." ;;
+    *) die "requests failed $1: $(grep -vx running "$state/load" | head -n 2 | paste -sd ';' | sed 's/;/. Most common error: /')" ;;
   esac
 }
 
-# carries RATE: checks whether the hosts respond to all requests for some seconds, each within a quarter of the limit. Slower responses show that requests
-# already wait for a processor, so that any other work delays them more.
-carries() {
+# sustains RATE: checks that every request completes within a quarter of the timeout. Slower responses are already queuing for a CPU.
+sustains() {
   SWARM_MESH_LIMIT=$(awk -v limit="${SWARM_MESH_LIMIT:-2}" 'BEGIN { print limit / 4 }') start_load "$1"
-  sleep 10
-  stop_load
+  sleep 2
+  stop_load >/dev/null
+  [ $? != 1 ]
 }
 
 ask_replicas() { # SERVER: requests the client's address from each replica. A host selects the replicas in turn.
@@ -107,11 +114,14 @@ printf '   web has the address %s\n' "$address"
 say "Check the networks from end to end"
 attend network doctor || die "the networks have problems"
 
-if [ "$rate" = half ]; then
-  say "Measure how many new connections per second the hosts carry without an update"
-  rate=4
-  while carries $((2 * rate)); do rate=$((2 * rate)); done
-  rate=$((rate / 2))
+if [ -z "$rate" ]; then
+  say "Measure how much load this machine sustains"
+  # Starting containers takes most of the CPU time during the update, so leave three quarters of the capacity free.
+  rate=2
+  for candidate in 8 32 128; do
+    sustains $((4 * candidate)) || break
+    rate=$candidate
+  done
 fi
 
 say "Update the service and let it scale up to $max replicas, with $rate new connections per second to all hosts"

@@ -11,10 +11,9 @@ public sealed class MeshTourTests
     {
         Tool.RequireBuilt("Load");
 
-        // Other tests run at the same time. So the load is lower than in the demonstration, and responses can take longer.
+        // Tests assert outcomes rather than times, so the request timeout only catches a hang.
         var environment = new Dictionary<string, string>
         {
-            ["SWARM_MESH_RATE"] = "50",
             ["SWARM_MESH_REPLICAS"] = "7",
             ["SWARM_MESH_LIMIT"] = $"{TestLimits.HangSeconds}",
         };
@@ -34,5 +33,22 @@ public sealed class MeshTourTests
         Assert.Contains("No problems found.", tour.Output, StringComparison.Ordinal);
         Assert.Matches(@"[1-9]\d* requests, 0 failed", tour.Output);
         Assert.Matches(@"The load returns.*\n +[1-9]\d* requests, 0 failed", tour.Output);
+    }
+
+    [Fact]
+    public async Task Tour_LoadGeneratorExits_LastLineSaysWhy()
+    {
+        var environment = new Dictionary<string, string> { ["SWARM_MESH_HOSTS"] = "1", ["SWARM_MESH_RATE"] = "0" };
+
+        ToolResult tour = await Tool.RunLongProgramAsync(
+            "sh",
+            environment,
+            "-c",
+            "\"$0\"/run.sh --mesh --once --no-compile 2>&1",
+            Tool.Root
+        );
+
+        Assert.Equal(1, tour.ExitCode);
+        Assert.StartsWith("Error: the load generator exited: usage", tour.Output.TrimEnd().Split('\n')[^1], StringComparison.Ordinal);
     }
 }

@@ -52,12 +52,14 @@ internal static class MeshClient
         var results = new Results(log);
         var watch = Stopwatch.StartNew();
         long started = 0;
+        long maxBacklog = 0;
         using (var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(5)))
         {
             while (!end.IsCancellationRequested)
             {
                 // The number of requests follows from the time, not from the responses. So slow responses do not reduce the load.
                 long due = (long)(watch.Elapsed.TotalSeconds * rate);
+                maxBacklog = Math.Max(maxBacklog, due - started - 1);
                 for (; started < due && !end.IsCancellationRequested; started++)
                 {
                     results.Add(PageRequest.SendAsync(servers[started % servers.Length], limit, hold, httpsHost));
@@ -69,7 +71,7 @@ internal static class MeshClient
 
         double seconds = watch.Elapsed.TotalSeconds;
         await results.WaitAsync();
-        results.Print(seconds);
+        results.Print(seconds, lag: TimeSpan.FromSeconds(maxBacklog / rate));
         if (results.Failed > 0)
         {
             return 1;

@@ -60,7 +60,7 @@ internal static class PageRequest
         }
         catch (OperationCanceledException)
         {
-            return Failed($"no end within {maxTime.TotalSeconds:0.#} s");
+            return Failed($"timed out after {maxTime.TotalSeconds:0.#} s");
         }
         catch (Exception e) when (e is SocketException or IOException or AuthenticationException)
         {

@@ -35,7 +35,8 @@ internal sealed class Results(TextWriter? log)
 
     /// <summary>Prints one line with the sums, and one line for each reason of a failure.</summary>
     /// <param name="seconds">The length of the test.</param>
-    public void Print(double seconds)
+    /// <param name="lag">How far the generator fell behind its schedule. A large value means it was starved of CPU.</param>
+    public void Print(double seconds, TimeSpan lag)
     {
         long all = _succeeded + Failed;
         TimeSpan first = _first is { IsCompletedSuccessfully: true } ? _first.Result.Duration : default;
@@ -43,7 +44,7 @@ internal sealed class Results(TextWriter? log)
             string.Create(
                 CultureInfo.InvariantCulture,
                 $"{all} requests, {Failed} failed, slowest {_slowest.TotalMilliseconds:0} ms, {all / seconds:0} new connections per second, "
-                    + $"the first took {first.TotalMilliseconds:0} ms"
+                    + $"the first took {first.TotalMilliseconds:0} ms, client lag {lag.TotalMilliseconds:0} ms"
             )
         );
         foreach ((string error, int count) in _errors.OrderByDescending(static e => e.Value).Take(20))
