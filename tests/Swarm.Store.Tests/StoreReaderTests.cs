@@ -31,6 +31,19 @@ public sealed class StoreReaderTests
     );
 
     [Fact]
+    public void ServicesByPublishedPort_DynamicallyAllocatedPort_FindsTheService()
+    {
+        var editor = new RootEditor(StoreRoot.Empty);
+        Service created = Make.Service("s", "web");
+        Service allocated = created.WithEndpoint(new Endpoint { Ports = { new PortConfig { PublishedPort = 30_000 } } });
+
+        editor.Put(null, created);
+        editor.Put(created, allocated);
+
+        Assert.Equal([allocated], new StoreView(1, editor.Freeze()).ServicesByPublishedPort(30_000));
+    }
+
+    [Fact]
     public void TaskIndexes_AfterAnyHistory_EqualASearchThroughAll() =>
         Gen.Select(Tasks, Gen.Bool)
             .Array[0, 200]

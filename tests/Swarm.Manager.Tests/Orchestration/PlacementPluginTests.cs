@@ -107,6 +107,18 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     }
 
     [Fact]
+    public void PluginComparison_DemotedManager_IsNoLongerCompared()
+    {
+        var comparison = new PluginComparison();
+        comparison.NodeChanged(Manager("n1"));
+        comparison.NodeChanged(Manager("n1").WithRole(NodeRole.Worker));
+
+        comparison.NodeChanged(Manager("n2", new LicencePlugin()));
+
+        Assert.Null(comparison.TakeDifference());
+    }
+
+    [Fact]
     public void PluginComparison_Difference_NamesTheManagersAndWhatToDo()
     {
         var comparison = new PluginComparison();

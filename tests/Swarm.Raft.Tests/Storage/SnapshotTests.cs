@@ -328,6 +328,29 @@ public sealed class SnapshotTests : DiskTestBase
     }
 
     [Fact]
+    public void Open_OlderSnapshotIsCorrupt_DeletesIt()
+    {
+        Options.KeepOldSnapshots = 1;
+        using (RaftDisk disk = Open())
+        {
+            disk.Write(Entries(1, 1, 10), new HardState(1, 0, 10));
+            disk.Sync();
+            disk.UseSnapshot(WriteSnapshot(disk, 6, 1));
+            disk.UseSnapshot(WriteSnapshot(disk, 9, 1));
+            while (disk.Maintain()) { }
+        }
+
+        string newest = Files(".snap")[1];
+        Disk.FlipBit(PathOf(Files(".snap")[0]), 180, 1);
+
+        using RaftDisk reopened = Open(out RaftRecovery found);
+        while (reopened.Maintain()) { }
+
+        Assert.Null(found.DamagedSnapshot);
+        Assert.Equal([newest], Files(".snap"));
+    }
+
+    [Fact]
     public void DamagedSnapshot_IsRejectedByName_OrMadeUpForByAnOlderOne()
     {
         foreach (int keep in (int[])[0, 1])

@@ -91,6 +91,33 @@ public sealed class RebalanceTests : IAsyncDisposable
     }
 
     [Fact]
+    public void Start_TwoMovesAreStuck_TheEarlierOneTimesOutOnTime()
+    {
+        _world.AddNodes(1);
+        string[] names = ["a", "b", "c"];
+        string[] services = [.. names.Select(name => _world.CreateService(TestSpecs.Replicated(name, 2)))];
+        _world.RunAgents();
+        _world.AddNode("new");
+        _world.OnRun = static _ => TaskState.Starting;
+        RebalancePlan plan = Plan();
+        Assert.Equal(services.Length, plan.Moves.Count);
+        _world.Do(tx => RebalanceRequests.Start(tx, plan.Moves, 2));
+        _world.Advance(300);
+
+        // Completing the second move starts the third, whose deadline is five minutes after the first one's.
+        _world.Report(Status.InProgress[1].NewTaskId, TaskState.Running);
+        _world.Advance(299);
+        Assert.Equal((State.Running, 1u, 2), (Status.State, Status.Moved, Status.InProgress.Count));
+        _world.Advance(2);
+
+        Assert.Equal(State.Stopped, Status.State);
+    }
+
+    [Fact]
+    public void Service_InvalidPlacementOptions_AreRejected() =>
+        Assert.ThrowsAny<ArgumentException>(() => new RebalanceService(_world.Writer, _world.Time, new() { MaxScoredNodes = 0 }));
+
+    [Fact]
     public void Start_TargetIsDrained_SkipsTheMoves()
     {
         string id = StartOnTwoNodes(6);
