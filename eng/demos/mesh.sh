@@ -23,14 +23,19 @@ leave() {
   stop_engines
 }
 
-# start_load RATE: lets a client request the page from all hosts, RATE times per second, each time with a new connection.
-start_load() {
+# launch_load RATE: lets a client request the page from all hosts, RATE times per second, each time with a new connection.
+launch_load() {
   # The client may start late, and the line "running" of an earlier one must not count.
   : >"$state/load"
   # The client stands in for users on other machines, so it must not queue for a CPU behind the cluster. When starved, it times out responses
   # that have already arrived, then sends its whole backlog at once. Linux shares CPU time by session or by priority, depending on the setup.
   setsid nice -n -15 dotnet exec --runtimeconfig "$load/generator.runtimeconfig.json" "$load/Load.dll" mesh "$1" "${addresses[@]}" >"$state/load" 2>&1 &
   loader=$!
+}
+
+# start_load RATE: launches the client and waits for its first successful request.
+start_load() {
+  launch_load "$1"
   eventually "the first request succeeds" load_started
   grep -qx running "$state/load" || die "the load generator exited: $(head -n 1 "$state/load")"
 }
@@ -59,10 +64,9 @@ finish_load() {
 
 # sustains RATE: checks that every request completes within a quarter of the timeout. Slower responses are already queuing for a CPU.
 sustains() {
-  SWARM_MESH_LIMIT=$(awk -v limit="${SWARM_MESH_LIMIT:-2}" 'BEGIN { print limit / 4 }') start_load "$1"
-  sleep 2
+  SWARM_MESH_LIMIT=$(awk -v limit="${SWARM_MESH_LIMIT:-2}" 'BEGIN { print limit / 4 }') launch_load "$1"
+  sleep 3
   stop_load >/dev/null
-  [ $? != 1 ]
 }
 
 ask_replicas() { # SERVER: requests the client's address from each replica. A host selects the replicas in turn.

@@ -38,6 +38,7 @@ public sealed class MeshTourTests
     [Fact]
     public async Task Tour_LoadGeneratorExits_LastLineSaysWhy()
     {
+        Tool.RequireBuilt("Load");
         var environment = new Dictionary<string, string> { ["SWARM_MESH_HOSTS"] = "1", ["SWARM_MESH_RATE"] = "0" };
 
         ToolResult tour = await Tool.RunLongProgramAsync(
