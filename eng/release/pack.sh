@@ -2,7 +2,7 @@
 # Creates the packages and checks the content of each: README, icon, tags, release notes, XML docs, licence, symbols and dependencies.
 # usage: eng/release/pack.sh [--no-build | --check-api] [--precompile] [FOLDER]      default: artifacts/package
 # Set the environment variable RepositoryUrl to the web address of the repository, or set it in Directory.Build.props.
-# With --no-build, the packages contain the last build. Its debug information has the paths of this machine, so do not publish them.
+# With --no-build, the packages contain the last build. It has a development version and the paths of this machine, so do not publish them.
 # With --check-api, package validation compares the stable packages with the last release. This builds that release, too.
 # With --precompile, the packages of a node also contain machine code (ReadyToRun) for four platforms, so that applications start sooner.
 set -euo pipefail
