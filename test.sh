@@ -7,7 +7,7 @@
 #   --smoke         what CI runs: the whole solution with analyzers, the full fast suite, and the smoke suite, which uses a real
 #                   Docker Engine, kernel and browser
 #   --all           adds random seeds, the long suite, .NET 11 and Wine. This takes hours
-#   --net11         reruns the fast suite on .NET 11, which it downloads to artifacts/tools
+#   --net11         runs the full fast suite, then reruns it on .NET 11, which it downloads to artifacts/tools
 #   --fail-skips    fails a test whose prerequisites are missing, instead of skipping it
 #   NAME...         all tests of the projects whose name contains NAME, such as Store, or else of the classes, such as Tree
 #
@@ -33,7 +33,7 @@ for argument in "$@"; do
   esac
 done
 quick=false
-[ $((${#levels[@]} + ${#names[@]})) -gt 0 ] || quick=true
+[ $((${#levels[@]} + ${#names[@]})) -gt 0 ] || $net11 || quick=true
 passed=0 failed=0 skipped=0 logs=()
 declare -A running=() started=()
 
