@@ -1,22 +1,23 @@
 #!/usr/bin/env bash
 # Measures speed and memory. benchmarks/README.md has results. SWARM_BENCH_DIR selects the disk.
+# Expect the comparisons to run for several minutes after the build, and failover for much longer.
 # usage: eng/checks/bench.sh NAME [ARGUMENT...]
 #
 #   calibrate [SECONDS]       this machine: CPU, durable writes of 4 KiB, TLS round trips (default: 2 s for each). Most benchmarks run this one first.
 #                             Publish its result with your figures, otherwise they cannot be compared
-#   limits [JOBS] [SCHEDULES] a rate, partitions and schedules on three processes (default: 100000 of each; 4 minutes)
+#   limits [JOBS] [SCHEDULES] a rate, partitions and schedules on three processes (default: 100000 of each)
 #   claims [KEYS] [JOBS]      jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, and no test of waiting jobs)
 #   peers [--keys N] [--seconds N] [PEER...]
 #                             claims, and then the same work with wolverine, hangfire, orleans and akka (default: all, 10000 keys, 3 s for each
 #                             round of jobs). It installs PostgreSQL, and starts a temporary server
 #   quiet                     CPU time and disk writes of 50 single jobs per second, beside wolverine and hangfire with PostgreSQL. It counts all
-#                             processes of the machine, so stop other work (7 minutes)
+#                             processes of the machine, so stop other work
 #   backplanes                SignalR on three processes, with this backplane and with that for Redis. It installs Redis, and starts a temporary
-#                             server (7 minutes)
-#   embedded                  a small web application without a node, with a node and with Orleans: start, memory and idle CPU time (4 minutes)
+#                             server
+#   embedded                  a small web application without a node, with a node and with Orleans: start, memory and idle CPU time
 #   nodes [SWARMKIT]          1,000 nodes join, idle and run 10,000 tasks: on native swarmd, on swarmd with the JIT, and on SwarmKit's
-#                             swarmd if you pass its path (up to 15 minutes)
-#   writes                    writes per second on three processes of swarmd and of etcd. It downloads Debian's etcd (3 minutes)
+#                             swarmd if you pass its path
+#   writes                    writes per second on three processes of swarmd and of etcd. It downloads Debian's etcd
 #   scheduler [OPTION...]     BenchmarkDotNet measures the scheduler. The options are its own, for example --job short
 #   raft-parts [OPTION...]    the same for Raft: commits, appends, encryption and recovery
 #   costs [ROW...]            time and memory of the control plane for each task
@@ -31,7 +32,7 @@
 #                             the time until an in-process cluster runs all tasks of a service (default: 20 runs, 3 nodes, 300 tasks)
 #   inproc [TASKS] [ROUNDS]   tasks inside the host program: the time until all run, and the memory for each (default: 10000 tasks, 5 rounds)
 #   failover [KILLS]          kill -9 in a cluster of three processes under load: the time until copies and leader-only work run again, and
-#                             failed calls (default: 100 kills of the leader and 100 of a follower, about one hour)
+#                             failed calls (default: 100 kills of the leader and 100 of a follower)
 #   docker [--runs N] [--replicas N] [--rounds N]
 #                             the start of containers: Engine API, docker run, our executor, our service, a service of the engine's own swarm mode
 #   waiting-clients [--clients N] [--services N] [--seconds N] [--rounds N]

@@ -2,7 +2,7 @@
 # Tests networks under a kernel with IPVS, together with Docker Engines. Each part starts its own kernel. All parts take more than an hour, because this kernel
 # has one slow CPU.
 # usage: eng/checks/docker-workers.sh [PART...]      default: all parts
-#   rollout    two hosts with our nodes: no request fails during an update, at half the rate that this kernel carries without an update
+#   rollout    two hosts with our nodes: no request fails during an update, at a quarter of the rate that this kernel carries without an update
 #   workers    Docker Engines as workers of our manager: a published port responds on the worker without a task, and names work across both kinds of workers
 #   speed      latency and throughput between two hosts, beside Docker's own overlay network
 #   takeover   our manager replaces the manager of a Docker swarm: no task restarts, and no request to a published port fails
@@ -21,7 +21,7 @@ if [ -z "${KERNEL_LAB:-}" ]; then
   need_native "$architecture_here" && need_engine || exit 1
   need user-mode-linux linux.uml kmod modprobe iptables iptables ipvsadm ipvsadm jq jq || exit 1
   build_with_dotnet benchmarks/Load || exit 1
-  # On this kernel, native programs start three times as fast. Their compilation takes five minutes.
+  # On this kernel, native programs start three times as fast. Their compilation takes several minutes.
   for program in swarmd swarmctl; do publish_native "$program" "$architecture_here" "artifacts/aot/$program" || exit 1; done
   failed=0
   for part in "${parts[@]}"; do

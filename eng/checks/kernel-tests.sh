@@ -3,7 +3,7 @@
 # usage: eng/checks/kernel-tests.sh [--own-kernel] [--no-build] [ARGUMENT...]
 # The test program receives the arguments, for example --filter-class '*DrainTests'. Without --filter-trait, the tests of all levels run.
 # Debian's User-Mode Linux lacks the parts of nftables that keep the addresses of clients. --own-kernel uses a kernel that has them, too. The first run
-# builds it from Debian's linux-source-6.1 in a few minutes, into ~/.cache/swarm-kernel-lab.
+# builds it from Debian's linux-source-6.1 into ~/.cache/swarm-kernel-lab.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . eng/lib/need.sh

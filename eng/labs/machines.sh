@@ -25,7 +25,7 @@ if [ "$(id -u)" != 0 ]; then echo "Error: only root can start machines. Run this
 
 create_image() {
   local new=$folder/new
-  echo "Downloading Debian for the machines. This takes one or two minutes." >&2
+  echo "Downloading Debian for the machines." >&2
   rm -rf "$image" "$new" "$key" "$key.pub"
   # Without DPKG_FORCE, dpkg would wait for the disk after each package.
   # If debootstrap is interrupted, it leaves file systems mounted. In their own namespace, they disappear with it.

@@ -26,7 +26,7 @@ internal static class TestSeeds
     /// <summary>Gets the seeds of a simulation for this run. Each of them fits into an <see cref="int"/>, unless it was chosen.</summary>
     /// <param name="fast">The number of seeds in the fast suite. The quick run uses the first quarter, rounded up.</param>
     /// <param name="all">The number of fixed seeds in the long level. A quarter of this number is added as random seeds.</param>
-    /// <param name="failedBefore">Random seeds that have found a fault. They run in both levels.</param>
+    /// <param name="failedBefore">Random seeds that have found a fault. Only the quick run may leave them out.</param>
     public static ulong[] Of(int fast, int all, params ulong[] failedBefore)
     {
         if (AreChosen)
