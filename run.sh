@@ -10,7 +10,7 @@
 #   ./run.sh --docker-cli   controls two hosts with the docker command: init, join, services, stacks
 #   ./run.sh --mesh         connects containers on three hosts, each with its own Docker Engine, in network namespaces
 #   ./run.sh --balancer     balances a virtual address over local processes with the kernel, in network namespaces
-#   ./run.sh --build        only builds bin/swarmd, bin/swarmctl and bin/swarm-rafttool
+#   ./run.sh --build        only builds bin/swarmd, bin/swarmctl, bin/swarm-rafttool and bin/WebReplica
 # You can combine --once with --embedded, --docker, --docker-cli, --managers, --mesh and --balancer.
 set -uo pipefail
 root=$(cd "$(dirname "$0")" && pwd)

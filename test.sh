@@ -9,25 +9,44 @@
 #   --all           adds random seeds, the long suite, .NET 11 and Wine. This takes hours
 #   --net11         runs the full fast suite, then reruns it on .NET 11, which it downloads to artifacts/tools
 #   --fail-skips    fails a test whose prerequisites are missing, instead of skipping it
-#   NAME...         all tests of the projects whose name contains NAME, such as Store, or else of the classes, such as Tree
+#   NAME...         only the projects (Store), or else classes (Tree), or else methods whose name contains NAME, including [Slow] tests
 #
 # As root, the script installs what the tests need. Logs are written to artifacts/test-logs.
 set -uo pipefail
 cd "$(dirname "$0")" || exit 1
 . eng/lib/need.sh
 
+# declares class|method NAME FOLDER...: checks the source for a match. NAME may be qualified, as in the output of a failed test.
+declares() {
+  local keyword=class
+  [ "$1" = class ] || keyword='public (async )?(void|Task|ValueTask)'
+  grep -rqiE --include='*.cs' "$keyword \w*${2##*.}" "${@:3}"
+}
+
+# kind_of NAME: prints project, class or method. Fails if NAME matches none.
+kind_of() {
+  local projects=(tests/*.Tests)
+  if [[ ${projects[*],,} == *"${1,,}"* ]]; then
+    echo project
+  elif declares class "$1" "${projects[@]}"; then
+    echo class
+  else
+    declares method "$1" "${projects[@]}" && echo method
+  fi
+}
+
 levels=() names=() options=(--no-ansi --progress off --output Detailed --ignore-exit-code 8) precompile=false net11=false
 for argument in "$@"; do
   help_if_requested "$argument"
+  [[ $argument == -* ]] || argument=$(basename "${argument%.csproj}" .cs)
   case "$argument" in
     --smoke) levels=(Smoke) ;;
     --all) levels=(Smoke Long) net11=true ;;
     --net11) net11=true ;;
     --fail-skips) options+=(--fail-skips on) ;;
-    *[!A-Za-z0-9.]* | "") echo "Error: unknown argument '$argument'. See ./test.sh --help." >&2; exit 2 ;;
+    *[!A-Za-z0-9._]* | "") echo "Error: unknown argument '$argument'. See ./test.sh --help." >&2; exit 2 ;;
     *)
-      compgen -G "tests/*$argument*/*.Tests.csproj" >/dev/null || grep -rqE "class \w*$argument" tests/*.Tests ||
-        { echo "Error: no project and no class in tests/ has '$argument' in its name." >&2; exit 2; }
+      kind_of "$argument" >/dev/null || { echo "Error: no test project, class or method has '$argument' in its name." >&2; exit 2; }
       [[ " ${names[*]} " == *" $argument "* ]] || names+=("$argument")
       ;;
   esac
@@ -96,7 +115,6 @@ run() {
 
 # show_slowest: adds up log lines such as 'passed NAME(ARGUMENTS) (1m 02s 345ms)' by test method.
 show_slowest() {
-  echo "Slowest tests:"
   awk '
     BEGIN { unit["h"] = 3600; unit["m"] = 60; unit["s"] = 1; unit["ms"] = 0.001 }
     /^(passed|failed) / && match($0, /\([0-9hms ]+\)$/) {
@@ -106,7 +124,8 @@ show_slowest() {
         seconds[name] += parts[n] * unit[substr(parts[n], match(parts[n], /[hms]/))]
       }
     }
-    END { for (name in seconds) printf "%7.1f s  %s\n", seconds[name], name }' "${logs[@]}" | sort -rn | sed -n 1,10p
+    END { for (name in seconds) if (seconds[name] >= 1) printf "%7.1f s  %s\n", seconds[name], name }' "${logs[@]}" |
+    sort -rn | sed -n -e '1i Slowest tests:' -e 1,10p
 }
 
 # run_under_wine: repeats the fast level on the runtime for Windows. The script lists the tests that it leaves out. They are not counted here.
@@ -126,20 +145,19 @@ run_on_net11() {
     "artifacts/bin/$1/release/$1" "${@:2}"
 }
 
-names_a_project() { compgen -G "tests/*$1*/*.Tests.csproj" >/dev/null; }
-
 # projects_for NAME: prints the test projects that NAME selects. The slowest start first, so that all cores stay busy until the end.
 projects_for() {
-  local folder
+  local folder kind
+  kind=$(kind_of "$1")
   for folder in tests/Swarm.{Hosting,Manager,Testing}.Tests tests/*.Tests; do
     if [ -z "$1" ]; then
       # Projects that default to the long suite have next to no fast tests.
       ! $quick || ! grep -qsF 'assembly: Level(TestLevel.Long)' "$folder/AssemblyAttributes.cs" || continue
-    elif names_a_project "$1"; then
-      [[ ${folder#tests/} == *"$1"* ]] || continue
+    elif [ "$kind" = project ]; then
+      [[ ${folder,,} == *"${1,,}"* ]] || continue
     else
       # The long suite has classes that two projects share, so only the fast suite can be narrowed down by source file.
-      [ ${#levels[@]} -gt 0 ] || grep -rqiE "(class|namespace) [[:alnum:]_.]*$1" "$folder" || continue
+      [ ${#levels[@]} -gt 0 ] || declares "$kind" "$1" "$folder" || continue
     fi
     echo "${folder#tests/}"
   done | awk '!seen[$0]++'
@@ -158,12 +176,13 @@ build() {
   fi
 }
 
-# run_levels NAME: runs the projects or classes with this name. The empty name runs all.
+# run_levels NAME: runs the projects, classes or methods with this name. The empty name runs all.
 run_levels() {
-  local projects filter=() level project start before
+  local projects kind filter=() level project start before
   start=$(counted)
   mapfile -t projects < <(projects_for "$1")
-  names_a_project "$1" || filter=(--filter-class "*$1*")
+  kind=$(kind_of "$1")
+  [ "$kind" = project ] || filter=("--filter-$kind" "*$1*")
 
   for project in "${projects[@]}"; do
     start "Fast-$project${filter:+-$1}" "artifacts/bin/$project/release/$project" "${filter[@]}"
