@@ -73,7 +73,10 @@ counted() { echo $((passed + failed + skipped)); }
 start() {
   wait_for_tests $(($(nproc) - 1))
   # Background commands ignore Ctrl-C by default, and so would the programs that the tests interrupt.
-  env --default-signal=INT,QUIT "${@:2}" "${options[@]}" >"artifacts/test-logs/$1.log" 2>&1 &
+  # Job control gives each test program a process group, so that an interrupt also stops its children.
+  set -m
+  env --default-signal=INT,QUIT "${@:2}" "${options[@]}" </dev/null >"artifacts/test-logs/$1.log" 2>&1 &
+  set +m
   running[$!]=$1 started[$1]=$SECONDS
 }
 
@@ -81,7 +84,7 @@ start() {
 wait_for_tests() {
   local pid
   trap 'interrupt 130 "${!running[@]}"' INT
-  trap 'interrupt 143 "${!running[@]}"' TERM
+  trap 'interrupt 143 "${!running[@]}"' TERM HUP
   while [ ${#running[@]} -gt "${1:-0}" ]; do
     # Poll, because 'wait -n' misses a program that exited before the call.
     sleep 0.1

@@ -278,10 +278,11 @@ attended() {
   return $code
 }
 
-# interrupt EXIT_CODE PID...: stops these background commands, and exits.
+# interrupt EXIT_CODE PID...: stops these background commands, with their process groups if they have their own, and exits.
 interrupt() {
   trap '' INT TERM
-  kill -TERM "${@:2}" 2>/dev/null
+  local pid
+  for pid in "${@:2}"; do kill -TERM -- "-$pid" || kill -TERM "$pid" || true; done 2>/dev/null
   wait "${@:2}" 2>/dev/null
   echo "Interrupted." >&2
   exit "$1"
