@@ -28,7 +28,7 @@ kind_of() {
   local projects=(tests/*.Tests)
   if [[ ${projects[*],,} == *"${1,,}"* ]]; then
     echo project
-  elif declares class "$1" "${projects[@]}"; then
+  elif [[ $1 != *[!.]Tests.* ]] && declares class "$1" "${projects[@]}"; then
     echo class
   else
     declares method "$1" "${projects[@]}" && echo method
