@@ -18,4 +18,9 @@ public interface ILinkPolicy
     /// <param name="to">The name of the host that receives.</param>
     /// <param name="size">The size of the message in bytes. 0 if the transmission contains no message.</param>
     LinkDecision Decide(string from, string to, int size);
+
+    /// <summary>Checks whether a firewall drops all traffic on the connections that one host opens to another. The default is false.</summary>
+    /// <param name="client">The name of the host that opened the connection.</param>
+    /// <param name="server">The name of the host that accepted it.</param>
+    bool IsBlocked(string client, string server) => false;
 }

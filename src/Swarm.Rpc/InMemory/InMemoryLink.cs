@@ -57,6 +57,9 @@ internal sealed class InMemoryLink
 
     public PeerIdentity? Peer { get; private set; }
 
+    /// <summary>Gets or sets whether all further transmissions are lost. Neither side notices until it sends something.</summary>
+    public bool IsBlackHoled { get; set; }
+
     public bool IsBroken => Volatile.Read(ref _broken) is not null;
 
     /// <summary>Opens a connection. Calls can be added immediately. They are sent when the connection is open.</summary>
@@ -74,8 +77,20 @@ internal sealed class InMemoryLink
         );
         link._clientCredentials = trust.Current;
         ByteString? certificate = link._clientCredentials?.Pair.CertificatePem;
-        link.Send(toServer: true, certificate?.Length ?? 0, () => link.Accept(certificate, trust, address, serverName));
+        Handshake(listener is null ? 1 : network.Options.ConnectRoundTrips);
         return link;
+
+        void Handshake(int roundTrips)
+        {
+            if (roundTrips > 1)
+            {
+                link.Send(toServer: true, 0, () => link.Send(toServer: false, 0, () => Handshake(roundTrips - 1)));
+            }
+            else
+            {
+                link.Send(toServer: true, certificate?.Length ?? 0, () => link.Accept(certificate, trust, address, serverName));
+            }
+        }
     }
 
     /// <summary>Checks whether both sides still use the certificates that they sent in the handshake.</summary>
@@ -263,6 +278,11 @@ internal sealed class InMemoryLink
         }
 
         LinkDecision decision = _network.Options.Policy?.Decide(from.Host, to.Host, size) ?? LinkDecision.Deliver();
+        if (IsBlackHoled || _network.Options.Policy?.IsBlocked(Client.Host, Server.Host) == true)
+        {
+            decision = LinkDecision.Drop();
+        }
+
         lock (_gate)
         {
             if (_broken is not null || direction.IsLost)

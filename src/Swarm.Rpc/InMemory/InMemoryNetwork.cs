@@ -57,6 +57,15 @@ public sealed class InMemoryNetwork
         }
     }
 
+    /// <summary>Silently drops all traffic on the connections that one host has open to another. New connections still work.</summary>
+    internal void BlackHole(string client, string server)
+    {
+        foreach (InMemoryLink link in LinksOf(client))
+        {
+            link.IsBlackHoled |= link.Client.Host == client && link.Server.Host == server;
+        }
+    }
+
     /// <summary>
     /// Simulates the crash of a host: its listeners close and its connections break. The host itself receives no notification. Its own open
     /// calls never end, because the program that made them no longer exists.

@@ -33,6 +33,9 @@ public sealed class InMemoryNetworkOptions
     /// </summary>
     internal int MaxCallsPerConnection { get; set; } = 1000;
 
+    /// <summary>Gets the number of round trips that it takes to open a connection. Default: 1.</summary>
+    internal int ConnectRoundTrips { get; init; } = 1;
+
     /// <summary>Gets whether responses and <see cref="DirectRequests"/> are copies of the objects. If false, they are serialized and parsed.</summary>
     public bool PassesObjects { get; init; }
 

@@ -13,6 +13,8 @@ public sealed class SimulatedNetwork : ILinkPolicy
     private readonly SimulationLoop _loop;
     private readonly SeededRandom _random;
     private readonly SortedSet<(string From, string To)> _cut = [];
+    private readonly HashSet<(string Client, string Server)> _blocked = [];
+    private readonly Dictionary<(string From, string To), int> _sizeLimits = [];
     private readonly SortedSet<string> _isolated = new(StringComparer.Ordinal);
 
     /// <summary>Creates a network without partitions.</summary>
@@ -54,6 +56,25 @@ public sealed class SimulatedNetwork : ILinkPolicy
         _loop.Trace.Note($"{_loop.Now:O} cut {from} {to}");
     }
 
+    /// <summary>Blocks the connections that one host opens to another, as a firewall does. Connections opened the other way still work.</summary>
+    /// <param name="client">The name of the host that can no longer connect. Its open connections go silent, too.</param>
+    /// <param name="server">The name of the host whose port is blocked.</param>
+    public void BlockConnections(string client, string server)
+    {
+        _blocked.Add((client, server));
+        _loop.Trace.Note($"{_loop.Now:O} block {client} {server}");
+    }
+
+    /// <summary>Drops large messages in one direction, as an MTU black hole does. A connection works until its first large message.</summary>
+    /// <param name="from">The name of the sender.</param>
+    /// <param name="to">The name of the receiver.</param>
+    /// <param name="maxBytes">The size of the largest message that still arrives.</param>
+    public void DropLargeMessages(string from, string to, int maxBytes)
+    {
+        _sizeLimits[(from, to)] = maxBytes;
+        _loop.Trace.Note($"{_loop.Now:O} limit {from} {to} {maxBytes}");
+    }
+
     /// <summary>Disconnects a host from all others.</summary>
     /// <param name="host">The name of the host.</param>
     public void Isolate(string host)
@@ -62,10 +83,12 @@ public sealed class SimulatedNetwork : ILinkPolicy
         _loop.Trace.Note($"{_loop.Now:O} isolate {host}");
     }
 
-    /// <summary>Ends all partitions.</summary>
+    /// <summary>Ends all partitions, blocks and size limits.</summary>
     public void Heal()
     {
         _cut.Clear();
+        _blocked.Clear();
+        _sizeLimits.Clear();
         _isolated.Clear();
         _loop.Trace.Note($"{_loop.Now:O} heal");
     }
@@ -79,6 +102,8 @@ public sealed class SimulatedNetwork : ILinkPolicy
     }
 
     LinkDecision ILinkPolicy.Decide(string from, string to, int size) => Decide(from, to, size);
+
+    bool ILinkPolicy.IsBlocked(string client, string server) => _blocked.Contains((client, server));
 
     internal void Reconnect(string host) => _isolated.Remove(host);
 
@@ -94,7 +119,8 @@ public sealed class SimulatedNetwork : ILinkPolicy
         TimeSpan delay = _random.NextTimeSpan(Options.MinDelay, Options.MaxDelay);
         double loss = _random.NextDouble();
         double reset = _random.NextDouble();
-        if (_isolated.Contains(from) || _isolated.Contains(to) || _cut.Contains((from, to)) || loss < Options.LossProbability)
+        bool isCut = _isolated.Contains(from) || _isolated.Contains(to) || _cut.Contains((from, to));
+        if (isCut || size > _sizeLimits.GetValueOrDefault((from, to), int.MaxValue) || loss < Options.LossProbability)
         {
             Lost++;
             return LinkDecision.Drop();

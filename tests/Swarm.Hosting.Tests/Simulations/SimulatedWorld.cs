@@ -46,6 +46,7 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
                 Issuer = Issuer,
                 FindHost = (caller, name) => name == "127.0.0.1" ? caller : FindMachine(name)?.Name,
                 PassesObjects = passesObjects,
+                ConnectRoundTrips = 3,
             }
         );
     }
@@ -152,6 +153,9 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
         }
     }
 
+    /// <summary>Silently drops the connections that one machine has open to another, like a NAT that forgets them. New ones work.</summary>
+    public void BlackHoleConnections(TMachine client, TMachine server) => _connections.BlackHole(client.Name, server.Name);
+
     /// <summary>Gives a running machine another address.</summary>
     public void ChangeAddress(TMachine machine, IPAddress address)
     {
@@ -218,6 +222,8 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
 
     LinkDecision ILinkPolicy.Decide(string from, string to, int size) =>
         from != to && IsSilent(to) ? LinkDecision.Drop() : Network.Decide(from, to, size);
+
+    bool ILinkPolicy.IsBlocked(string client, string server) => ((ILinkPolicy)Network).IsBlocked(client, server);
 
     protected static void Require(bool holds, string problem)
     {
