@@ -40,6 +40,17 @@ public sealed class RaftOptions
     /// </summary>
     public int MaxPreVoteRounds { get; set; } = 3;
 
+    /// <summary>
+    /// Gets or sets whether the group replaces a lost leader within about two election timeouts, even after a split vote. False by default,
+    /// which gives the timing of the Raft paper. Members can have different values.
+    /// </summary>
+    /// <remarks>
+    /// Election timeouts range up to 1.5 instead of 2 times <see cref="ElectionTicks"/>, unanswered pre-votes are resent, and the best
+    /// candidate of a split vote retries after three ticks. A leader that stops hearing its quorum tells the followers that still hear it.
+    /// Only timers change, so safety is unaffected. Use it if a round trip takes at most two ticks.
+    /// </remarks>
+    public bool FastElections { get; set; }
+
     /// <summary>Gets or sets the way in which reads are confirmed: <see cref="ReadMode.Quorum"/> by default.</summary>
     public ReadMode ReadMode { get; set; }
 

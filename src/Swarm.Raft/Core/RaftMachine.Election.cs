@@ -6,6 +6,9 @@ namespace Swarm.Raft;
 /// <summary>Elections (paper §5.2, §5.4.1), pre-votes (thesis §9.6), and the rules that protect a healthy leader (thesis §4.2.3).</summary>
 internal sealed partial class RaftMachine
 {
+    private const int PreVoteResendTicks = 2;
+    private const int SplitVoteRetryTicks = 3;
+
     // Members with etcd's library also write this text into vote requests that follow a leadership transfer.
     private static readonly byte[] CampaignTransfer = "CampaignTransfer"u8.ToArray();
 
@@ -101,7 +104,7 @@ internal sealed partial class RaftMachine
         bool pre = kind == CampaignKind.PreVote;
         foreach (Progress member in Tracker.Members)
         {
-            if (member.Id == Id || !Tracker.Configuration.IsVoter(member.Id))
+            if (member.Id == Id || !Tracker.Configuration.IsVoter(member.Id) || Tracker.HasVoted(member.Id))
             {
                 continue;
             }
@@ -144,7 +147,18 @@ internal sealed partial class RaftMachine
             _electionElapsed = 0;
             Vote = m.From;
         }
+        else if (_options.FastElections && !pre && Role == RaftRole.Candidate && Outranks(m))
+        {
+            // Two candidates in one term may have split the vote. Only one of them retries early, so the retry cannot split it again.
+            _electionTimeout = Math.Min(_electionTimeout, _electionElapsed + SplitVoteRetryTicks);
+        }
     }
+
+    /// <summary>Compares this member with the sender of a vote request. The newer log wins, and then the lower id.</summary>
+    private bool Outranks(in RaftMessage request) =>
+        request.LogTerm == Log.LastTerm && request.Index == Log.LastIndex
+            ? Id < request.From
+            : !Log.IsUpToDate(request.LogTerm, request.Index);
 
     /// <summary>
     /// Creates a response that contains the last committed entry of this member. The candidate may need this information: if it learns that
@@ -264,7 +278,7 @@ internal sealed partial class RaftMachine
     private void DrawElectionTimeout()
     {
         int min = Math.Max(_options.ElectionTicks, _options.MinHeartbeatIntervals * _heartbeatInterval);
-        _electionTimeout = min + _random.Next(min);
+        _electionTimeout = min + _random.Next(_options.FastElections ? (min + 1) / 2 : min);
     }
 
     internal void Tick()
@@ -280,6 +294,12 @@ internal sealed partial class RaftMachine
         else if (IsPromotable && _electionElapsed >= _electionTimeout)
         {
             _electionElapsed = 0;
+            if (_options.FastElections)
+            {
+                // The timeout may have been shortened for this one attempt.
+                DrawElectionTimeout();
+            }
+
             CountUnansweredRound();
             Campaign(UsePreVote() ? CampaignKind.PreVote : CampaignKind.Vote);
         }
@@ -287,6 +307,11 @@ internal sealed partial class RaftMachine
         {
             // A learner does not start elections. But it must notice that it receives nothing from the leader, for example after its removal.
             Leader = 0;
+        }
+        else if (_options.FastElections && Role == RaftRole.PreCandidate && _electionElapsed % PreVoteResendTicks == 0)
+        {
+            // The request may have been lost, or the voter may have ignored it because it heard the leader a moment later than we did.
+            RequestVotes(CampaignKind.PreVote);
         }
     }
 }

@@ -144,10 +144,12 @@ internal sealed partial class RaftMachine
         {
             case MessageType.MsgAppResp:
                 member.RecentActive = true;
+                member.SilentTicks = 0;
                 StepAppendResponse(m, member);
                 break;
             case MessageType.MsgHeartbeatResp:
                 member.RecentActive = true;
+                member.SilentTicks = 0;
                 StepHeartbeatResponse(m, member);
                 break;
             case MessageType.MsgTransferLeader:
@@ -370,15 +372,22 @@ internal sealed partial class RaftMachine
 
     private void TickLeader()
     {
+        Tracker.CountSilence();
+        if (_options.CheckQuorum && HasLostQuorum())
+        {
+            BecomeFollower(Term, 0);
+            if (_options.FastElections && _options.PreVote)
+            {
+                // If only the responses were lost, the followers would otherwise wait for a whole election timeout from now.
+                Campaign(CampaignKind.PreVote);
+            }
+
+            return;
+        }
+
         if (_electionElapsed >= _options.ElectionTicks)
         {
             _electionElapsed = 0;
-            if (_options.CheckQuorum && !Tracker.QuorumActive())
-            {
-                BecomeFollower(Term, 0);
-                return;
-            }
-
             ResetActivity();
 
             // After this time, a leadership transfer has failed. Proposals must be possible again (thesis §3.10).
@@ -393,6 +402,10 @@ internal sealed partial class RaftMachine
             BroadcastHeartbeat();
         }
     }
+
+    // The periodic check alone can take two election timeouts to notice.
+    private bool HasLostQuorum() =>
+        (_electionElapsed >= _options.ElectionTicks && !Tracker.QuorumActive()) || (_options.FastElections && Tracker.QuorumSilent());
 
     private void ResetActivity()
     {

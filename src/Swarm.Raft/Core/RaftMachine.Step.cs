@@ -44,6 +44,12 @@ internal sealed partial class RaftMachine
     private bool StepNewerTerm(in RaftMessage m)
     {
         bool isRequest = m.Type is MessageType.MsgVote or MessageType.MsgPreVote;
+        if (_options.FastElections && m.Type == MessageType.MsgPreVote && m.From == Leader)
+        {
+            // A leader that asks for votes has stepped down.
+            OnLeaderLost(m.From);
+        }
+
         if (isRequest && !IsTransfer(m) && IsInLease())
         {
             return false;

@@ -24,6 +24,9 @@ internal sealed class Progress(ulong id, Inflights inflights)
     /// <summary>True if the member sent a message since the leader last checked its quorum (CheckQuorum, thesis §6.2).</summary>
     internal bool RecentActive { get; set; }
 
+    /// <summary>The number of ticks since the member last responded.</summary>
+    internal long SilentTicks { get; set; }
+
     /// <summary>The value of <see cref="RecentActive"/> at the last check.</summary>
     internal bool WasActive { get; set; }
 
@@ -59,6 +62,7 @@ internal sealed class Progress(ulong id, Inflights inflights)
         Match = self ? lastIndex : 0;
         Next = lastIndex + 1;
         RecentActive = self;
+        SilentTicks = 0;
         WasActive = false;
         CommitSent = 0;
         RoundConfirmed = 0;

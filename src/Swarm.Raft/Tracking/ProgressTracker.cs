@@ -10,6 +10,7 @@ internal sealed class ProgressTracker
     private readonly Func<ulong, ulong> _match;
     private readonly Func<ulong, ulong> _round;
     private readonly Func<ulong, bool?> _active;
+    private readonly Func<ulong, bool?> _heard;
     private readonly Func<ulong, bool?> _vote;
     private readonly SortedDictionary<ulong, bool> _votes = [];
     private Progress[] _members = [];
@@ -20,6 +21,7 @@ internal sealed class ProgressTracker
         _match = id => Find(id)?.Match ?? 0;
         _round = id => Find(id)?.RoundConfirmed ?? 0;
         _active = id => Find(id)?.RecentActive ?? false;
+        _heard = id => id == options.Id || Find(id)?.SilentTicks <= options.ElectionTicks + options.HeartbeatTicks;
         _vote = id => _votes.TryGetValue(id, out bool vote) ? vote : null;
     }
 
@@ -55,6 +57,17 @@ internal sealed class ProgressTracker
     internal ulong QuorumRound() => Majority.Reached(Configuration, _round);
 
     internal bool QuorumActive() => Majority.Vote(Configuration, _active) == VoteResult.Won;
+
+    /// <summary>Checks whether a quorum's responses to a heartbeat are overdue by an election timeout.</summary>
+    internal bool QuorumSilent() => Majority.Vote(Configuration, _heard) != VoteResult.Won;
+
+    internal void CountSilence()
+    {
+        foreach (Progress member in _members)
+        {
+            member.SilentTicks++;
+        }
+    }
 
     internal void ResetVotes() => _votes.Clear();
 

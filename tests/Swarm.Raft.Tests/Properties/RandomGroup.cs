@@ -53,6 +53,7 @@ internal sealed class RandomGroup
                 Seed = seed,
                 CheckQuorum = checkQuorum,
                 PreVote = preVote,
+                FastElections = seed % 2 == 1,
                 ReadMode = _lease ? ReadMode.Lease : ReadMode.Quorum,
                 MaxMessageBytes = message,
                 MaxInflightMessages = window,

@@ -307,6 +307,7 @@ public sealed partial class RaftSimulation
         core.Seed = _random.NextUInt64();
         core.ForwardProposals = false;
         core.ReadMode = _leaseReads ? ReadMode.Lease : ReadMode.Quorum;
+        core.FastElections = _options.Seed % 2 == 1 && !member.IsSwarmKit;
         core.PreVote = _preVote && !member.IsSwarmKit;
         core.CheckQuorum = _checkQuorum || member.IsSwarmKit;
         (core.MaxMessageBytes, core.MaxInflightMessages) = member.IsSwarmKit ? (65535, 256) : (_messageBytes, _inflight);
