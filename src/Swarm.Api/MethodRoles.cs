@@ -136,7 +136,7 @@ public static class MethodRoles
         Add(table, Nodes, "/swarm.ext.v1.NodeRequests/", "Follow", "ServeExec", "ServeImages", "ReportUsage");
         Add(table, Nodes, "/swarm.ext.v1.NodeStream/", "Follow");
         Add(table, Everyone, "/swarm.ext.v1.Peer/", "Capabilities");
-        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.RaftLink/", "Messages");
+        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.RaftLink/", "Messages", "Probe");
         Add(table, Readers, "/swarm.ext.v1.Rebalancing/", "GetPlan", "GetStatus");
         Add(table, Writers, "/swarm.ext.v1.Rebalancing/", "Start", "Stop");
         Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Recovery/", "ForceNewCluster");

@@ -40,6 +40,12 @@ public sealed class LeaderRoute : IAsyncDisposable
 
     internal bool IsLocal => _connection is null;
 
+    /// <summary>Gets whether the route leads to a manager that passes the calls on to the leader.</summary>
+    internal bool IsDetour { get; init; }
+
+    /// <summary>Gets the action that checks whether the connection is still alive. It returns immediately.</summary>
+    internal Action Probe { get; init; } = static () => { };
+
     /// <summary>True if the leader is a SwarmKit manager, so that the sessions of nodes must be forwarded to it.</summary>
     internal bool ServesAllNodes
     {

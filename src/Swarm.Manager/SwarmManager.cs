@@ -149,6 +149,11 @@ public sealed class SwarmManager : IAsyncDisposable
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string QuorumAdvice => _group.QuorumAdvice;
 
+    /// <summary>Describes the broken path while this manager's calls take a detour to the leader. Empty otherwise.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string DetourProblem => _group.DetourProblem;
+
     /// <summary>Says why the state of this manager cannot be trusted, and what to do. Empty if the last checks have found nothing.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -15,6 +15,7 @@ namespace Swarm.Hosting.Internal;
 /// two managers. Or a service that the program declares cannot be written. Or the host has no lease for its keys and jobs, or
 /// such work hangs in its start or ignores its stop request. Or a shared config or a Data Protection key cannot be used.
 /// Or the host is overloaded: its thread pool, its CPU, its garbage collector or its disk delays work.
+/// Or this manager reaches the leader only by a detour.
 /// Or the clock of a manager is wrong. Or the peers have a second cluster, which must stop.
 /// Unhealthy: all other cases.
 /// The description lists each problem. The data contain the state of the session, the leader, the certificate and each executor.
@@ -131,6 +132,11 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
         )
         {
             yield return $"the node's certificate expires in {RoundToSeconds(rest)} and could not be renewed{FormatReason(status.CertificateProblem)}";
+        }
+
+        if (status.DetourProblem.Length > 0)
+        {
+            yield return status.DetourProblem;
         }
 
         // An operator waits for a healthy node, and then restarts the next one. That must not end the majority of the managers.

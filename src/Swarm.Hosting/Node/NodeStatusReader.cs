@@ -15,6 +15,7 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
         NodeLifeState state = context.State;
         SwarmManager? manager = life.Manager;
         NodeCredentials? credentials = context.Credentials.Current;
+        string detour = manager?.DetourProblem ?? "";
         return new SwarmNodeStatus
         {
             Phase = state.Phase,
@@ -26,7 +27,8 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
             SessionManager = state.Phase == SwarmNodePhase.Running ? state.SessionManager : "",
             SessionProblem = state.SessionProblem,
             HasManager = manager is not null,
-            HasLeader = manager is not null && manager.ManagerStatuses.Members.Any(static m => m.IsLeader),
+            HasLeader = detour.Length > 0 || (manager is not null && manager.ManagerStatuses.Members.Any(static m => m.IsLeader)),
+            DetourProblem = detour,
             CertificateRemaining = credentials?.NotAfter - context.Time.GetUtcNow(),
             CertificateLifetime = credentials is null ? TimeSpan.Zero : credentials.NotAfter - credentials.NotBefore,
             CertificateProblem = state.RenewalProblem,

@@ -30,7 +30,7 @@ public sealed record SwarmNodeStatus
     /// <summary>Gets whether the manager part is running.</summary>
     public bool HasManager { get; init; }
 
-    /// <summary>Gets whether the manager part is the leader or knows the leader. False on a worker.</summary>
+    /// <summary>Gets whether the manager part is the leader or reaches it, possibly through another manager. False on a worker.</summary>
     public bool HasLeader { get; init; }
 
     /// <summary>Gets the relation between the node and its cluster.</summary>
@@ -86,6 +86,9 @@ public sealed record SwarmNodeStatus
 
     /// <summary>Gets what an operator can do if the node has no leader or no session. Empty if there is no advice.</summary>
     internal string RecoveryAdvice { get; init; } = "";
+
+    /// <summary>Gets the broken path between this manager and the leader, while calls take a detour. Empty otherwise.</summary>
+    internal string DetourProblem { get; init; } = "";
 
     /// <summary>Gets what is wrong with the features of the host.</summary>
     internal IReadOnlyList<FeatureProblem> FeatureProblems { get; init; } = [];

@@ -38,6 +38,9 @@ internal static partial class ConsensusLog
     )]
     public static partial void KeysNotRetired(ILogger logger, string reason);
 
+    [LoggerMessage(EventId = 239, Level = LogLevel.Warning, Message = "Partial network partition: {Problem}")]
+    public static partial void LeaderUnreachable(ILogger logger, string problem);
+
     [LoggerMessage(
         EventId = 211,
         Level = LogLevel.Warning,

@@ -308,6 +308,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         node.Core.Id = _disk.Identity.Member;
         node.Core.Seed = seed;
         node.Core.ForwardProposals = false;
+        node.Core.FastElections = true;
         node.TickInterval = GetTickInterval();
         if (space.IsLimitedByMemory)
         {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
 
@@ -9,8 +10,9 @@ namespace Swarm.Manager;
 public sealed class ManagerConsensusOptions
 {
     /// <summary>
-    /// Options for the Raft node. <see cref="ManagerConsensus"/> sets the id, the seed and the name of the group, and disables the
-    /// forwarding of proposals. The snapshot settings apply until the cluster spec is known (<c>ClusterSpec.raft</c>).
+    /// Options for the Raft node. <see cref="ManagerConsensus"/> sets the id, the seed and the name of the group, enables fast
+    /// elections, and disables proposal forwarding.
+    /// The snapshot settings apply until the cluster spec is known (<c>ClusterSpec.raft</c>).
     /// </summary>
     public RaftNodeOptions Node { get; set; } = new();
 
@@ -21,7 +23,7 @@ public sealed class ManagerConsensusOptions
     /// The duration of a Raft tick if all members run this implementation. With <see cref="ReadMode.Lease"/>, this value always applies and
     /// must be equal on all managers. Range: 1 ms to 60 s. Default: 100 ms.
     /// </summary>
-    public TimeSpan TickInterval { get; set; } = TimeSpan.FromMilliseconds(100);
+    public TimeSpan TickInterval { get; set; } = FailoverBudget.Tick;
 
     /// <summary>
     /// The duration of a Raft tick if a member runs SwarmKit, or if its software is unknown. Range: 1 ms to 60 s. Default: 1 s, as in

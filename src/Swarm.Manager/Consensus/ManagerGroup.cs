@@ -2,6 +2,7 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.Manager.Internal;
 using Swarm.Store;
 
@@ -19,6 +20,7 @@ internal sealed class ManagerGroup : IOtherManagers
 
     private readonly ManagerConsensus _consensus;
     private readonly LeaderForwarding _forwarding;
+    private readonly DetourMonitor _detours;
     private readonly ManagerMembership _membership;
     private readonly string _address;
     private readonly TimeProvider _time;
@@ -40,16 +42,19 @@ internal sealed class ManagerGroup : IOtherManagers
             context.CreateVitalMailbox("forwarding"),
             consensus.Options.Forwarding,
             context.CreateLogger<LeaderForwarding>()
-        );
+        )
+        {
+            // Raft's responses are small, so a leader that cannot receive large packets would stay in office. A padded probe stalls its
+            // Raft connections as well, and it loses the quorum.
+            OnSlowCall = () => consensus.Transport.Mailbox.Observe(consensus.Transport.ProbeAsync(consensus.Node.Leader)),
+        };
+        Mailbox roster = context.CreateVitalMailbox("roster");
+        _detours = new DetourMonitor(consensus, _forwarding, roster, _logger);
 
-        var statuses = new ManagerStatusUpdater(
-            context.Statuses,
-            consensus,
-            context.Writer,
-            leaders,
-            context.CreateVitalMailbox("roster"),
-            _logger
-        );
+        var statuses = new ManagerStatusUpdater(context.Statuses, consensus, context.Writer, leaders, roster, _logger)
+        {
+            OnCheck = _detours.Check,
+        };
         _forwarding.GetQuorumAdvice = () => statuses.QuorumAdvice;
         context.Parts.Add(statuses.Start, statuses.DisposeAsync);
 
@@ -72,6 +77,9 @@ internal sealed class ManagerGroup : IOtherManagers
 
     /// <inheritdoc cref="QuorumMonitor.Advice"/>
     public string QuorumAdvice => _forwarding.GetQuorumAdvice();
+
+    /// <inheritdoc cref="DetourMonitor.Problem"/>
+    public string DetourProblem => _detours.Problem;
 
     public DateTimeOffset? NoLeaderSince => _forwarding.NoLeaderSince;
 

@@ -16,6 +16,8 @@ internal sealed class WatchFeature : ManagerFeature
         manager.Parts.Add(watch);
         manager.FindState = watch.FindStateAsync;
         manager.Group.OnFailure(watch.End);
-        manager.OwnServices.Add(Api.Watch.BindService(watch));
+
+        // Forwarding leaves a watch on this manager unless it is cut off from the leader.
+        manager.LeaderServices.Add(Api.Watch.BindService(watch));
     }
 }

@@ -20,6 +20,7 @@ public sealed record ForwardedIdentity(CertificateSubject? Subject, string Remot
     private const string Digest = "forwarded_cert_digest";
     private const string Address = "remote_addr";
     private const string Redirect = "redirect";
+    private const string Detour = "swarm-detour";
 
     /// <summary>Gets the digest of the original caller's certificate. SwarmKit does not send it, so it can be empty.</summary>
     internal string CertificateDigest { get; init; } = "";
@@ -56,7 +57,7 @@ public sealed record ForwardedIdentity(CertificateSubject? Subject, string Remot
     /// </summary>
     /// <param name="key">The name of the header, in lower case.</param>
     /// <returns>True if it belongs to the identity.</returns>
-    public static bool IsPart(string key) => key is Marker or Name or Organization or Unit or Digest or Address or Redirect;
+    public static bool IsPart(string key) => key is Marker or Name or Organization or Unit or Digest or Address or Redirect or Detour;
 
     /// <summary>Gets the address of the connection on which a call arrived at the manager that forwarded it.</summary>
     /// <returns>The address that the manager sent. Empty if the call was not forwarded.</returns>
@@ -65,6 +66,19 @@ public sealed record ForwardedIdentity(CertificateSubject? Subject, string Remot
         ArgumentNullException.ThrowIfNull(headers);
         return headers.GetValue(Redirect) ?? "";
     }
+
+    /// <summary>Changes the headers of a forwarded call so that the receiver can forward it once more, straight to the leader.</summary>
+    /// <param name="headers">The result of <see cref="Write"/>.</param>
+    public static void MarkAsDetour(Metadata headers)
+    {
+        ArgumentNullException.ThrowIfNull(headers);
+        headers.Remove(headers.Get(Redirect)!);
+        headers.Add(Detour, "true");
+    }
+
+    /// <summary>Checks whether a call is on a detour. It must not take a second one, which could form a loop.</summary>
+    /// <returns>True if <see cref="MarkAsDetour"/> marked the call.</returns>
+    public static bool IsDetour(Metadata headers) => headers.Any(static h => h.Key == Detour);
 
     /// <summary>Checks whether a call was already forwarded. Such a call must not be forwarded again.</summary>
     /// <returns>True if the call was forwarded.</returns>

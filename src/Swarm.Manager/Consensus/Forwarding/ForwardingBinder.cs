@@ -62,6 +62,8 @@ internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBa
         {
             Method<SessionRequest, SessionMessage> => (request, responses, context) =>
                 new LeaderForwardingCall(owner, context).SessionAsync(method, request, responses, handler),
+            Method<WatchRequest, WatchMessage> => (request, responses, context) =>
+                new LeaderForwardingCall(owner, context).WatchAsync(method, request, responses, handler),
             Method<ListenSubscriptionsRequest, SubscriptionMessage> => (request, responses, context) =>
                 new SubscriptionRelay(owner, (IServerStreamWriter<SubscriptionMessage>)responses, context).RunAsync(relay =>
                     ForwardOnceAsync(request, (IServerStreamWriter<TResponse>)relay, context)

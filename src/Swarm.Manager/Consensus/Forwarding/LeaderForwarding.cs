@@ -44,6 +44,10 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     private readonly List<TaskCompletionSource> _waiting = [];
     private readonly Dictionary<LeaderRoute, ITimer> _formerRoutes = [];
     private LeaderRoute? _route;
+    private volatile LeaderRoute? _detour;
+#pragma warning disable CA2213 // Watches can still read its token after disposal, and it has no timer.
+    private volatile CancellationTokenSource _nextDetour = new();
+#pragma warning restore CA2213
     private long? _leaderLost;
     private bool _disposed;
 
@@ -105,6 +109,47 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     /// <summary>Gets the managers that must be started so that there is a leader. Empty if they are not known. Any thread can call it.</summary>
     internal Func<string> GetQuorumAdvice { get; set; } = static () => "";
 
+    /// <summary>Gets the action that runs in the mailbox when the leader is slow to answer a call.</summary>
+    internal Action OnSlowCall { get; init; } = static () => { };
+
+    /// <summary>Gets or sets the manager that relays calls while the leader cannot be reached directly. A leader change resets it.</summary>
+    internal ManagerPeer? Detour
+    {
+        get => _detour?.State.Leader;
+        set
+        {
+            lock (_gate)
+            {
+                if (_disposed || value == Detour || _route is { IsLocal: true })
+                {
+                    return;
+                }
+
+                EndDetour();
+                if (value is null)
+                {
+                    return;
+                }
+
+                if (_route is { } direct)
+                {
+                    // Release the calls that hang on the direct route.
+                    _route = CreateRoute(direct.State);
+                    _mailbox.Post(() => Retire(direct));
+                }
+
+                _detour = CreateRoute(new LeaderState(0, value), isDetour: true);
+                CancellationTokenSource started = _nextDetour;
+                _nextDetour = new CancellationTokenSource();
+                _mailbox.Post(() => started.Cancel());
+                CompleteWaiters();
+            }
+        }
+    }
+
+    /// <summary>Gets a token that is canceled when the next detour starts.</summary>
+    internal CancellationToken NextDetour => _nextDetour.Token;
+
     internal TimeProvider Time => _mailbox.Time;
 
     /// <summary>Adds forwarding to a service that only the leader can execute.</summary>
@@ -129,7 +174,8 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         lock (_gate)
         {
             _disposed = true;
-            routes = [.. _formerRoutes.Keys, .. _route is null ? Array.Empty<LeaderRoute>() : [_route]];
+            routes = [.. _formerRoutes.Keys, .. new[] { _route, _detour }.OfType<LeaderRoute>()];
+            _detour = null;
             foreach (ITimer timer in _formerRoutes.Values)
             {
                 timer.Dispose();
@@ -149,12 +195,14 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     /// <summary>Returns the route to the current leader. Null if there is no leader.</summary>
     /// <param name="state">The current leader state.</param>
     /// <param name="waiter">Completed at the next change, if there is no leader.</param>
-    internal LeaderRoute? GetRoute(out LeaderState state, TaskCompletionSource? waiter)
+    /// <param name="allowDetour">True to get the route to <see cref="Detour"/> if there is one.</param>
+    internal LeaderRoute? GetRoute(out LeaderState state, TaskCompletionSource? waiter, bool allowDetour = false)
     {
         lock (_gate)
         {
             state = _resolver.Current;
-            LeaderRoute? route = UpdateRoute(state);
+            LeaderRoute? direct = UpdateRoute(state);
+            LeaderRoute? route = allowDetour ? _detour ?? direct : direct;
             if (route is null && waiter is not null)
             {
                 AddWaiter(waiter);
@@ -280,9 +328,42 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
             _mailbox.Post(() => ForwardingLog.Leader(_logger, leader.NodeId, leader.Address));
         }
 
-        var newRoute = new LeaderRoute(state, state.Leader is { } peer ? _connector.Connect(peer.Address, SwarmRoleNames.Manager) : null);
-        _route = newRoute;
-        return newRoute;
+        EndDetour();
+        _route = CreateRoute(state);
+        return _route;
+    }
+
+    private LeaderRoute CreateRoute(LeaderState state, bool isDetour = false)
+    {
+        if (state.Leader is not { } peer)
+        {
+            return new LeaderRoute(state, connection: null);
+        }
+
+        var connection = new ProbedConnection(() => _connector.Connect(peer.Address, SwarmRoleNames.Manager), _mailbox);
+        long? probed = null;
+        return new LeaderRoute(state, connection) { IsDetour = isDetour, Probe = () => _mailbox.Post(ProbeAsync) };
+
+        async Task ProbeAsync()
+        {
+            // When the leader's disk is slow, every call is.
+            if (probed is not { } last || Time.GetElapsedTime(last) >= LeaderForwardingOptions.SlowCall)
+            {
+                probed = Time.GetTimestamp();
+                OnSlowCall();
+                await connection.ProbeAsync(redialAfter: LeaderForwardingOptions.SlowCall);
+            }
+        }
+    }
+
+    // Call this method under the lock.
+    private void EndDetour()
+    {
+        if (_detour is { } ended)
+        {
+            _detour = null;
+            _mailbox.Post(() => Retire(ended));
+        }
     }
 
     private void Retire(LeaderRoute route)

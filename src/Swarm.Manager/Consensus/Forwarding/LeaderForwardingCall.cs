@@ -18,6 +18,7 @@ internal sealed class LeaderForwardingCall
     private readonly LeaderForwarding _owner;
     private readonly ServerCallContext _context;
     private readonly bool _forwarded;
+    private readonly bool _allowDetour;
     private readonly long _startTime;
     private readonly TimeSpan _timeout;
 
@@ -26,6 +27,12 @@ internal sealed class LeaderForwardingCall
         _owner = owner;
         _context = context;
         _forwarded = ForwardedIdentity.IsForwarded(context.RequestHeaders);
+
+        // An agent moves its session to another manager by itself.
+        _allowDetour =
+            !_forwarded
+            && !ForwardedIdentity.IsDetour(context.RequestHeaders)
+            && !context.Method.StartsWith("/docker.swarmkit.v1.Dispatcher/", StringComparison.Ordinal);
         _startTime = owner.Time.GetTimestamp();
         _timeout = LeaderForwardingOptions.LeaderWait;
         if (context.Deadline != DateTime.MaxValue)
@@ -57,7 +64,7 @@ internal sealed class LeaderForwardingCall
         {
             var change = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             TimeSpan left = RemainingTime;
-            LeaderRoute? route = _owner.GetRoute(out LeaderState state, left > TimeSpan.Zero ? change : null);
+            LeaderRoute? route = _owner.GetRoute(out LeaderState state, left > TimeSpan.Zero ? change : null, _allowDetour);
             if (_forwarded && route is not { IsLocal: true } && !state.IsCatchingUp)
             {
                 // The manager that forwarded this call will find the new leader itself. Forwarding again could create a loop.
@@ -88,7 +95,7 @@ internal sealed class LeaderForwardingCall
         while (true)
         {
             var change = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            if (_owner.GetRoute(out _, change) is not null || _owner.NoLeaderSince is not { } since)
+            if (_owner.GetRoute(out _, change, _allowDetour) is not null || _owner.NoLeaderSince is not { } since)
             {
                 return null;
             }
@@ -126,8 +133,16 @@ internal sealed class LeaderForwardingCall
         await _owner.WaitAsync(change, pause < left ? pause : left, _context.CancellationToken);
     }
 
-    private CallOptions Options(CancellationToken attempt) =>
-        new(ForwardedHeaders.ForRequest(_context), _context.Deadline == DateTime.MaxValue ? null : _context.Deadline, attempt);
+    private CallOptions Options(LeaderRoute route, CancellationToken attempt)
+    {
+        Metadata headers = ForwardedHeaders.ForRequest(_context);
+        if (route.IsDetour)
+        {
+            ForwardedIdentity.MarkAsDetour(headers);
+        }
+
+        return new CallOptions(headers, _context.Deadline == DateTime.MaxValue ? null : _context.Deadline, attempt);
+    }
 
     private ErrorAction ClassifyError(Exception error, LeaderRoute route, bool isIdempotent)
     {
@@ -156,8 +171,8 @@ internal sealed class LeaderForwardingCall
             RpcErrors.WasNotSent(failure)
             || (!RpcErrors.IsTransportError(failure) && RpcErrors.ToSwarmException(failure).Code == SwarmErrorCode.NotLeader)
             || SwarmKitTexts.IsSecondRedirect(RpcErrors.ToErrorCode(failure.StatusCode), failure.Status.Detail);
-        bool isLost =
-            RpcErrors.IsTransportError(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsEnd.IsCancellationRequested);
+        bool wasClosedHere = route.StreamsEnd.IsCancellationRequested || failure.Status.DebugException is not null;
+        bool isLost = RpcErrors.IsTransportError(failure) || (failure.StatusCode == StatusCode.Cancelled && wasClosedHere);
         if (isRejected || (isLost && isIdempotent))
         {
             return ErrorAction.Retry;
@@ -234,8 +249,16 @@ internal sealed class LeaderForwardingCall
         where TRequest : class
         where TResponse : class
     {
-        using var attempt = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken, route.CallsEnd);
-        using AsyncUnaryCall<TResponse> call = route.Invoker.AsyncUnaryCall(method, null, Options(attempt.Token), request);
+        // A call that is safe to retry moves to a new leader at once. Any other call gives the former leader time to report the outcome.
+        CancellationToken abandon = IsIdempotent(method) ? route.StreamsEnd : route.CallsEnd;
+        using var attempt = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken, abandon);
+        using ITimer slow = _owner.Time.CreateTimer(
+            static route => ((LeaderRoute)route!).Probe(),
+            route,
+            LeaderForwardingOptions.SlowCall,
+            Timeout.InfiniteTimeSpan
+        );
+        using AsyncUnaryCall<TResponse> call = route.Invoker.AsyncUnaryCall(method, null, Options(route, attempt.Token), request);
         TResponse response = await call.ResponseAsync;
         Metadata headers = ForwardedHeaders.ForResponse(await call.ResponseHeadersAsync);
         if (headers.Count > 0)
@@ -253,6 +276,7 @@ internal sealed class LeaderForwardingCall
     /// <summary>Checks whether a method can safely run twice. This is true for reads, and for reports of the current status.</summary>
     private static bool IsIdempotent(IMethod method) =>
         IsRead(method)
+        || (method.ServiceName == "swarm.ext.v1.Claims" && method.Name == nameof(Api.Ext.Claims.ClaimsBase.Renew))
         || (method.ServiceName == "docker.swarmkit.v1.NodeCA" && method.Name == nameof(NodeCA.NodeCABase.NodeCertificateStatus))
         || (
             method.ServiceName == "docker.swarmkit.v1.Dispatcher"
@@ -314,6 +338,34 @@ internal sealed class LeaderForwardingCall
         }
 
         await ServerStreamingAsync(method, request, responses, handler);
+    }
+
+    /// <summary>Serves a watch from this manager's state, or through the detour while that state is frozen.</summary>
+    public async Task WatchAsync<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        TRequest request,
+        IServerStreamWriter<TResponse> responses,
+        ServerStreamingServerMethod<TRequest, TResponse> handler
+    )
+        where TRequest : class
+        where TResponse : class
+    {
+        CancellationToken cutOff = _owner.NextDetour;
+        if (_allowDetour && _owner.Detour is not null)
+        {
+            await ServerStreamingAsync(method, request, responses, handler);
+            return;
+        }
+
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken, cutOff);
+        try
+        {
+            await handler(request, responses, new LeaderBoundContext(_context, end.Token));
+        }
+        catch (OperationCanceledException e) when (cutOff.IsCancellationRequested)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, "this manager is cut off from the leader. Resume the watch", e);
+        }
     }
 
     public Task<TResponse> ClientStreamingAsync<TRequest, TResponse>(
@@ -385,7 +437,7 @@ internal sealed class LeaderForwardingCall
             {
                 return route.IsLocal
                     ? await runHere(new LeaderBoundContext(_context, attempt.Token))
-                    : await runOnLeader(route.Invoker, Options(attempt.Token));
+                    : await runOnLeader(route.Invoker, Options(route, attempt.Token));
             }
             catch (Exception e) when (e is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException)
             {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 
 namespace Swarm.Manager;
@@ -14,6 +15,9 @@ public sealed class LeaderForwardingOptions
     /// 60 s. Default: 100 ms.
     /// </summary>
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>How long a forwarded call can go unanswered before its connection is probed.</summary>
+    internal static readonly TimeSpan SlowCall = FailoverBudget.RenewInterval(FailoverBudget.LeaseDuration);
 
     /// <summary>The maximum time that calls in progress wait for a former leader after a leadership change.</summary>
     internal static readonly TimeSpan FormerLeaderTimeout = TimeSpan.FromSeconds(2);

@@ -48,6 +48,9 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
     /// <inheritdoc cref="QuorumMonitor.Advice"/>
     public string QuorumAdvice => _quorum.Advice;
 
+    /// <summary>Gets an action that runs with each check: every second, and after a leader change.</summary>
+    public Action OnCheck { get; init; } = static () => { };
+
     public void Start()
     {
         _leaders.Changed += OnChanged;
@@ -80,6 +83,7 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
             bool leads = _writer.IsLeading;
             RaftStatus? status = leads ? await _consensus.Node.GetStatusAsync() : null;
             ulong leader = _consensus.Node.Leader;
+            OnCheck();
             _quorum.Check(leader != 0 || !_consensus.IsStarted);
             IReadOnlyList<ulong> learners = _consensus.Node.Members.Learners;
             _statuses.Set([

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Raft;
-using Swarm.Rpc;
 
 namespace Swarm.Manager;
 
@@ -21,6 +20,12 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     private readonly GrpcPeerConnection _connection;
     private readonly PeerCalls _calls;
     private readonly PeerHealth _health;
+    private readonly ProbedConnection _probed;
+    private readonly ITimer _silenceTimer;
+    private long _lastHeard;
+    private long _lastProbed;
+    private int _isWatching;
+    private volatile bool _isUnreachable;
     private RaftPeerKind _kind;
     private bool _wasKnown;
     private bool _isDetecting;
@@ -29,13 +34,20 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     private DateTimeOffset _lastSign;
     private int _paused;
 
-    internal GrpcPeerLink(RaftTransport owner, RaftPeer peer, IRpcConnection connection)
+    internal GrpcPeerLink(RaftTransport owner, RaftPeer peer, ProbedConnection connection)
     {
         _owner = owner;
         _pause = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         _connection = new GrpcPeerConnection(owner, peer, connection, _stop.Token);
         _calls = new PeerCalls(_connection, OnFailedAsync);
         _health = new PeerHealth(_connection);
+        _probed = connection;
+        _silenceTimer = Time.CreateTimer(
+            _ => owner.Mailbox.Post(CheckSilenceAsync),
+            null,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
         _kind = peer.Kind;
         _wasKnown = _kind != RaftPeerKind.Unknown;
         _ordered = CreateQueue(owner);
@@ -44,14 +56,41 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
 
     internal RaftPeer Peer => _connection.Peer;
 
+    /// <summary>Gets whether the last probe went unanswered. Thread-safe.</summary>
+    internal bool IsUnreachable => _isUnreachable;
+
     /// <summary>Gets whether the link waits before it connects again. Thread-safe.</summary>
-    internal bool IsPaused => Volatile.Read(ref _paused) > 0;
+    private bool IsPaused => Volatile.Read(ref _paused) > 0;
+
+    private TimeProvider Time => _owner.Mailbox.Time;
+
+    private TimeSpan ProbeAfter => FailoverBudget.ProbeAfter(_owner.Node.ElectionTimeout);
+
+    /// <summary>Called for each batch of messages from the member. Thread-safe.</summary>
+    internal void OnReceived()
+    {
+        Volatile.Write(ref _lastHeard, Time.GetTimestamp());
+        WatchForSilence();
+        if (IsPaused)
+        {
+            _owner.Mailbox.Post(OnSignOfLife);
+        }
+    }
+
+    /// <summary>Checks the connection, and replaces it if only a new one works.</summary>
+    /// <returns>The response, or null if the member cannot be reached.</returns>
+    internal async Task<Api.Ext.ProbeResponse?> ProbeAsync(bool probeBack = false)
+    {
+        Api.Ext.ProbeResponse? response = await _probed.ProbeAsync(FailoverBudget.RedialAfter(_owner.Node.ElectionTimeout), probeBack);
+        _isUnreachable = response is null;
+        return response;
+    }
 
     /// <summary>
     /// Called for a message from the member while the link is paused. The member is running again, so the link connects immediately. If the
     /// member can reach this one, but not the other way round, most of its messages have no effect.
     /// </summary>
-    internal void OnSignOfLife()
+    private void OnSignOfLife()
     {
         DateTimeOffset now = _owner.Clock.Now;
         if (!_stop.IsCancellationRequested && now - _lastSign >= RaftTransportLimits.MaxRetryDelay)
@@ -71,6 +110,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
             _owner.Mailbox.Post(CheckPreVoteSupport);
         }
 
+        WatchForSilence();
         return (message.Type == MessageType.MsgApp ? _ordered : _unordered).TryAdd(message);
     }
 
@@ -83,6 +123,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _stop.Cancel();
+        _silenceTimer.Dispose();
         _ordered.Wake();
         _unordered.Wake();
         await _connection.Connection.DisposeAsync();
@@ -126,6 +167,39 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
             _sending = null;
             _owner.Node.ReportSnapshot(Peer.Id, arrived);
         }
+    }
+
+    // Followers do not talk to each other, so the timer runs only after there has been traffic.
+    private void WatchForSilence()
+    {
+        if (Interlocked.Exchange(ref _isWatching, 1) == 0)
+        {
+            _silenceTimer.Change(ProbeAfter, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    private async Task CheckSilenceAsync()
+    {
+        long heard = Volatile.Read(ref _lastHeard);
+        TimeSpan left = ProbeAfter - Time.GetElapsedTime(heard);
+        if (left >= TimeSpan.FromMilliseconds(1))
+        {
+            _silenceTimer.Change(left, Timeout.InfiniteTimeSpan);
+            return;
+        }
+
+        // A paused link is about to open a new connection anyway.
+        bool mustProbe = _kind == RaftPeerKind.Native && !IsPaused;
+        Task probe = mustProbe ? ProbeAsync(probeBack: true) : Task.CompletedTask;
+        if (heard != _lastProbed && _owner.Node.Leader == Peer.Id)
+        {
+            // An election may follow. It needs the connections between followers, which have been idle and may be closed or dead.
+            _owner.ProbeVoters();
+        }
+
+        _lastProbed = heard;
+        await probe;
+        Volatile.Write(ref _isWatching, 0);
     }
 
     private async Task RunAsync(PeerQueue queue, bool isOrdered)

@@ -51,6 +51,7 @@ internal sealed class PeerHealth(GrpcPeerConnection peer)
 
     private async Task<bool?> RequestAsync()
     {
+        int generation = peer.Connection.Generation;
         try
         {
             var client = new Api.Health.HealthClient(peer.Invoker);
@@ -63,7 +64,10 @@ internal sealed class PeerHealth(GrpcPeerConnection peer)
         catch (Exception e)
         {
             peer.OnError(e);
-            return e is RpcException { StatusCode: StatusCode.DeadlineExceeded } ? null : false;
+
+            // If we replaced the connection ourselves, the failure says nothing about the member's process.
+            bool isUnknown = e is RpcException { StatusCode: StatusCode.DeadlineExceeded } || peer.Connection.Generation != generation;
+            return isUnknown ? null : false;
         }
     }
 }

@@ -11,7 +11,7 @@ namespace Swarm.Manager;
 /// <summary>
 /// Receives messages from other managers, with the services <c>docker.swarmkit.v1.Raft</c> and <c>swarm.ext.v1.RaftLink</c>. The
 /// certificate of the caller must belong to the sender of the message. The only exception are requests that a member forwards to the
-/// leader. A vote request is accepted only if its sender can be reached. Thread-safe.
+/// leader. A SwarmKit manager's vote request is accepted only if that manager can be reached. Thread-safe.
 /// </summary>
 /// <param name="peers">Finds the members.</param>
 /// <param name="transport">Checks whether a member can be reached.</param>
@@ -27,7 +27,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
                 .AddMethod(RaftMethods.Stream, StreamAsync)
                 .AddMethod(RaftMethods.Resolve, Resolve)
                 .Build(),
-            ServerServiceDefinition.CreateBuilder().AddMethod(RaftMethods.Link, LinkAsync).Build(),
+            ServerServiceDefinition.CreateBuilder().AddMethod(RaftMethods.Link, LinkAsync).AddMethod(RaftMethods.Probe, Probe).Build(),
         ];
 
     // A demoted manager keeps its certificate. It could otherwise act as a member that is not known yet.
@@ -73,6 +73,23 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
         }
     }
 
+    private Task<Api.Ext.ProbeResponse> Probe(Api.Ext.ProbeRequest request, ServerCallContext context)
+    {
+        var response = new Api.Ext.ProbeResponse { Padding = request.Padding };
+        ulong caller = FindCaller(context);
+        if (caller != 0)
+        {
+            ulong leader = Member().Leader;
+            response.Leader = transport.IsUnreachable(leader) ? 0 : leader;
+            if (request.ProbeBack)
+            {
+                transport.Mailbox.Observe(transport.ProbeAsync(caller));
+            }
+        }
+
+        return Task.FromResult(response);
+    }
+
     private Task<Api.ResolveAddressResponse> Resolve(Api.ResolveAddressRequest request, ServerCallContext context)
     {
         RequireManager(context);
@@ -93,7 +110,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
                 case MessageType.MsgProp or MessageType.MsgSnap:
                     // Proposals are not forwarded to the leader, and a snapshot never arrives in a batch.
                     break;
-                case MessageType.MsgVote or MessageType.MsgPreVote:
+                case MessageType.MsgVote or MessageType.MsgPreVote when context.Method != RaftMethods.Link.FullName:
                     transport.Mailbox.Observe(ReceiveVoteRequestAsync(to, message));
                     break;
                 default:
@@ -110,7 +127,8 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
 
     private async Task ReceiveVoteRequestAsync(RaftNode to, RaftMessage message)
     {
-        // A leader that its voters cannot reach would be useless.
+        // SwarmKit managers may skip pre-votes, so one that nobody can reach would keep raising the term. Our own managers need no such check
+        // and save its round trip: their pre-vote succeeds only if the response reaches them.
         if (await transport.IsHealthyAsync(message.From))
         {
             to.Receive(message);
@@ -155,7 +173,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
 
     private void CheckSender(in RaftMessage message, ServerCallContext context)
     {
-        if (message.Type is MessageType.MsgReadIndex or MessageType.MsgTransferLeader && IsFromMember(context))
+        if (message.Type is MessageType.MsgReadIndex or MessageType.MsgTransferLeader && FindCaller(context) != 0)
         {
             // Other members forward these messages to the leader. So the sender in the message is the first requester, or the next leader.
             return;
@@ -183,17 +201,18 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
         }
     }
 
-    private bool IsFromMember(ServerCallContext context)
+    /// <summary>Gets the Raft id of the caller, or 0 if it is not a member.</summary>
+    private ulong FindCaller(ServerCallContext context)
     {
         if (context.GetCaller() is not { IsLocal: false, ForwardedBy.Length: 0 } caller)
         {
-            return false;
+            return 0;
         }
 
         ConfState members = Member().Members;
         return members
             .Voters.Concat(members.VotersOutgoing)
             .Concat(members.Learners)
-            .Any(id => peers.Find(id) is { } peer && peer.NodeId == caller.NodeId);
+            .FirstOrDefault(id => peers.Find(id) is { } peer && peer.NodeId == caller.NodeId);
     }
 }

@@ -166,17 +166,21 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     }
 
     /// <summary>Called for each batch of messages from a member. Thread-safe.</summary>
-    internal void OnReceived(ulong from)
-    {
-        GrpcPeerLink? link;
-        lock (_gate)
-        {
-            link = _links.GetValueOrDefault(from);
-        }
+    internal void OnReceived(ulong from) => FindLink(from)?.OnReceived();
 
-        if (link is { IsPaused: true })
+    /// <summary>Gets whether the last probe of a member went unanswered.</summary>
+    internal bool IsUnreachable(ulong id) => FindLink(id) is { IsUnreachable: true };
+
+    /// <summary>Probes the connection to a member, and replaces it if only a new one works.</summary>
+    /// <returns>The response, or null if the member is unknown or cannot be reached.</returns>
+    internal Task<Api.Ext.ProbeResponse?> ProbeAsync(ulong id) =>
+        id != Node.Id && Link(id) is { } link ? Mailbox.RunAsync(() => link.ProbeAsync()) : Task.FromResult<Api.Ext.ProbeResponse?>(null);
+
+    internal void ProbeVoters()
+    {
+        foreach (ulong voter in Node.Members.Voters)
         {
-            Mailbox.Post(link.OnSignOfLife);
+            Mailbox.Observe(ProbeAsync(voter));
         }
     }
 
@@ -189,6 +193,14 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         catch (OperationCanceledException)
         {
             // The caller checks whether it must stop.
+        }
+    }
+
+    private GrpcPeerLink? FindLink(ulong id)
+    {
+        lock (_gate)
+        {
+            return _links.GetValueOrDefault(id);
         }
     }
 
@@ -208,7 +220,11 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
 
             try
             {
-                link = new GrpcPeerLink(this, peer, _connector.Connect(peer.Address, SwarmRoleNames.Manager));
+                link = new GrpcPeerLink(
+                    this,
+                    peer,
+                    new ProbedConnection(() => _connector.Connect(peer.Address, SwarmRoleNames.Manager), Mailbox)
+                );
             }
             catch (SwarmException)
             {

@@ -101,6 +101,14 @@ internal static class RaftMethods
         Of(Api.Ext.RaftBatchTaken.Parser)
     );
 
+    internal static readonly Method<Api.Ext.ProbeRequest, Api.Ext.ProbeResponse> Probe = new(
+        MethodType.Unary,
+        Link.ServiceName,
+        "Probe",
+        Of(Api.Ext.ProbeRequest.Parser),
+        Of(Api.Ext.ProbeResponse.Parser)
+    );
+
     private static Marshaller<T> Of<T>(MessageParser<T> parser)
         where T : IMessage<T> =>
         new(

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc;
+
+namespace Swarm.Manager;
+
+/// <summary>A connection to another manager that replaces itself when a probe shows that it was silently dropped. Thread-safe.</summary>
+/// <remarks>
+/// A timeout cannot tell a dead connection from a slow peer, so the probe races the open connection against a new one. The open connection
+/// is closed only if the new one answers first. A partition or a paused peer closes nothing.
+/// </remarks>
+/// <param name="connect">Opens a connection to the manager.</param>
+/// <param name="mailbox">Runs the probes.</param>
+internal sealed class ProbedConnection(Func<IRpcConnection> connect, Mailbox mailbox) : IRpcConnection
+{
+    private static readonly ByteString Padding = ByteString.CopyFrom(new byte[FailoverBudget.PaddingBytes]);
+    private static readonly TimeSpan FirstHoldTime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxHoldTime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan StableTime = TimeSpan.FromSeconds(3);
+
+    private readonly Lock _gate = new();
+    private volatile IRpcConnection _current = connect();
+    private volatile int _earlierGenerations;
+    private volatile bool _isDisposed;
+    private Task<ProbeResponse?>? _probe;
+    private long? _replacedAt;
+    private TimeSpan _holdTime;
+
+    public CallInvoker Invoker => _current.Invoker;
+
+    public int Generation => _earlierGenerations + _current.Generation;
+
+    private TimeSpan Age => _replacedAt is { } time ? mailbox.Time.GetElapsedTime(time) : TimeSpan.MaxValue;
+
+    /// <summary>Probes the manager. Concurrent callers share one probe. Call it in the mailbox.</summary>
+    /// <param name="redialAfter">The head start of the open connection.</param>
+    /// <param name="probeBack">True to have the manager probe its connection to this one, too.</param>
+    /// <returns>The response, or null if neither connection delivered one.</returns>
+    public Task<ProbeResponse?> ProbeAsync(TimeSpan redialAfter, bool probeBack = false)
+    {
+        if (_probe is not { IsCompleted: false })
+        {
+            _probe = RaceAsync(new ProbeRequest { Padding = Padding, ProbeBack = probeBack }, redialAfter);
+        }
+
+        return _probe;
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        lock (_gate)
+        {
+            _isDisposed = true;
+        }
+
+        return _current.DisposeAsync();
+    }
+
+    private async Task<ProbeResponse?> RaceAsync(ProbeRequest request, TimeSpan redialAfter)
+    {
+        var result = new TaskCompletionSource<ProbeResponse?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using ITimer redial = mailbox.Time.CreateTimer(_ => mailbox.Post(RedialAsync), null, redialAfter, Timeout.InfiniteTimeSpan);
+        mailbox.Observe(ProbeOpenAsync());
+        return await result.Task;
+
+        async Task ProbeOpenAsync() => result.TrySetResult(await SendAsync(_current, request));
+
+        async Task RedialAsync()
+        {
+            if (result.Task.IsCompleted || _isDisposed || Age < _holdTime)
+            {
+                return;
+            }
+
+            IRpcConnection spare = connect();
+            if (await SendAsync(spare, request) is { } response && result.TrySetResult(response))
+            {
+                spare = Replace(spare);
+            }
+
+            await spare.DisposeAsync();
+        }
+    }
+
+    private async Task<ProbeResponse?> SendAsync(IRpcConnection connection, ProbeRequest request)
+    {
+        try
+        {
+            var options = new CallOptions(deadline: (mailbox.Time.GetUtcNow() + RaftTransportLimits.SendTimeout).UtcDateTime);
+            using AsyncUnaryCall<ProbeResponse> call = connection.Invoker.AsyncUnaryCall(RaftMethods.Probe, null, options, request);
+            return await call;
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            // A SwarmKit manager has no probes, but it did answer.
+            return new ProbeResponse();
+        }
+        catch (Exception e) when (e is RpcException or SwarmException or ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+
+    /// <returns>The connection that is no longer needed.</returns>
+    private IRpcConnection Replace(IRpcConnection next)
+    {
+        // On a slow link, a new connection also beats one that is busy with a large transfer. Backing off lets that transfer finish.
+        TimeSpan longer = _holdTime == TimeSpan.Zero ? FirstHoldTime : ExponentialBackoff.GetNext(_holdTime, MaxHoldTime);
+        _holdTime = Age < _holdTime + StableTime ? longer : TimeSpan.Zero;
+        _replacedAt = mailbox.Time.GetTimestamp();
+        lock (_gate)
+        {
+            if (_isDisposed)
+            {
+                return next;
+            }
+
+            IRpcConnection former = _current;
+            _earlierGenerations = Generation + 1;
+            _current = next;
+            return former;
+        }
+    }
+}
