@@ -11,6 +11,9 @@ internal sealed record StopTimes(TimeSpan? Timeout)
 {
     public static readonly StopTimes Unlimited = new(Timeout: null);
 
+    /// <summary>The default of <see cref="HostOptions.ShutdownTimeout"/>. It bounds the wait for a leader if the host sets no limit.</summary>
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
+
     // Timers support at most 49 days.
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(30);
     private static readonly TimeSpan MaxReserve = TimeSpan.FromSeconds(10);

@@ -4,8 +4,8 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The way from this host to the leader. All calls share it. If it has not responded to a renewal, the next renewal tries another way. That way
-/// replaces it only by responding first, so a leader that is only slow keeps its calls and its stream. Belongs to one mailbox.
+/// The route from this host to the leader, shared by all calls. After an unanswered renewal, the next one is hedged across other routes. One
+/// of them takes over only by responding first, so a leader that is merely slow keeps its calls and its stream. Belongs to one mailbox.
 /// </summary>
 /// <param name="connect">Connects to a manager. Receives the number of failures, to select another manager after each one.</param>
 /// <param name="isOutdated">Checks whether a new connection would use a better manager.</param>
@@ -19,21 +19,45 @@ internal sealed class ClaimConnection(Func<int, IRpcConnection> connect, Func<IR
     /// <summary>Gets the way on which the leader has confirmed a renewal. Null after a failure.</summary>
     public ClaimRoute? Route { get; private set; }
 
-    /// <summary>Selects the way for a renewal. Call <see cref="EndRenewalAsync"/> after it.</summary>
-    public ClaimRoute BeginRenewal()
+    /// <summary>Gets the function that connects to further managers for a hedged renewal. It receives the number of failures.</summary>
+    public Func<int, IReadOnlyList<IRpcConnection>> ConnectToAlternatives { get; init; } = static _ => [];
+
+    /// <summary>Gets the names of the managers that have left a renewal unanswered so far.</summary>
+    public string[] SilentManagers =>
+        [
+            .. _open
+                .Where(static route => route.IsSilent)
+                .Select(static route => $"{route.Connection}")
+                .Distinct()
+                .Order(StringComparer.Ordinal),
+        ];
+
+    /// <summary>Selects the routes for a renewal. Call <see cref="EndRenewalAsync"/> for each of them.</summary>
+    public ClaimRoute[] BeginRenewal()
     {
-        _failures = _isAnswered ? _failures : (_failures + 1) % int.MaxValue;
+        bool isHedged = !_isAnswered;
+        _failures = isHedged ? (_failures + 1) % int.MaxValue : _failures;
         _isAnswered = false;
-        if (Route is not { IsSilent: false } route || isOutdated(route.Connection))
+        ClaimRoute[] routes;
+        if (Route is { IsSilent: false } && !isOutdated(Route.Connection))
+        {
+            routes = [Route];
+        }
+        else
         {
             Route?.IsSilent = true;
-            route = new ClaimRoute(connect(_failures)) { OpenedAfter = _responses };
-            _open.Add(route);
+            IRpcConnection[] connections = [connect(_failures), .. isHedged ? ConnectToAlternatives(_failures) : []];
+            routes = [.. connections.Select(connection => new ClaimRoute(connection) { OpenedAfter = _responses })];
+            _open.AddRange(routes);
         }
 
-        route.IsSilent = true;
-        route.Renewals++;
-        return route;
+        foreach (ClaimRoute route in routes)
+        {
+            route.IsSilent = true;
+            route.Renewals++;
+        }
+
+        return routes;
     }
 
     /// <summary>Notes the response to a renewal.</summary>

@@ -26,7 +26,10 @@ internal sealed class ClaimHostFeature(SwarmNode node, ClaimRunner runner) : Hos
         SwarmNodeOptions options = node.Context.Configured;
         return new ClaimRunner(
             work,
-            new ClaimConnection(failures => node.Life.Router.Connect(failures, isVital: true), node.Life.Router.IsOutdated),
+            new ClaimConnection(failures => node.Life.Router.Connect(failures, isVital: true), node.Life.Router.IsOutdated)
+            {
+                ConnectToAlternatives = node.Life.Router.ConnectToAlternatives,
+            },
             services.GetRequiredService<IMailboxFactory>(),
             services.GetRequiredService<IIdGenerator>().NewId(),
             new LeaseTimes(options.Leases.Duration) { LongDuration = options.Leases.LongJobDuration },

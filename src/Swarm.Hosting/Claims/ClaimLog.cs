@@ -63,6 +63,13 @@ internal static partial class ClaimLog
     [LoggerMessage(EventId = 46, Level = LogLevel.Warning, Message = "the host stops, but this work ignores its stop request: {Work}")]
     public static partial void WorkLeft(ILogger logger, string work);
 
+    [LoggerMessage(
+        EventId = 69,
+        Level = LogLevel.Warning,
+        Message = "the shutdown timeout expired before a leader confirmed the results of {Count} jobs, so they may run again ({Reason})"
+    )]
+    public static partial void ResultsNotReported(ILogger logger, int count, string reason);
+
     [LoggerMessage(EventId = 47, Level = LogLevel.Error, Message = "some work of this host cannot run: {Reason}")]
     public static partial void LeaseRejected(ILogger logger, string reason);
 

@@ -4,6 +4,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 
 namespace Swarm.Hosting;
 
@@ -36,6 +37,16 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     private bool _isClosed;
 
     public bool IsEmpty => _waiting.Count == 0;
+
+    /// <summary>Gets the number of calls that the leader has answered.</summary>
+    public long Responses { get; private set; }
+
+    /// <summary>Gets the number of finished job attempts that the leader has not confirmed.</summary>
+    public int UnreportedJobs =>
+        _waiting.Count(static pending =>
+            pending.Command.Action is ClaimAction.Succeeded or ClaimAction.Failed
+            && ClaimIds.GetKind(pending.Command.Claim.Work) == WorkKind.Queue
+        );
 
     public static SwarmException Stopped() =>
         new(SwarmErrorCode.Unavailable, "the host has stopped. Repeat the call on another host") { Reason = ClaimReasons.HostStopped };
@@ -193,6 +204,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
             _delayable = null;
         }
 
+        Responses++;
         _lastResponse = mailbox.Time.GetTimestamp();
         foreach (ClaimResult result in response.Results.Take(batch.Commands.Count))
         {

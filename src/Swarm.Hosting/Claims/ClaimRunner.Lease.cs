@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -14,6 +15,9 @@ internal sealed partial class ClaimRunner
     private static readonly TimeSpan MaxApplicationStartTime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MaxWaitForManagers = TimeSpan.FromSeconds(20);
 
+    private static readonly ByteString Padding = ByteString.CopyFrom(new byte[FailoverBudget.PaddingBytes]);
+
+    private long _streamMessages;
     private CancellationTokenSource _leaseLost = new();
     private LeaseDeadline _deadline;
     private LeaseDeadline _longDeadline;
@@ -41,18 +45,29 @@ internal sealed partial class ClaimRunner
     /// <returns>Its id, and a token that is cancelled in the mailbox when it is lost.</returns>
     /// <exception cref="SwarmException">No leader has responded.</exception>
     public Task<(string Id, CancellationToken Lost)> GetLeaseAsync(CancellationToken cancellationToken) =>
-        RetryAsync(_ => Task.FromResult((_lease.LeaseId, _leaseLost.Token)), cancellationToken);
+        RetryAsync(
+            _ => _lease.IsHeld ? Task.FromResult((_lease.LeaseId, _leaseLost.Token)) : throw CreateNoLeaseError(),
+            cancellationToken
+        );
 
-    // The lease creates the work of this host. So no call starts without it.
+    // The lease creates the work of this host. So no call starts without it, except during a backoff.
     private ClaimRoute GetRoute()
     {
-        if (_lease.IsHeld && _connection.Route is { Term: > 0 } route && _phase != Phase.Ended)
+        if ((_lease.IsHeld || _stalls.IsBackingOff) && _connection.Route is { Term: > 0 } route && _phase != Phase.Ended)
         {
             return route;
         }
 
-        throw new SwarmException(SwarmErrorCode.Unavailable, _problem) { Reason = _problemReason };
+        throw CreateNoLeaseError();
     }
+
+    private SwarmException CreateNoLeaseError() => new(SwarmErrorCode.Unavailable, _problem) { Reason = _problemReason };
+
+    // Goes after _problem, which is only the error of whichever attempt failed last.
+    private string DescribeSilence() =>
+        _lease.Failures > 0 && _connection.SilentManagers is { Length: > 0 } silent
+            ? $". No response through {string.Join(", ", silent)}. If the managers are running, check the firewall and the MTU on these paths"
+            : "";
 
     private async Task<T> RetryAsync<T>(Func<ClaimRoute, Task<T>> call, CancellationToken cancellationToken)
     {
@@ -94,7 +109,7 @@ internal sealed partial class ClaimRunner
         if (_phase < Phase.Releasing)
         {
             _problem = ExplainLoss();
-            ClaimLog.LeaseLost(Logger, _problem);
+            ClaimLog.LeaseLost(Logger, _problem + DescribeSilence());
         }
 
         OnLeaseLost();
@@ -109,6 +124,11 @@ internal sealed partial class ClaimRunner
         if (MustGiveUpLease)
         {
             return $"this host gave it up: {Load!.Current.Problem}";
+        }
+
+        if (_stalls.IsBackingOff)
+        {
+            return _problem;
         }
 
         if (Load?.TakePause() is { Length: > 0 } pause)
@@ -144,7 +164,9 @@ internal sealed partial class ClaimRunner
         var request = new RenewLeaseRequest
         {
             LeaseId = _lease.LeaseId,
-            IsStarting = !HostStarted.IsCancellationRequested || !_hasEnoughManagers || WaitsForRestore,
+
+            // A new lease gets no work until the host confirms it. Otherwise a host that receives no responses would collect work forever.
+            IsStarting = !_lease.IsHeld || !HostStarted.IsCancellationRequested || !_hasEnoughManagers || WaitsForRestore,
             IsStopping = IsStopping,
             Release = _phase == Phase.Releasing,
             Web = FindWebEndpoint(),
@@ -159,7 +181,7 @@ internal sealed partial class ClaimRunner
             && !request.IsStopping
             && _stream is { IsCancellationRequested: false }
             && _clock.Now - _lease.RenewedAt < _times.HedgeDelay;
-        if (!_lease.IsHeld)
+        if (!_lease.IsHeld && !_stalls.IsBackingOff)
         {
             request.IsFirst = _lease.IsFirst;
             request.MinFencingToken = MinFencingToken;
@@ -179,11 +201,41 @@ internal sealed partial class ClaimRunner
 
     private async Task RenewAsync(Renewal renewal, RenewLeaseRequest request)
     {
-        ClaimRoute? route = null;
         try
         {
-            route = _phase == Phase.Ended ? throw ClaimOutbox.Stopped() : _connection.BeginRenewal();
+            ClaimRoute[] routes = _phase == Phase.Ended ? throw ClaimOutbox.Stopped() : _connection.BeginRenewal();
 
+            // Behind an MTU black hole, each new connection works until its first large message. A broken stream shows that a forwarding
+            // manager may have reconnected.
+            if (routes[0] != _connection.Route || _stream is not { IsCancellationRequested: false })
+            {
+                request.Padding = Padding;
+            }
+
+            bool isAnswered = false;
+            foreach (Task<bool> attempt in Array.ConvertAll(routes, route => TryRenewAsync(renewal, request, route)))
+            {
+                isAnswered |= await attempt;
+            }
+
+            if (isAnswered)
+            {
+                return;
+            }
+        }
+        catch (Exception e) when (ManagerRouter.IsCallError(e))
+        {
+            OnRenewalFailed(ManagerRouter.ToError(e));
+        }
+
+        _lease.OnFailure(renewal, _clock.Now);
+        OnTimer();
+    }
+
+    private async Task<bool> TryRenewAsync(Renewal renewal, RenewLeaseRequest request, ClaimRoute route)
+    {
+        try
+        {
             // A later response could not extend the lease. But a call that ends cancels a creation that waits for slow disks.
             TimeSpan timeout = request.Create is null ? _times.StopAfter : _times.Duration;
             using AsyncUnaryCall<RenewLeaseResponse> call = route.Client.RenewAsync(
@@ -191,19 +243,16 @@ internal sealed partial class ClaimRunner
                 deadline: (Mailbox.Time.GetUtcNow() + timeout).UtcDateTime
             );
             OnRenewed(renewal, await call, route);
+            OnTimer();
+            return true;
         }
         catch (Exception e) when (ManagerRouter.IsCallError(e))
         {
             OnRenewalFailed(ManagerRouter.ToError(e));
-            _lease.OnFailure(renewal, _clock.Now);
-            if (route is not null)
-            {
-                _connection.OnFailure(route);
-            }
+            _connection.OnFailure(route);
+            return false;
         }
-
-        OnTimer();
-        if (route is not null)
+        finally
         {
             await _connection.EndRenewalAsync(route);
         }
@@ -212,6 +261,7 @@ internal sealed partial class ClaimRunner
     private void OnRenewed(Renewal renewal, RenewLeaseResponse response, ClaimRoute route)
     {
         CheckLease();
+        bool wasHeld = _lease.IsHeld;
         bool isNewest = _phase != Phase.Ended && _lease.OnResponse(renewal, response.IsValid, _clock.Now);
         _connection.OnResponse(route, isNewest ? response.Term : null);
         if (!isNewest)
@@ -223,9 +273,15 @@ internal sealed partial class ClaimRunner
         _unsupportedCount = 0;
         _problem = response.IsValid ? "no manager has responded in time" : "the leader has ended the lease";
         _problemReason = null;
+        CheckProgress(response, route);
         CheckLease();
         if (_lease.IsHeld)
         {
+            if (!wasHeld && HostStarted.IsCancellationRequested)
+            {
+                _lease.Hurry();
+            }
+
             SetDeadlines();
             _hasLease = true;
             _hasHadLease = true;
@@ -243,6 +299,27 @@ internal sealed partial class ClaimRunner
         if (_lease.IsHeld && _phase < Phase.Releasing && _stream is not { IsCancellationRequested: false })
         {
             Mailbox.Observe(FollowAsync(_connection.Route!));
+        }
+    }
+
+    private void CheckProgress(RenewLeaseResponse response, ClaimRoute route)
+    {
+        // Nobody else could take over the work of the only node.
+        if (_phase >= Phase.Releasing || (!_stalls.IsBackingOff && (!_lease.IsHeld || IsAlone(_lease.LeaseId))))
+        {
+            return;
+        }
+
+        if (_stalls.OnRenewed(response, new HostProgress(_runs.Index, _streamMessages, !Reports.IsEmpty, Reports.Responses), _clock.Now))
+        {
+            _lease.GiveUp(_clock.Now);
+        }
+
+        if (_stalls.IsBackingOff)
+        {
+            _problem =
+                $"this host gave up its lease because {_stalls.Problem} through {route.Connection}, although renewals got through. "
+                + "It takes work again after a backoff. Check the bandwidth, proxies and MTU between this host and the leader";
         }
     }
 
@@ -275,7 +352,7 @@ internal sealed partial class ClaimRunner
 
         if (!_lease.IsHeld)
         {
-            return $"this host has no lease, so it starts no keys, jobs or leader-only work: {_problem}";
+            return $"this host has no lease, so it starts no keys, jobs or leader-only work: {_problem}{DescribeSilence()}";
         }
 
         List<(string Key, string Text)> problems =
@@ -339,6 +416,7 @@ internal sealed partial class ClaimRunner
             )
             {
                 hasWorked = true;
+                _streamMessages++;
                 Owners.Apply(call.ResponseStream.Current);
                 _watchers.Apply(call.ResponseStream.Current);
                 Step();

@@ -15,7 +15,7 @@ namespace Swarm.Hosting;
 [SuppressMessage("Design", "CA1001", Justification = "Work can use the tokens after the end of the host. Their sources have no timers.")]
 internal sealed partial class ClaimRunner
 {
-    // A host that stops must not wait long for a cluster that has stopped, too. Its lease then ends by itself.
+    // With nothing left to report, a stopping host does not wait long for a cluster that is down. Its lease expires by itself.
     private const int MaxFailuresAtShutdown = 3;
 
     // The time for the last reports, after the host has given up.
@@ -29,6 +29,7 @@ internal sealed partial class ClaimRunner
     private readonly StopTimes _stopTimes;
     private readonly LeaseClock _clock;
     private readonly LeaseMachine _lease;
+    private readonly StallMachine _stalls;
     private readonly ClaimRunsMachine _runs;
     private readonly MailboxTimer _timer;
     private readonly ClaimOutbox _calls;
@@ -67,6 +68,7 @@ internal sealed partial class ClaimRunner
         Mailbox = mailboxes.CreateVital("claims");
         _clock = new LeaseClock(Mailbox.Time);
         _lease = new LeaseMachine(hostId, times);
+        _stalls = new StallMachine(times);
         (_deadline, _longDeadline) = CreateDeadlines();
         _stopTimes = stopTimes ?? StopTimes.Unlimited;
         _runs = new ClaimRunsMachine(work, times, _stopTimes);
@@ -312,6 +314,11 @@ internal sealed partial class ClaimRunner
             ClaimLog.WorkLeft(Logger, Describe(_runs.Executing));
         }
 
+        if (Reports.UnreportedJobs > 0)
+        {
+            ClaimLog.ResultsNotReported(Logger, Reports.UnreportedJobs, _problem);
+        }
+
         _phase = Phase.Ended;
         _timer.Stop();
         _calls.Close();
@@ -367,7 +374,7 @@ internal sealed partial class ClaimRunner
         {
             _lease.Postpone(_clock.Now);
         }
-        else if (_lease.TryStartCall(_clock.Now) is { } renewal)
+        else if (_lease.TryStartCall(_clock.Now, wantsLease: !_stalls.IsBackingOff) is { } renewal)
         {
             RenewLeaseRequest request = CreateRenewal();
             Mailbox.Post(() => RenewAsync(renewal, request));
@@ -390,6 +397,12 @@ internal sealed partial class ClaimRunner
 
         // The other services have stopped, so nothing would dispose a lock that is overdue.
         if (_phase < Phase.Stopping || _runs.Executing.Any(static run => run is not { IsOverdue: true, Work.Rules.IsHeldByCaller: true }))
+        {
+            return;
+        }
+
+        // The leader accepts a result even after the lease has expired, as long as no other host has started the job.
+        if (_runs.HasTimeToReport(_clock.Now) && Reports.UnreportedJobs > 0)
         {
             return;
         }

@@ -53,6 +53,13 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     /// <summary>Gets the time for <see cref="EndKept"/>. Null if no job waits for it.</summary>
     public DateTimeOffset? NextKeptEnd => _kept.Min(static run => run.KeptUntil);
 
+    /// <summary>Gets the log index of the last stream message. 0 until the first one of a lease.</summary>
+    public ulong Index => _index;
+
+    /// <summary>Gets whether a stopping host can still wait for a leader to take its reports.</summary>
+    public bool HasTimeToReport(DateTimeOffset now) =>
+        now < _handoverAt + stopTimes.LeaveWork || (stopTimes.Timeout is null && now < _shutdownAt + StopTimes.DefaultTimeout);
+
     /// <summary>Gets whether the other services of a host that stops need not wait for its work any more.</summary>
     public bool IsDrained(DateTimeOffset now) =>
         now >= _handoverAt + stopTimes.CancelLocks

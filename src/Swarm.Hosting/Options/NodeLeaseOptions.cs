@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
+
 namespace Swarm.Hosting;
 
 /// <summary>How soon other hosts get the jobs, keys and locks of a host that has failed. Not thread-safe.</summary>
 public sealed class NodeLeaseOptions
 {
-    internal static readonly TimeSpan DefaultDuration = TimeSpan.FromSeconds(6);
+    internal static readonly TimeSpan DefaultDuration = FailoverBudget.LeaseDuration;
 
     /// <summary>
     /// Gets or sets the time after which another node can get the keys, jobs, locks and leader-only work of a failed node.

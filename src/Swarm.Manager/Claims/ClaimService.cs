@@ -24,6 +24,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
     private readonly Queue<System.Action> _delayed = new();
     private readonly CallOrder _order = new();
     private readonly LeaderMachineRunner _runner;
+    private readonly PendingWrites _pending;
     private readonly StoreWriter _writer;
     private readonly LeaseRenewals _leases;
     private readonly ManagerStatusList _managers;
@@ -43,6 +44,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         _leases = leases;
         _managers = managers;
         _read = read;
+        _pending = new PendingWrites(mailbox.Time);
         _runner = new LeaderMachineRunner(writer, mailbox, _streams, logger, output =>
         {
             if (output is ClaimStreamsMachine.JobFailed failed)
@@ -60,8 +62,13 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
 
     public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
-    public override Task<RenewLeaseResponse> Renew(RenewLeaseRequest request, ServerCallContext context) =>
-        _leases.RenewAsync(request, context.GetCaller(), context.CancellationToken);
+    public override async Task<RenewLeaseResponse> Renew(RenewLeaseRequest request, ServerCallContext context)
+    {
+        RenewLeaseResponse response = await _leases.RenewAsync(request, context.GetCaller(), context.CancellationToken);
+        response.AssignedIndex = _streams.GetAssignedIndex(request.LeaseId);
+        response.IsBusy = _pending.IsBusy;
+        return response;
+    }
 
     public override Task Follow(FollowClaimsRequest request, IServerStreamWriter<ClaimChanges> responseStream, ServerCallContext context)
     {
@@ -69,7 +76,10 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         return _runner.ServeAsync(responseStream, (stream, _) => _streams.Open(stream, request.LeaseId, nodeId), context.CancellationToken);
     }
 
-    public override async Task<ClaimResults> Write(ClaimCommands request, ServerCallContext context)
+    public override Task<ClaimResults> Write(ClaimCommands request, ServerCallContext context) =>
+        _pending.TrackAsync(() => WriteAsync(request, context));
+
+    private async Task<ClaimResults> WriteAsync(ClaimCommands request, ServerCallContext context)
     {
         ICallerIdentity caller = context.GetCaller();
         using CallSlot slot = Enter($"write {caller.NodeId}");

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
@@ -25,11 +26,12 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
     private readonly Dictionary<(string Work, string Group), int> _heldOfGroup = [];
     private readonly Dictionary<string, Claim.Types.Progress> _progress = new(StringComparer.Ordinal);
     private readonly HashSet<string> _workWithWaiters = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, ulong> _assignedAt = new(StringComparer.Ordinal);
     private IStoreReader? _view;
 
     // A job can get its followers after its start. Its host then does not know that its report is urgent.
     private int _heldWithFollowers;
-    private IEnumerator<Resource>? _unloaded;
+    private volatile IEnumerator<Resource>? _unloaded;
 
     public IReadOnlyCollection<ObjectKind> Kinds { get; } = [ObjectKind.Node, ObjectKind.Resource];
 
@@ -62,6 +64,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
             Close(leaseId);
         }
 
+        _assignedAt.Clear();
         _held.Clear();
         _heldOfGroup.Clear();
         _heldWithFollowers = 0;
@@ -71,6 +74,9 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         _view = null;
         _unloaded = null;
     }
+
+    /// <summary>Gets the log index at which the claims of a lease last changed in this term. Thread-safe.</summary>
+    public ulong GetAssignedIndex(string leaseId) => _unloaded is null ? _assignedAt.GetValueOrDefault(leaseId) : 0;
 
     /// <summary>Keeps the progress that the holder of a job has sent, until the attempt ends.</summary>
     public void SetProgress(string nodeId, Claim sent)
@@ -294,6 +300,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         if (action == ChangeAction.Remove)
         {
             Close(lease.Id);
+            _assignedAt.TryRemove(lease.Id, out _);
             if (known?.Id == lease.Id)
             {
                 _newestOfNode.Remove(lease.NodeId);
@@ -343,6 +350,11 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         )
         {
             return;
+        }
+
+        if (after is not null)
+        {
+            _assignedAt[after.LeaseId] = _view!.Index;
         }
 
         _byLease.GetValueOrDefault(before?.LeaseId ?? "")?.Claims.Add(id);

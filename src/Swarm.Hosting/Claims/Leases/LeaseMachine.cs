@@ -75,6 +75,9 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
         _validUntil = now + times.StopAfter;
     }
 
+    /// <summary>Ends a lease that is held. The next <see cref="TryExpire"/> reports the loss.</summary>
+    public void GiveUp(DateTimeOffset now) => _validUntil = now;
+
     /// <summary>Sends no request for a while, so that the lease ends.</summary>
     public void Postpone(DateTimeOffset now)
     {
@@ -83,7 +86,9 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
     }
 
     /// <summary>Gets the request to send now, or null. It ends with <see cref="OnResponse"/> or <see cref="OnFailure"/>.</summary>
-    public Renewal? TryStartCall(DateTimeOffset now)
+    /// <param name="now">The current time.</param>
+    /// <param name="wantsLease">False if the request only keeps a route to the leader open.</param>
+    public Renewal? TryStartCall(DateTimeOffset now, bool wantsLease = true)
     {
         if (now < _nextCall && (_call is not null || !_isUrgent))
         {
@@ -96,16 +101,16 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
         }
 
         _lastCall++;
-        _call = new Renewal(_lastCall, LeaseId, now);
+        _call = new Renewal(_lastCall, wantsLease ? LeaseId : "", now);
         _nextCall = now + times.HedgeDelay;
         _isUrgent = false;
         return _call;
     }
 
-    /// <returns>False if a later request already has its response.</returns>
+    /// <returns>False if this or a later request has already been answered.</returns>
     public bool OnResponse(Renewal call, bool isValid, DateTimeOffset now)
     {
-        if (call.Number < _lastAnswered)
+        if (call.Number <= _lastAnswered)
         {
             return false;
         }

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
+
 namespace Swarm.Hosting;
 
 /// <summary>
@@ -23,17 +25,17 @@ internal sealed record LeaseTimes(TimeSpan Duration)
     /// <summary>Gets the times for long jobs.</summary>
     public LeaseTimes Long => new(LongDuration);
 
-    /// <summary>
-    /// Gets the time after which a further request tries another way (a hedged request). If the leader is silent, two requests can reach this limit
-    /// before <see cref="StopAfter"/>: one through a follower, and one to the leader itself.
-    /// </summary>
-    public TimeSpan HedgeDelay => Duration / 6;
+    /// <inheritdoc cref="FailoverBudget.HedgeDelay" path="/summary"/>
+    public TimeSpan HedgeDelay => FailoverBudget.HedgeDelay(Duration);
 
-    /// <summary>Gets the time between two requests of a node that holds a lease.</summary>
-    public TimeSpan RenewInterval => Duration / 12;
+    /// <inheritdoc cref="FailoverBudget.RenewInterval" path="/summary"/>
+    public TimeSpan RenewInterval => FailoverBudget.RenewInterval(Duration);
 
-    /// <summary>Gets the time after which the work must stop. Until then, the node can make attempts with different managers.</summary>
-    public TimeSpan StopAfter => Duration * 2 / 3;
+    /// <inheritdoc cref="FailoverBudget.StopAfter" path="/summary"/>
+    public TimeSpan StopAfter => FailoverBudget.StopAfter(Duration);
+
+    /// <summary>Gets how long assignments or reports can be stuck before the host gives up its lease.</summary>
+    public TimeSpan MaxStall => Duration / 2;
 
     /// <summary>
     /// Gets the time after which the work must have ended. The rest of <see cref="Duration"/> is a margin: the clocks of the node and the

@@ -81,8 +81,23 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
         }
 
         IReadOnlyList<string> candidates = Candidates;
-        IRpcConnector connector = isVital ? context.CreateVitalConnector() : context.CreateConnector();
-        return new Route(connector.Connect(candidates[failures % candidates.Count], SwarmRoleNames.Manager), Own: null, credentials.NodeId);
+        return ConnectToOther(candidates[failures % candidates.Count], isVital);
+    }
+
+    /// <summary>
+    /// Opens vital connections to managers that <see cref="Connect"/> did not select. Together they cover two remote managers, so one lost
+    /// manager cannot hold up a hedged request.
+    /// </summary>
+    public IReadOnlyList<IRpcConnection> ConnectToAlternatives(int failures)
+    {
+        if (managers.Others is not { Count: > 0 } others)
+        {
+            return [];
+        }
+
+        int first = failures % others.Count;
+        string[] pair = [others[first], others[(first + (others.Count / 2)) % others.Count]];
+        return [.. pair.Distinct().Skip(own.HasLeader ? 0 : 1).Select(other => ConnectToOther(other, isVital: true))];
     }
 
     /// <summary>Connects to one manager, also if it has no leader.</summary>
@@ -104,7 +119,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
     /// <summary>Checks whether <see cref="Connect"/> would now select a better manager, or none.</summary>
     public bool IsOutdated(IRpcConnection connection)
     {
-        (_, SwarmManager? used, string? nodeId) = (Route)connection;
+        (_, SwarmManager? used, string? nodeId, _) = (Route)connection;
         if (nodeId != context.Credentials.Current?.NodeId)
         {
             // The host has joined again, but an open connection keeps the identity of its former node.
@@ -115,9 +130,15 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
         return context.State.UnhandledError.Length > 0 || (own.HasLeader ? used != own.Manager : used is not null && own.IsDemoted);
     }
 
+    private Route ConnectToOther(string manager, bool isVital)
+    {
+        IRpcConnector connector = isVital ? context.CreateVitalConnector() : context.CreateConnector();
+        return new Route(connector.Connect(manager, SwarmRoleNames.Manager), Own: null, context.Credentials.Current?.NodeId, manager);
+    }
+
     private Route? ConnectToOwn(bool isVital) =>
         own.Manager is { } manager && own.ConnectInProcess(isVital) is { } connection
-            ? new Route(connection, manager, context.Credentials.Current?.NodeId)
+            ? new Route(connection, manager, context.Credentials.Current?.NodeId, "the manager on this host")
             : null;
 
     // The other managers accept the calls of a worker only if the cluster allows them. Only a peer keeps its rights after its demotion.
@@ -140,13 +161,15 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
         );
     }
 
-    private sealed record Route(IRpcConnection Connection, SwarmManager? Own, string? NodeId) : IRpcConnection
+    private sealed record Route(IRpcConnection Connection, SwarmManager? Own, string? NodeId, string Name) : IRpcConnection
     {
         public CallInvoker Invoker => Connection.Invoker;
 
         public int Generation => Connection.Generation;
 
         public ValueTask DisposeAsync() => Connection.DisposeAsync();
+
+        public override string ToString() => Name;
     }
 
     private sealed class AgentConnector(IRpcConnector network, ManagerAddress ownAddress, ManagerRunner own) : IRpcConnector

@@ -283,7 +283,10 @@ internal sealed class ClaimController : IController
         HostLease? next = _index
             .Hosts.Values.Select(static other => other.Lease)
             .Where(lease =>
-                !lease.HasEnded && lease.NodeId == lost.NodeId && lease.ProcessId == lost.ProcessId && lease.Number > lost.Number
+                lease is { HasEnded: false, IsStarting: false }
+                && lease.NodeId == lost.NodeId
+                && lease.ProcessId == lost.ProcessId
+                && lease.Number > lost.Number
             )
             .MaxBy(static lease => lease.Number);
         return next is null

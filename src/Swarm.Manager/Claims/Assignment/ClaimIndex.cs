@@ -393,6 +393,15 @@ internal sealed class ClaimIndex(KeySpreading spreading)
             _nodesOfHosts.Add(lease.NodeId);
         }
 
+        if (host.Lease.IsStarting && !lease.IsStarting)
+        {
+            // The long claims of the process's earlier leases can move now.
+            foreach (HostIndex earlier in Hosts.Values.Where(other => other.Lease.NodeId == lease.NodeId))
+            {
+                Check(earlier);
+            }
+        }
+
         host.Lease = lease;
         OnHostChanged(host);
     }

@@ -17,7 +17,7 @@ internal sealed class LeaseRenewals : IStartable
     private const int MaxProblems = 3;
 
     private static readonly TimeSpan MaxProblemAge = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MaxConfirmDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxConfirmDelay = FailoverBudget.Tick;
 
     private readonly LeaseExpiryMachine _machine = new();
     private readonly LeaderMachineRunner _runner;
@@ -144,6 +144,7 @@ internal sealed class LeaseRenewals : IStartable
             IsValid = lease is not null && !request.Release,
             Rejection = lease?.Rejection ?? "",
             Term = term,
+            Padding = request.Padding,
             Problems = { GetProblems() },
             IsRestored = request.IsStarting && _writer.Committed.IsRestored(),
         };

@@ -20,6 +20,7 @@ internal static class LeaseWrites
         bool isValidId = request.LeaseId.Length is > 0 and <= MaxIdLength && request.LeaseId.All(char.IsAsciiLetterOrDigit);
         LabelValues.Require(isValidId, "the id of a lease must have 1 to 64 letters and digits");
         LabelValues.Require(request.Web is null or { Port: > 0 and <= ushort.MaxValue }, "the port of the web server is not valid");
+        LabelValues.Require(request.Padding.Length <= FailoverBudget.PaddingBytes, "the padding is too large");
         if (request.Create is not { } lease)
         {
             return;
