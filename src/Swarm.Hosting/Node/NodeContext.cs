@@ -147,6 +147,7 @@ internal sealed class NodeContext
         int next = 0;
         string called = "";
         List<string> responding = [.. managers];
+        join.AddressCount = managers.Count;
         join.CallFailed += _ => responding.Remove(called);
         NodeCredentials joined = await Enroller.JoinAsync(() => called = managers[next++ % managers.Count], join, cancellationToken);
 

@@ -212,7 +212,8 @@ internal sealed class CertificateRenewer(
                 Renewed();
             }
 
-            NodeCredentials renewed = await enroller.RenewAsync(Pick, credentials, new JoinOptions(), _stopping);
+            var options = new JoinOptions { AddressCount = managers().Count };
+            NodeCredentials renewed = await enroller.RenewAsync(Pick, credentials, options, _stopping);
             _deniedRole = expected == _role && expected != renewed.Role ? expected : null;
             if (IsOutdated(renewed))
             {

@@ -46,7 +46,12 @@ internal sealed partial class ClusterEntry
             NodeCredentials renewed = await context.Enroller.RenewAsync(
                 () => others[next++ % others.Count],
                 new NodeCredentialsSource(known),
-                new JoinOptions { MaxTries = others.Count, RetryDelay = TimeSpan.Zero },
+                new JoinOptions
+                {
+                    AddressCount = others.Count,
+                    MaxTries = others.Count,
+                    RetryDelay = TimeSpan.Zero,
+                },
                 linked.Token
             );
             Dependencies.Identity.Save(renewed);

@@ -180,7 +180,8 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
         }
     }
 
-    // A manager that is still joining has not implemented these calls yet.
+    // A manager that is still joining has not implemented these calls yet. A failed handshake says nothing about the other
+    // managers, because anyone can be listening at an old address.
     private static bool IsTemporary(SwarmErrorCode code) =>
         code
             is SwarmErrorCode.Unavailable
@@ -188,6 +189,7 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
                 or SwarmErrorCode.NotLeader
                 or SwarmErrorCode.OutcomeUnknown
                 or SwarmErrorCode.Aborted
+                or SwarmErrorCode.Unauthenticated
                 or SwarmErrorCode.Unimplemented;
 
     private SwarmException CreateLogLostError() =>

@@ -26,6 +26,7 @@ internal sealed class JoinMachine
     private string _nodeId = "";
     private JoinStep? _last;
     private int _failures;
+    private int _untrustedInARow;
     private int _polls;
 
     /// <summary>Creates a state machine for a join or a renewal.</summary>
@@ -83,12 +84,12 @@ internal sealed class JoinMachine
     {
         if (_options.Token is not null && !_options.Token.Matches(root))
         {
-            // Do not retry. The same address would send the same root certificate again.
-            return new JoinStep.Failed(JoinToken.CreateWrongRootError());
+            return OnUntrusted(JoinToken.CreateWrongRootError());
         }
 
         _root = root;
         _failures = 0;
+        _untrustedInARow = 0;
         return RequestCertificate();
     }
 
@@ -113,6 +114,7 @@ internal sealed class JoinMachine
 
         _nodeId = nodeId;
         _failures = 0;
+        _untrustedInARow = 0;
         return Poll();
     }
 
@@ -121,6 +123,7 @@ internal sealed class JoinMachine
     private JoinStep OnStatusReceived(NodeCertificateStatusResponse response, DateTimeOffset now)
     {
         _failures = 0;
+        _untrustedInARow = 0;
         IssuanceStatus.Types.State state = response.Status?.State ?? IssuanceStatus.Types.State.Unknown;
         Certificate? certificate = response.Certificate;
         if (state == IssuanceStatus.Types.State.Failed)
@@ -171,6 +174,20 @@ internal sealed class JoinMachine
     private JoinStep OnCallFailed(SwarmException error)
     {
         JoinStep again = _last!;
+        if (error.Code == SwarmErrorCode.Unauthenticated)
+        {
+            return OnUntrusted(error);
+        }
+
+        if (again is JoinStep.FetchRoot && !IsTemporary(error))
+        {
+            // The server is not verified yet, so callers must not act on an error code that it chose.
+            return OnUntrusted(
+                new SwarmException(SwarmErrorCode.Unauthenticated, $"an unverified server responded: {error.Message}", error)
+            );
+        }
+
+        _untrustedInARow = 0;
         if (!IsTemporary(error) && !IsWaiting(again, error))
         {
             return new JoinStep.Failed(Explain(error));
@@ -182,8 +199,17 @@ internal sealed class JoinMachine
             return ++_polls >= _options.MaxPolls ? new JoinStep.Failed(error) : again;
         }
 
+        return Retry(error);
+    }
+
+    // Anyone can take over a former manager's address. That must not keep this node from reaching the other managers.
+    private JoinStep OnUntrusted(SwarmException error) =>
+        ++_untrustedInARow >= _options.AddressCount ? new JoinStep.Failed(error) : Retry(error);
+
+    private JoinStep Retry(SwarmException error)
+    {
         _options.CallFailed?.Invoke(error);
-        return ++_failures >= _options.MaxTries ? new JoinStep.Failed(error) : new JoinStep.Pause(_options.RetryDelay, again);
+        return ++_failures >= _options.MaxTries ? new JoinStep.Failed(error) : new JoinStep.Pause(_options.RetryDelay, _last!);
     }
 
     private static bool IsWaiting(JoinStep step, SwarmException error) =>

@@ -20,6 +20,12 @@ public sealed class JoinOptions
     /// <summary>Gets or sets how often each step is tried. Default: 5. Minimum: 1.</summary>
     public int MaxTries { get; set; } = 5;
 
+    /// <summary>
+    /// Gets or sets the number of manager addresses that are tried in turn. A server that fails authentication is skipped, unless this many
+    /// do so in a row, which suggests a wrong token. Default: 1.
+    /// </summary>
+    public int AddressCount { get; set; } = 1;
+
     /// <summary>Gets or sets the delay between two tries. Default: 2 s.</summary>
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(2);
 

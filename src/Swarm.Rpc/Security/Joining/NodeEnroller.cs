@@ -74,6 +74,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
                 case JoinStep.Failed failed:
                     throw failed.Error;
                 case JoinStep.Pause pause:
+                    working = null;
                     await Task.Delay(pause.Time, time, cancellationToken);
                     step = machine.Next(new JoinOutcome.PauseOver(), time.GetUtcNow());
                     break;
@@ -150,6 +151,8 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
         CancellationToken cancellationToken
     )
     {
+        // The connection to a server that sent the wrong root is still open.
+        await authority.DisposeAsync();
         GetRootCACertificateResponse response = await authority
             .OpenUnverified(address)
             .GetRootCACertificateAsync(new GetRootCACertificateRequest(), Options(step.Timeout, cancellationToken));
@@ -195,7 +198,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
         private PendingRoot? _pendingRoot;
         private string _address = "";
 
-        // Only the first call of a join uses this method, or a call after a failure. So no connection is open.
+        // The caller must close the previous connection first.
         public CA.CAClient OpenUnverified(string address)
         {
             _address = address;

@@ -54,6 +54,25 @@ public class JoinMachineTests
         Assert.Contains("does not belong to this cluster", failed.Error.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(SwarmErrorCode.Unauthenticated)]
+    [InlineData(SwarmErrorCode.FailedPrecondition)]
+    [InlineData(SwarmErrorCode.InvalidArgument)]
+    public void Join_UnverifiedServerRefuses_FailsOnlyIfEveryAddressDoes(SwarmErrorCode code)
+    {
+        var machine = new JoinMachine(_issuer, new JoinOptions { Token = _token, AddressCount = 2 });
+        machine.Start();
+        var refusal = new JoinOutcome.CallFailed(new SwarmException(code, "go away"));
+        var offline = new JoinOutcome.CallFailed(new SwarmException(SwarmErrorCode.Unavailable, "nobody there"));
+        foreach (JoinOutcome outcome in (JoinOutcome[])[refusal, offline, refusal])
+        {
+            Assert.IsType<JoinStep.Pause>(machine.Next(outcome, Now));
+            machine.Next(new JoinOutcome.PauseOver(), Now);
+        }
+
+        Assert.Equal(SwarmErrorCode.Unauthenticated, Assert.IsType<JoinStep.Failed>(machine.Next(refusal, Now)).Error.Code);
+    }
+
     [Fact]
     public void Join_Unreachable_TriesFiveTimesTwoSecondsApart()
     {
