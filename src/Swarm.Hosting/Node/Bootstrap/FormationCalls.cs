@@ -64,6 +64,23 @@ internal sealed class FormationCalls(
     public async Task<IReadOnlyList<PeerReply>> FindManagersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken) =>
         [.. (await AskAsync(peers, WaitAfterManager, cancellationToken)).Select(CheckClock)];
 
+    /// <summary>Checks whether a peer has a manager certificate under the given root, whatever its secret is.</summary>
+    public async Task<bool> IsManagerAsync(string peer, ByteString root, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var call = new CallOptions(deadline: time.GetUtcNow().UtcDateTime + CallTimeout, cancellationToken: cancellationToken);
+            await using IRpcConnection verified = Connect(RpcTrust.RootOnly(root), peer);
+            await new Formation.FormationClient(verified.Invoker).GetRootAsync(new PeerRootRequest(), call);
+            return true;
+        }
+        catch (RpcException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return false;
+        }
+    }
+
     private PeerReply CheckClock(PeerReply reply)
     {
         TimeSpan difference = (reply.State?.Time.ToTime() - time.GetUtcNow())?.Duration() ?? TimeSpan.Zero;

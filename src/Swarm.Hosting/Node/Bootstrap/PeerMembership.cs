@@ -176,15 +176,36 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
     }
 
     /// <summary>Leaves out the peers that are workers or off. An agent that tried each of them would need too long to find a manager.</summary>
-    /// <returns>The managers of this cluster, and the peers that may be managers with another secret.</returns>
+    /// <returns>Managers of this cluster, authenticated by the secret or by their certificate.</returns>
     public override async Task<IReadOnlyList<string>> SelectManagersAsync(
         IReadOnlyList<string> addresses,
         CancellationToken cancellationToken
     )
     {
-        string? own = context.Credentials.Current?.Organization;
+        if (context.Credentials.Current is not { } own)
+        {
+            return [];
+        }
+
         IReadOnlyList<PeerReply> replies = await _calls.FindManagersAsync(addresses, cancellationToken);
-        return [.. replies.Where(r => r.State is { } s ? s.ClusterId == own : r.IsMistake).Select(static r => r.Address)];
+        List<string> managers = [.. replies.Where(r => r.State?.ClusterId == own.Organization).Select(static r => r.Address)];
+        if (managers.Count > 0)
+        {
+            return managers;
+        }
+
+        // Our managers reject the secret while it is being rotated, but anyone can send that rejection.
+        string[] rejecting = [.. replies.Where(static r => r.IsMistake).Select(static r => r.Address)];
+        Task<bool>[] checks = [.. rejecting.Select(peer => _calls.IsManagerAsync(peer, own.RootPem, cancellationToken))];
+        for (int i = 0; i < checks.Length; i++)
+        {
+            if (await checks[i])
+            {
+                managers.Add(rejecting[i]);
+            }
+        }
+
+        return managers;
     }
 
     public override Task WatchOtherClustersAsync(SwarmManager manager, CancellationToken stopping) =>

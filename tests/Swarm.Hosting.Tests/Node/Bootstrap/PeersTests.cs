@@ -324,6 +324,25 @@ public sealed class PeersTests : IDisposable
         });
 
     [Fact]
+    public void Rediscovery_TwoServersRejectTheSecret_SelectsOnlyTheManagerOfThisCluster() =>
+        _world.Run(async () =>
+        {
+            var directory = MachineDirectory.Create();
+            SwarmNode manager = Start(1, Peers(2), directory);
+            SwarmNode worker = Start(2, Peers(2));
+            await OneClusterAsync(manager, worker);
+            await manager.StopAsync();
+            await StartOf(Start(1, Peers(2), directory, OtherSecret));
+            await WaitsAsync(Start(3, ["10.0.0.3", "10.0.0.4"], secret: OtherSecret), "missing peers");
+
+            IReadOnlyList<string> selected = await worker.Context.Mailbox.RunAsync(() =>
+                worker.Context.Membership.SelectManagersAsync(["10.0.0.3:4242", "10.0.0.1:4242"], CancellationToken.None)
+            );
+
+            Assert.Equal("10.0.0.1:4242", Assert.Single(selected));
+        });
+
+    [Fact]
     public void Machine_ReturnsWithAnotherCluster_LogsAnError() =>
         _world.Run(async () =>
         {
