@@ -2,6 +2,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting;
 
@@ -50,7 +51,10 @@ internal sealed class LimitedLoggerFactory(ILoggerFactory inner, TimeProvider ti
                 return;
             }
 
-            LineUse use = lines.Use($"{eventId.Id} {formatter(state, exception)}");
+            // An unauthenticated caller chooses its certificate's subject, and could vary it to flood the log.
+            LineUse use = lines.Use(
+                eventId.Name is nameof(RpcLog.CertificateRejected) ? eventId.Name : $"{eventId.Id} {formatter(state, exception)}"
+            );
             if (use != LineUse.Hidden)
             {
                 inner.Log(logLevel, eventId, state, exception, Format);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting.Tests;
 
@@ -39,5 +40,16 @@ public sealed class LimitedLoggerFactoryTests : IDisposable
         Assert.InRange(count, 100, 160);
         Assert.Contains(_lines.Lines, static l => l.Contains("appears only once in 10 minutes", StringComparison.Ordinal));
         Assert.Contains(_lines.Lines, static l => l.Contains("another reason", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void RejectedCertificates_WithDifferentSubjects_ShareOneLimit()
+    {
+        for (int i = 0; i < 100; i++)
+        {
+            RpcLog.CertificateRejected(_logger, $"CN=forged{i}", "unknown issuer");
+        }
+
+        Assert.Equal(LineLimit.Burst, _lines.Lines.Count(static l => l.Contains("CN=forged", StringComparison.Ordinal)));
     }
 }
