@@ -17,9 +17,6 @@ internal sealed record FeatureContext : ManagerContext
     /// <summary>Gets the service that sends requests to the nodes.</summary>
     public required NodeRequestsService NodeRequests { get; init; }
 
-    /// <summary>Gets the filter that rejects changes while this cluster has taken the place of a member of another cluster.</summary>
-    public required SecondClusterGuard SecondCluster { get; init; }
-
     /// <summary>Gets or sets the part that renews the leases of hosts.</summary>
     public LeaseRenewals? Leases { get; set; }
 

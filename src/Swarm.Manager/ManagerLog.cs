@@ -24,6 +24,13 @@ internal static partial class ManagerLog
     [LoggerMessage(EventId = 215, Level = LogLevel.Error, Message = "A reactor of the host program failed. It starts again in {Wait}")]
     public static partial void ReactorFailed(ILogger logger, string wait, Exception error);
 
-    [LoggerMessage(EventId = 218, Level = LogLevel.Error, Message = "{Problem}")]
-    public static partial void SecondCluster(ILogger logger, string problem);
+    [LoggerMessage(
+        EventId = 218,
+        Level = LogLevel.Warning,
+        Message = "An unverified caller claims to be a manager of cluster {ClusterId}. It was rejected, and this node keeps running. "
+            + "If this node belonged to that cluster and lost its state directory, it is now a second cluster, and work can run twice. "
+            + "In that case, stop it, empty the directory, and restart it with the other hosts' Peers and Secret, "
+            + "or with --join-addr and the manager --join-token (in C#: SwarmNodeOptions.Cluster.JoinAddress and JoinToken)"
+    )]
+    public static partial void SecondCluster(ILogger logger, string clusterId);
 }

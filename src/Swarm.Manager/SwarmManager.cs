@@ -86,7 +86,6 @@ public sealed class SwarmManager : IAsyncDisposable
 
         ManagerContext context = CreateContext(options, nodeId, store, mailboxes, ids, seed, loggers);
         Writer = context.Writer;
-        SecondCluster = new SecondClusterGuard(Writer, context.Time, context.CreateLogger<SwarmManager>());
         _dispatcher = CreateDispatcher(context);
         _group = new ManagerGroup(consensus, context);
 
@@ -168,11 +167,6 @@ public sealed class SwarmManager : IAsyncDisposable
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsRestored => Writer.Committed.IsRestored();
-
-    /// <summary>Knows whether this new cluster has taken the place of a member of another cluster.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public SecondClusterGuard SecondCluster { get; }
 
     /// <summary>Numbers about the nodes that this manager serves.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -445,7 +439,6 @@ public sealed class SwarmManager : IAsyncDisposable
         return new FeatureContext(manager)
         {
             Group = _group,
-            SecondCluster = SecondCluster,
             NodeRequests = new NodeRequestsService(Writer, manager.Options.NodeRequests, mailbox, manager.Ids, logger),
         };
     }

@@ -8,18 +8,19 @@ namespace Swarm.EndToEnd.Tests;
 public sealed class LostManagerTests
 {
     [Fact]
-    public async Task FirstManager_StartsWithoutItsDirectory_AcceptsNoRequests_AndSaysWhatToDo()
+    public async Task FirstManager_StartsWithoutItsDirectory_KeepsServing_AndLogsWhatToDo()
     {
         await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         await AddManagersAsync(cluster);
         await cluster.ManagerProcess.KillAsync();
         Directory.Delete(cluster.StateOf("node-1"), recursive: true);
 
-        cluster.StartManager();
+        NodeProcess restarted = cluster.StartManager();
 
-        await cluster.WaitUntilAsync("it rejects requests", async () =>
-            (await cluster.CtlAsync("service", "ls")).Error.Contains("or with --join-addr", StringComparison.Ordinal)
+        await cluster.WaitUntilAsync("it warns about the other cluster", () =>
+            Task.FromResult(restarted.Output.Contains("An unverified caller claims to be a manager", StringComparison.Ordinal))
         );
+        await cluster.WaitUntilAsync("it serves requests", async () => (await cluster.CtlAsync("service", "ls")).ExitCode == 0);
     }
 
     // A busy machine is silent for a second or two. A slow machine makes this election only later.

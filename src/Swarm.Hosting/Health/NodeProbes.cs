@@ -39,15 +39,7 @@ internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifeti
         return problem;
     }
 
-    private string? FindStopOfCluster()
-    {
-        if (node.Status.OtherCluster is { Wins: true } other)
-        {
-            return other.Problem;
-        }
-
-        return node.Manager?.SecondCluster.Problem is { Length: > 0 } problem ? problem : null;
-    }
+    private string? FindStopOfCluster() => node.Status.OtherCluster is { Wins: true } other ? other.Problem : null;
 
     private string? FindStartProblem()
     {

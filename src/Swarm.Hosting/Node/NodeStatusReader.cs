@@ -32,7 +32,7 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
             CertificateRemaining = credentials?.NotAfter - context.Time.GetUtcNow(),
             CertificateLifetime = credentials is null ? TimeSpan.Zero : credentials.NotAfter - credentials.NotBefore,
             CertificateProblem = state.RenewalProblem,
-            ManagerProblem = FindManagerProblem(manager) ?? state.ManagerProblem,
+            ManagerProblem = manager?.StateProblem is { Length: > 0 } problem ? problem : state.ManagerProblem,
             AgentProblem = life.Agent?.Problem ?? "",
             Managers = state.State is SwarmNodeState.Worker or SwarmNodeState.Manager
                 ? life.Managers.Addresses
@@ -49,16 +49,6 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
             UnhandledError = state.UnhandledError,
             OwnAddress = state.Addresses.Advertise.Length > 0 ? state.Addresses.Advertise : state.Addresses.Listen,
         };
-    }
-
-    private static string? FindManagerProblem(SwarmManager? manager)
-    {
-        if (manager?.SecondCluster.Problem is { Length: > 0 } rejection)
-        {
-            return rejection;
-        }
-
-        return manager?.StateProblem is { Length: > 0 } problem ? problem : null;
     }
 
     // The list from the session waits for the thread pool. Meanwhile, a new leader would already count as healthy.

@@ -78,10 +78,7 @@ internal sealed class ClaimFeature : ManagerFeature
             manager.CreateVitalMailbox("leases"),
             manager.Group.ConfirmLeadershipAsync,
             logger
-        )
-        {
-            SecondCluster = manager.SecondCluster,
-        };
+        );
         var service = new ClaimService(
             manager.Writer,
             leases,

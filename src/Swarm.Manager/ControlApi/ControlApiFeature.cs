@@ -22,7 +22,7 @@ internal sealed class ControlApiFeature : ManagerFeature
             manager.Options.ExternalAuthority,
             manager.Time
         );
-        manager.LeaderServices.Add(Control.BindService(control).With(manager.SecondCluster, new TraceFilter(manager.Time)));
+        manager.LeaderServices.Add(Control.BindService(control).With(new TraceFilter(manager.Time)));
         manager.LeaderServices.Add(Api.Ext.Revisions.BindService(new RevisionService(manager.Writer, manager.Admission)));
         manager.LeaderServices.Add(Api.Ext.Drains.BindService(new DrainService(manager.Writer)));
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Grpc.Core;
+using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -305,7 +306,11 @@ internal sealed class ManagerRunner(
             HasNewerCertificate = manager.HasNewerCertificate,
             IsLastCertificate = manager.IsLastCertificate,
             WorkerClientRole = manager.GetWorkerClientRole,
-            CertificateRejected = manager.SecondCluster.OnRejected,
+            CertificateRejected = new SecondClusterWarning(
+                manager.Writer,
+                context.Time,
+                Dependencies.Loggers.CreateLogger<SwarmManager>()
+            ).OnRejected,
             Time = context.Time,
             Mailboxes = Dependencies.Mailboxes,
         };

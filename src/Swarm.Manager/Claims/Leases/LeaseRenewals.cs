@@ -50,9 +50,6 @@ internal sealed class LeaseRenewals : IStartable
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, output => End((LeaseExpiryMachine.EndLease)output));
     }
 
-    /// <summary>Gets the guard that can stop the work of a new cluster. Default: none.</summary>
-    public SecondClusterGuard? SecondCluster { get; init; }
-
     public void Start() => _runner.Start();
 
     public ValueTask DisposeAsync() => _runner.DisposeAsync();
@@ -101,8 +98,7 @@ internal sealed class LeaseRenewals : IStartable
     }
 
     // Returns why this cluster has stopped for another one, or an empty text.
-    private string FindStop(StoreView state) =>
-        state.FindOtherCluster() is { Wins: true } other ? other.Problem : SecondCluster?.Problem ?? "";
+    private static string FindStop(StoreView state) => state.FindOtherCluster() is { Wins: true } other ? other.Problem : "";
 
     private async Task<RenewLeaseResponse> RenewInMailboxAsync(
         RenewLeaseRequest request,
