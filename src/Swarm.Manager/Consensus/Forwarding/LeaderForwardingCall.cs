@@ -324,6 +324,12 @@ internal sealed class LeaderForwardingCall
         where TRequest : class
         where TResponse : class
     {
+        if (_owner.Detour is not null)
+        {
+            // Waiting for a leader would use up the time that the node has to find another manager before it is marked DOWN.
+            throw new SwarmException(SwarmErrorCode.Unavailable, "this manager is cut off from the leader. Try another manager");
+        }
+
         while (await RouteAsync() is { ServesAllNodes: false } && _owner.ServesSessionOf(_context))
         {
             try

@@ -14,6 +14,7 @@ public sealed class GrayFailureTests
     public static MatrixTheoryData<GrayFault, string> Faults => new(Enum.GetValues<GrayFault>(), ["leader", "follower", "worker"]);
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [MemberData(nameof(Faults))]
     public void HealthyHosts_KeepTheirLeases_AndJobsWaitAtMostTwoLeases(GrayFault fault, string role)
     {
@@ -30,6 +31,7 @@ public sealed class GrayFailureTests
             Check(world, delays[^20..].Max() < Lease / 6, "jobs are still being delayed");
             foreach (SimulatedMachine host in healthy)
             {
+                Check(world, world.Logged($"Node {host.Name} is DOWN") == 0, $"{host.Name} was marked DOWN");
                 Check(world, host.Health.Status != HealthStatus.Unhealthy, $"{host.Name}: {host.Health.Description}");
             }
 
@@ -39,6 +41,7 @@ public sealed class GrayFailureTests
     }
 
     [Theory]
+    [Slow(KeepFirstRow = true)]
     [InlineData(GrayFault.Isolated)]
     [InlineData(GrayFault.CutFromManagers)]
     [InlineData(GrayFault.ReceivesNothing)]

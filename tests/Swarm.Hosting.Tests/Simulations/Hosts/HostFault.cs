@@ -72,6 +72,9 @@ internal enum HostFaultKind
     /// One file of a manager is damaged. Often, a second manager is behind, and the third one is off for a while. Nothing that was acknowledged is lost.
     /// </summary>
     DamageFile,
+
+    /// <summary>The network has a <see cref="GrayFault"/>. Healthy hosts keep their leases, their jobs finish, and they hear each other.</summary>
+    GrayNetwork,
 }
 
 internal enum HostFaultGroup
@@ -80,6 +83,7 @@ internal enum HostFaultGroup
     Load,
     Jobs,
     Disks,
+    Network,
 }
 
 /// <summary>A fault of <see cref="SimulatedHosts"/>.</summary>
@@ -143,6 +147,7 @@ internal sealed record HostFault(
             HostFaultGroup.Load => LoadKinds,
             HostFaultGroup.Jobs => JobKinds,
             HostFaultGroup.Disks => [HostFaultKind.DamageFile],
+            HostFaultGroup.Network => [HostFaultKind.GrayNetwork],
             _ => Kinds,
         };
         HostFaultKind kind = kinds[random.Next(kinds.Length)];

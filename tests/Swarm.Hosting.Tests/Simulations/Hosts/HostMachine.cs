@@ -6,4 +6,7 @@ internal sealed class HostMachine(int number) : SimulatedMachine($"host-{number}
 {
     /// <summary>Gets or sets the networks of the program since its last start.</summary>
     public SimulatedNetworks Networks { get; set; } = null!;
+
+    /// <summary>Gets or sets the lease duration of that program.</summary>
+    public TimeSpan Lease { get; set; }
 }

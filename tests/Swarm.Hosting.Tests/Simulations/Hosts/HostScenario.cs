@@ -10,11 +10,12 @@ internal sealed record HostScenario(ulong Seed, IReadOnlyList<int> Kept) : Scena
     private const int LoadFaults = 3;
     private const int JobFaults = 2;
     private const int DiskFaults = 1;
+    private const int NetworkFaults = 1;
     private const ulong FaultStream = 1;
 
-    // The faults of the load, of jobs and of disks have the last numbers, and happen between the others.
+    // The faults of the load, of jobs, of disks and of the network have the last numbers, and happen between the others.
     public HostScenario(ulong seed)
-        : this(seed, [0, 8, 1, 11, 2, 3, 9, 4, 13, 5, 10, 12, 6, 7]) { }
+        : this(seed, [14, 0, 8, 1, 11, 2, 3, 9, 4, 13, 5, 10, 12, 6, 7]) { }
 
     public override string Name => "hosts";
 
@@ -24,7 +25,7 @@ internal sealed record HostScenario(ulong Seed, IReadOnlyList<int> Kept) : Scena
             HostFault[] faults =
             [
                 .. Enumerable
-                    .Range(0, Faults + LoadFaults + JobFaults + DiskFaults)
+                    .Range(0, Faults + LoadFaults + JobFaults + DiskFaults + NetworkFaults)
                     .Select(i => HostFault.Create(random, hosts.Machines.Count, GetGroup(i))),
             ];
             foreach (int index in Kept)
@@ -58,6 +59,7 @@ internal sealed record HostScenario(ulong Seed, IReadOnlyList<int> Kept) : Scena
             < Faults => HostFaultGroup.Machines,
             < Faults + LoadFaults => HostFaultGroup.Load,
             < Faults + LoadFaults + JobFaults => HostFaultGroup.Jobs,
-            _ => HostFaultGroup.Disks,
+            < Faults + LoadFaults + JobFaults + DiskFaults => HostFaultGroup.Disks,
+            _ => HostFaultGroup.Network,
         };
 }

@@ -119,6 +119,9 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         Application.Load += Random.Next(SimulatedApplication.LoadPerReplica / 2);
         switch (fault.Kind)
         {
+            case HostFaultKind.GrayNetwork:
+                BreakNetwork(machine, Machines[fault.Other]);
+                break;
             case HostFaultKind.DamageFile:
                 DamageFile(fault);
                 break;
@@ -219,7 +222,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
 
     protected override void Configure(ISwarmBuilder node, HostMachine machine)
     {
-        TimeSpan lease = TimeSpan.FromSeconds(Pick(6, 10, 15));
+        TimeSpan lease = machine.Lease = TimeSpan.FromSeconds(Pick(6, 10, 15));
         node.Services.Configure<SwarmNodeOptions>(options =>
         {
             options.Peers = [.. Machines.Where(m => m != NonVoter).Select(static m => m.Name)];

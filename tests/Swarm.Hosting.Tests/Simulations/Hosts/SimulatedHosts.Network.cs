@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Hosting.Tests.Claims;
+using Swarm.Manager;
+
+namespace Swarm.Hosting.Tests.Hosts;
+
+// Networks that half work.
+internal sealed partial class SimulatedHosts
+{
+    private const int LargeJobBytes = 5_000;
+
+    private void BreakNetwork(HostMachine victim, HostMachine other)
+    {
+        SettleCompletely();
+        Shop.Open();
+        RunFor(3 * CheckInterval);
+        HostMachine leader = FindLeader()!;
+        ulong term = Term;
+        int[] lost = CountLostLeases();
+        DateTimeOffset start = Loop.Now;
+        GrayFault fault = Pick(Enum.GetValues<GrayFault>());
+        HostMachine[] healthy = this.Inject(fault, victim, other, maxBytes: Pick(1_400, 4_000));
+        CountEffect(fault);
+
+        // A dead host costs its lease, and a dead leader also costs an election.
+        bool hitsLeader = victim == leader || other == leader || fault == GrayFault.ForgetAll;
+        TimeSpan limit = 2 * (victim.Lease + (hitsLeader ? 20 * _tick : TimeSpan.Zero));
+        var jobs = new Queue<(string Id, DateTimeOffset Enqueued, Task Call)>();
+        while (Loop.Now - start < limit + (Outage / 2))
+        {
+            HostMachine caller = Pick(healthy);
+            string id = $"large-{++_jobs}";
+            Task call = caller
+                .Host.Create("operator")
+                .RunAsync(() => SimulatedShop.EnqueueReportAsync(caller.Program.Services, id, default, crashes: false, default, LargeJobBytes));
+            jobs.Enqueue((id, Loop.Now, call));
+            RunFor(CheckInterval);
+            if (Loop.Now - jobs.Peek().Enqueued >= limit)
+            {
+                (string due, _, Task stored) = jobs.Dequeue();
+                Require(stored.IsCompletedSuccessfully || (hitsLeader && !CanElectWithinALease), $"{due} was not enqueued: {stored.Exception}");
+                RequireFinished(due, limit);
+            }
+        }
+
+        Broadcast.RequireHeard(healthy, start);
+        Require(hitsLeader || Term == term, "a fault that spared the leader caused an election");
+        if (CanElectWithinALease || !hitsLeader)
+        {
+            RequireLeases(lost, healthy, permitted: 0);
+        }
+
+        Settle(withSchedule: false);
+    }
+
+    private void RequireFinished(string id, TimeSpan limit)
+    {
+        Require(FindLeader() is not null, $"there is no leader {limit} after the fault");
+        Claim? job = ClaimRecords.FindClaim(FindLeader()!.Node.Manager!.Writer.Committed, $"queue/report/{id}");
+
+        // Without volumes, the jobs of a lost manager wait for its replacement, whether it is dead or only sick.
+        bool isHeldBack = !HasVolumes && job is { State: Claim.Types.State.Waiting, LostLeaseIds.Count: > 0 };
+        Require(job is null or { State: Claim.Types.State.Succeeded } || isHeldBack, $"{id} is still {job?.State} after {limit}");
+    }
+}
