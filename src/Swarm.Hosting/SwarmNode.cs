@@ -103,6 +103,8 @@ public class SwarmNode : IAsyncDisposable
 
     internal NodeLifeRunner Life => _life;
 
+    internal string Hostname => _context.Options.NodeName;
+
     /// <summary>Gets the features of the host. A node without a host has none.</summary>
     internal IReadOnlyList<HostFeature> Features => _features;
 

@@ -6,9 +6,10 @@ namespace Swarm.Core.Internal;
 
 /// <summary>The last batches of a sender or a relay. Each reader has only an index, so a slow one costs nothing. Pure, and not thread-safe.</summary>
 /// <param name="maxBytes">The size above which the oldest batches are dropped.</param>
+/// <param name="onDropped">Receives each dropped batch with its index.</param>
 /// <remarks>All times are those of one monotonic clock.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BatchLog(int maxBytes)
+public sealed class BatchLog(int maxBytes, Action<long, BroadcastBatch>? onDropped = null)
 {
     private const int MaxBytesInRead = 128 * 1024;
 
@@ -28,7 +29,7 @@ public sealed class BatchLog(int maxBytes)
     public void Add(BroadcastBatch batch, TimeSpan now)
     {
         ArgumentNullException.ThrowIfNull(batch);
-        int bytes = BroadcastLimits.OverheadBytes;
+        int bytes = BroadcastLimits.OverheadBytes + batch.Hostname.Length;
         foreach (BroadcastMessage message in batch.Messages)
         {
             bytes += BroadcastLimits.OverheadBytes + message.Topic.Length + message.Data.Length;
@@ -44,6 +45,7 @@ public sealed class BatchLog(int maxBytes)
     {
         while (_entries.TryGetValue(First, out Entry oldest) && (_bytes > maxBytes || now - oldest.Added > BroadcastLimits.Retention))
         {
+            onDropped?.Invoke(First, oldest.Batch);
             _entries.Remove(First++);
             _bytes -= oldest.Bytes;
             LastDropped = oldest.Added;

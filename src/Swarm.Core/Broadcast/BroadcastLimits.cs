@@ -16,6 +16,12 @@ public static class BroadcastLimits
     /// <summary>The bytes that a message or a batch counts in a buffer, besides its data.</summary>
     public const int OverheadBytes = 100;
 
+    /// <summary>The maximum number of relays that a host may report reading.</summary>
+    public const int MaxRelays = 64;
+
+    /// <summary>The maximum length of a sender id, a relay id or a host name.</summary>
+    public const int MaxNameLength = 64;
+
     /// <summary>The epoch of a process that has sent all its messages, and ends.</summary>
     public const long LastEpoch = long.MaxValue;
 

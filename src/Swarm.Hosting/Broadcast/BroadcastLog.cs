@@ -7,7 +7,7 @@ namespace Swarm.Hosting;
 internal static partial class BroadcastLog
 {
     [LoggerMessage(EventId = 56, Level = LogLevel.Warning, Message = "{Problem}")]
-    public static partial void NoRelay(ILogger logger, string problem);
+    public static partial void BroadcastDegraded(ILogger logger, string problem);
 
     [LoggerMessage(
         EventId = 57,

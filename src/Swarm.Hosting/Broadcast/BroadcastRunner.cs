@@ -22,11 +22,11 @@ internal sealed class BroadcastRunner : HostFeature
     // The other hosts need some time to learn of a new manager.
     private static readonly TimeSpan OwnRelayDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxTimeWithoutRelay = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan MaxStopTime = TimeSpan.FromSeconds(3);
 
     private readonly SwarmNode _node;
     private readonly long _started;
-    private readonly ReceiverMachine _receiver;
     private readonly List<RelayLink> _links = [];
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Action _flush;
@@ -34,6 +34,8 @@ internal sealed class BroadcastRunner : HostFeature
     private ITimer? _timer;
     private TimeSpan _lastConnected;
     private TimeSpan _stopBy;
+    private TimeSpan _nextLog;
+    private string _loggedProblem = "";
     private long _localIndex;
     private int _isFlushPosted;
     private volatile bool _isEnding;
@@ -47,7 +49,7 @@ internal sealed class BroadcastRunner : HostFeature
         _started = Mailbox.Time.GetTimestamp();
         Outbox = new BroadcastOutbox(id, () => Now);
         Subscriptions = new Subscriptions(mailboxes, logger);
-        _receiver = new ReceiverMachine(Subscriptions.Deliver, Subscriptions.ReportGap);
+        Receiver = new ReceiverMachine(Subscriptions.Deliver, Subscriptions.ReportGap);
         _flush = Flush;
     }
 
@@ -58,6 +60,10 @@ internal sealed class BroadcastRunner : HostFeature
     public BroadcastOutbox Outbox { get; }
 
     public Subscriptions Subscriptions { get; }
+
+    public ReceiverMachine Receiver { get; }
+
+    public string Hostname => _node.Hostname;
 
     public TimeSpan Now => Mailbox.Time.GetElapsedTime(_started);
 
@@ -139,22 +145,34 @@ internal sealed class BroadcastRunner : HostFeature
 
     public void Receive(RelayResponse response)
     {
-        if (response.HasDropped)
+        TimeSpan now = Now;
+        bool hasGap = response.HasDropped;
+        foreach (BroadcastBatch summary in response.Dropped)
+        {
+            hasGap |= Receiver.ReceiveDropped(summary, response.Position.Relay, now);
+        }
+
+        if (hasGap)
         {
             Subscriptions.ReportGap("this host was cut off, or is too slow");
         }
 
-        TimeSpan now = Now;
         foreach (BroadcastBatch batch in response.Batches)
         {
-            _receiver.Receive(batch, response.Position.Relay, now);
+            Receiver.Receive(batch, response.Position.Relay, now);
         }
+
+        foreach (BroadcastBatch batch in response.Forwarded)
+        {
+            Receiver.ReceiveForwarded(batch, now);
+        }
+
+        Forward();
     }
 
     public void OnOpened(string relay, bool isResumed)
     {
-        _receiver.OnRelayOpened(relay, isResumed, Now);
-        _problem = "";
+        Receiver.OnRelayOpened(relay, isResumed, Now);
         SelectPublisher();
         _links.ForEach(static link => link.Send());
     }
@@ -166,7 +184,7 @@ internal sealed class BroadcastRunner : HostFeature
         if (relay is not null)
         {
             Epoch++;
-            _receiver.OnRelayClosed(relay, Now);
+            Receiver.OnRelayClosed(relay, Now);
             SelectPublisher();
             _links.ForEach(static other => other.Send());
         }
@@ -177,6 +195,23 @@ internal sealed class BroadcastRunner : HostFeature
         }
 
         EndIfDone();
+    }
+
+    private static string DescribeUnreachable(List<RelayLink> links)
+    {
+        IEnumerable<string> managers = links.Select(static link => link.IsOwn ? "its own manager" : $"manager {link.Address}");
+        return $"this host cannot reach {string.Join(" or ", managers)} ({links[^1].Problem})";
+    }
+
+    private void Forward()
+    {
+        foreach (RelayLink link in _links)
+        {
+            if (link.IsForwarder)
+            {
+                link.Send();
+            }
+        }
     }
 
     private void PostFlush()
@@ -193,7 +228,8 @@ internal sealed class BroadcastRunner : HostFeature
         _publisher?.Send();
         List<BroadcastBatch> own = [];
         _localIndex = Outbox.Read(_localIndex, own);
-        own.ForEach(batch => _receiver.Receive(batch, relay: null, Now));
+        own.ForEach(batch => Receiver.Receive(batch, relay: null, Now));
+        Forward();
         if (Outbox.HasMore(_localIndex))
         {
             PostFlush();
@@ -210,16 +246,50 @@ internal sealed class BroadcastRunner : HostFeature
         FollowManagers();
         SelectPublisher();
         _links.ForEach(static link => link.Tick());
-        _receiver.Tick(Now);
+        Receiver.Tick(Now);
         _lastConnected = IsConnected ? Now : _lastConnected;
-        if (Now - _lastConnected >= MaxTimeWithoutRelay && _problem.Length == 0)
+        _problem = FindProblem();
+        if (_problem.Length == 0)
         {
-            string reason = _links.Count > 0 ? _links[^1].Problem : "this host knows no manager";
-            _problem = $"the broadcast reaches no other host: {reason}";
-            BroadcastLog.NoRelay(Logger, _problem);
+            _loggedProblem = "";
+        }
+        else if (_problem != _loggedProblem && Now >= _nextLog)
+        {
+            _loggedProblem = _problem;
+            _nextLog = Now + LogInterval;
+            BroadcastLog.BroadcastDegraded(Logger, _problem);
         }
 
         EndIfDone();
+    }
+
+    private string FindProblem()
+    {
+        if (Now - _lastConnected >= MaxTimeWithoutRelay)
+        {
+            string reason = _links.Count > 0 ? DescribeUnreachable(_links) : "this host knows no manager";
+            return $"the broadcast reaches no other host: {reason}";
+        }
+
+        List<RelayLink> down = _links.FindAll(static link => link is { OpenSince: null, IsOwn: false, IsUnsupported: false });
+        if (Receiver.MissedHosts is { Count: > 0 } missed)
+        {
+            string reason =
+                down.Count > 0 ? DescribeUnreachable(down) : "check the network between the sender and the managers, including its MTU";
+            return $"broadcasts from {string.Join(", ", missed.Order(StringComparer.Ordinal))} are not arriving: {reason}";
+        }
+
+        down.RemoveAll(link => Now - link.LastResponse < MaxTimeWithoutRelay);
+        if (down.Count > 0 && _links.Exists(static link => link.IsDetour))
+        {
+            return $"broadcasts are taking a detour: {DescribeUnreachable(down)}";
+        }
+
+        // The node's own health already reports the managers that the whole cluster has lost.
+        down.RemoveAll(link =>
+            _node.Life.Managers.Missing.Contains(link.Address) || !_node.Life.Managers.Addresses.Values.Contains(link.Address)
+        );
+        return down.Count > 0 ? $"broadcasts may be missing: {DescribeUnreachable(down)}" : "";
     }
 
     private void FollowManagers()

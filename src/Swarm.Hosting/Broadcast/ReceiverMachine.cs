@@ -16,28 +16,87 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
     // A sender notices the loss of its relay within this time, and repeats its messages through another one.
     private static readonly TimeSpan MaxDoubt = TimeSpan.FromSeconds(4);
 
+    // Long enough to detect a silent relay and set up a detour.
+    private static readonly TimeSpan MaxTimeBehind = TimeSpan.FromSeconds(6);
+
+    // Longer than MaxTimeBehind, so that health stays steady while a sender's messages keep going missing.
+    private static readonly TimeSpan MissedReportTime = TimeSpan.FromSeconds(10);
+
     // No relay has a message for so long.
     private static readonly TimeSpan ForgetAfter = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<string, Sender> _senders = new(StringComparer.Ordinal);
     private readonly List<Sender> _inDoubt = [];
+    private readonly List<Sender> _detoured = [];
+    private readonly List<Sender> _missed = [];
 
     // Two addresses can lead to one relay, so an id can be here twice.
     private readonly List<string> _openRelays = [];
     private bool _hasLostAllRelays;
     private TimeSpan? _onlyNewRelaysSince;
 
+    /// <summary>Gets the recently received batches, which a forwarder passes on. Duplicates are left out, so forwarding cannot loop.</summary>
+    public BatchLog Received { get; } = new(BroadcastLimits.BufferBytes);
+
+    /// <summary>Gets the ids of the relays that this host reads. Each change creates a new list.</summary>
+    public IReadOnlyList<string> Relays { get; private set; } = [];
+
+    /// <summary>Gets the names of the live hosts whose messages are not arriving.</summary>
+    public IReadOnlyList<string> MissedHosts => _missed.Count == 0 ? [] : [.. _missed.Select(static sender => sender.Hostname)];
+
+    /// <summary>Receives a batch that took a detour. It also shows that the forwarder still hears the sender.</summary>
+    public void ReceiveForwarded(BroadcastBatch batch, TimeSpan now)
+    {
+        Sender sender = GetSender(batch.Sender, now);
+        if (sender.LastForwarded is null)
+        {
+            _detoured.Add(sender);
+        }
+
+        // Relays never mention a sender that has been idle since this host started. Watching it would cause a gap after the detour.
+        bool isNews = batch.First + batch.Messages.Count > sender.Next && batch.AgeMs <= now.TotalMilliseconds;
+        sender.IsWatched |= isNews || sender.WasReportedGone;
+        sender.LastForwarded = now;
+        Receive(batch, relay: null, now);
+    }
+
+    /// <summary>Receives the summary of one sender's batches that a relay dropped before this host could read them.</summary>
+    /// <returns>True if the caller must report a gap, because the batches did not all arrive by another path.</returns>
+    public bool ReceiveDropped(BroadcastBatch summary, string relay, TimeSpan now)
+    {
+        Sender sender = GetSender(summary.Sender, now);
+        sender.Reported = Math.Max(sender.Reported, summary.First);
+        _missed.Remove(sender);
+        if (summary.Kind == Kind.Status)
+        {
+            Receive(summary, relay, now);
+        }
+
+        return summary.First > sender.Next || (summary.Kind == Kind.Lost && summary.Epoch >= sender.Epoch);
+    }
+
+    /// <summary>Describes the senders that this host hears directly. Passing on hearsay could keep a dead sender alive forever.</summary>
+    public IEnumerable<BroadcastBatch> DescribeLiveSenders(TimeSpan now) =>
+        _senders
+            .Where(pair => pair.Value is { IsLost: false, Epoch: not BroadcastLimits.LastEpoch } && IsHeard(pair.Value))
+            .Select(pair => new BroadcastBatch
+            {
+                Sender = pair.Key,
+                Kind = Kind.Status,
+                First = pair.Value.Published,
+                AgeMs = (long)now.TotalMilliseconds - pair.Value.PublishedAtMs,
+                Epoch = pair.Value.Epoch,
+                Hostname = pair.Value.Hostname == pair.Key ? "" : pair.Value.Hostname,
+            });
+
     /// <param name="batch">The batch.</param>
-    /// <param name="relay">The id of the relay that has sent it. Null for a batch of this process.</param>
+    /// <param name="relay">The id of the relay whose log has it. Null for a local or forwarded batch.</param>
     /// <param name="now">The time.</param>
     public void Receive(BroadcastBatch batch, string? relay, TimeSpan now)
     {
         Sender sender = GetSender(batch.Sender, now);
-        if (relay is not null)
-        {
-            UpdateRelays(sender, batch, relay);
-        }
-
+        UpdateRelays(sender, batch, relay);
+        bool isNewStop = batch.Epoch == BroadcastLimits.LastEpoch && batch.Epoch > sender.Epoch && batch.Kind == Kind.Status;
         long before = sender.Next;
         long end = batch.First + batch.Messages.Count;
         long nowMs = (long)now.TotalMilliseconds;
@@ -61,9 +120,16 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
         }
         else
         {
+            sender.Hostname = batch.Hostname.Length > 0 ? batch.Hostname : sender.Hostname;
+            sender.PublishedAtMs = end > sender.Published ? nowMs - batch.AgeMs : sender.PublishedAtMs;
             sender.Published = Math.Max(sender.Published, end);
             sender.Epoch = Math.Max(sender.Epoch, batch.Epoch);
             sender.LostEpoch = batch.Kind == Kind.Lost ? Math.Max(sender.LostEpoch, batch.Epoch) : sender.LostEpoch;
+        }
+
+        if (isNewStop || (batch.Kind == Kind.Messages && sender.Next > before))
+        {
+            Received.Add(batch, now);
         }
 
         UpdateDoubt(sender, hasProgress: sender.Next > before, now);
@@ -73,7 +139,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
     {
         _openRelays.Remove(relay);
         _hasLostAllRelays = _openRelays.Count == 0;
-        UpdateAllDoubts(now);
+        OnRelaysChanged(now);
     }
 
     /// <param name="relay">Its id.</param>
@@ -85,11 +151,19 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
         _onlyNewRelaysSince = isResumed ? null : _onlyNewRelaysSince;
         _hasLostAllRelays = false;
         _openRelays.Add(relay);
-        UpdateAllDoubts(now);
+        OnRelaysChanged(now);
     }
 
     public void Tick(TimeSpan now)
     {
+        Received.Trim(now);
+        foreach (Sender sender in _detoured.FindAll(sender => now - sender.LastForwarded >= BroadcastLimits.MaxSilence))
+        {
+            _detoured.Remove(sender);
+            sender.LastForwarded = null;
+            UpdateDoubt(sender, hasProgress: false, now);
+        }
+
         string? reason = null;
         if (now - _onlyNewRelaysSince >= MaxDoubt)
         {
@@ -97,10 +171,20 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
             reason = "all managers that this host had reached have ended";
         }
 
-        foreach (Sender sender in _inDoubt.FindAll(sender => now - sender.DoubtSince >= MaxDoubt))
+        foreach (
+            Sender sender in _inDoubt.FindAll(sender => now - sender.GoneSince >= MaxDoubt || now - sender.BehindSince >= MaxTimeBehind)
+        )
         {
             bool isGone = sender.IsLost || IsOutOfReach(sender);
-            reason = isGone ? "a host has died, or is cut off" : "this host cannot reach the manager that has them";
+            reason = isGone ? "a host has died, or is cut off" : $"no working network path leads from {sender.Hostname} to this host";
+            _missed.Remove(sender);
+            if (!isGone && sender.Epoch != BroadcastLimits.LastEpoch)
+            {
+                sender.LastMissed = now;
+                _missed.Add(sender);
+            }
+
+            sender.WasReportedGone |= isGone;
             sender.IsWatched &= !isGone;
             if (sender.IsLost)
             {
@@ -113,17 +197,23 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
             UpdateDoubt(sender, hasProgress: false, now);
         }
 
+        _missed.RemoveAll(sender => sender.Next >= sender.Reported || now - sender.LastMissed >= MissedReportTime);
         if (reason is not null)
         {
             reportGap(reason);
         }
     }
 
-    private static void UpdateRelays(Sender sender, BroadcastBatch batch, string relay)
+    private static void UpdateRelays(Sender sender, BroadcastBatch batch, string? relay)
     {
         if (batch.Epoch > sender.Epoch)
         {
             sender.Relays.Clear();
+        }
+
+        if (relay is null)
+        {
+            return;
         }
 
         // Messages have no epoch. If they are from an earlier one, the same relay later says so.
@@ -146,7 +236,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
                 _senders.Where(other => now - other.Value.LastHeard > ForgetAfter).ToList().ForEach(old => _senders.Remove(old.Key));
             }
 
-            sender = new Sender();
+            sender = new Sender { Hostname = id };
             _senders.Add(id, sender);
         }
 
@@ -170,10 +260,13 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
 
     // No relay would report its death. Without any relay, a receiver first waits for the logs that it can continue.
     private bool IsOutOfReach(Sender sender) =>
-        sender is { IsWatched: true, Epoch: not BroadcastLimits.LastEpoch } && _openRelays.Count > 0 && !IsHeard(sender);
+        sender is { IsWatched: true, LastForwarded: null, Epoch: not BroadcastLimits.LastEpoch }
+        && _openRelays.Count > 0
+        && !IsHeard(sender);
 
-    private void UpdateAllDoubts(TimeSpan now)
+    private void OnRelaysChanged(TimeSpan now)
     {
+        Relays = [.. _openRelays.Distinct().Take(BroadcastLimits.MaxRelays)];
         foreach (Sender sender in _senders.Values)
         {
             UpdateDoubt(sender, hasProgress: false, now);
@@ -183,27 +276,37 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
     private void UpdateDoubt(Sender sender, bool hasProgress, TimeSpan now)
     {
         sender.IsWatched = sender.IsWatched || IsHeard(sender);
-        bool isInDoubt = sender.IsLost || IsOutOfReach(sender) || sender.Published > Math.Max(sender.Next, sender.Reported);
-        if (isInDoubt && sender.DoubtSince is null)
+        bool wasInDoubt = sender.IsInDoubt;
+        sender.GoneSince = Since(sender.IsLost || IsOutOfReach(sender), sender.GoneSince);
+        sender.BehindSince = Since(sender.Published > Math.Max(sender.Next, sender.Reported), sender.BehindSince);
+        if (sender.IsInDoubt && !wasInDoubt)
         {
             _inDoubt.Add(sender);
         }
-        else if (!isInDoubt && sender.DoubtSince is not null)
+        else if (!sender.IsInDoubt && wasInDoubt)
         {
             _inDoubt.Remove(sender);
         }
 
-        TimeSpan since = hasProgress ? now : sender.DoubtSince ?? now;
-        sender.DoubtSince = isInDoubt ? since : null;
+        TimeSpan? Since(bool applies, TimeSpan? previous)
+        {
+            TimeSpan since = hasProgress ? now : previous ?? now;
+            return applies ? since : null;
+        }
     }
 
     private sealed class Sender
     {
+        /// <summary>Gets or sets its host name, or its id while the name is unknown.</summary>
+        public required string Hostname { get; set; }
+
         /// <summary>Gets or sets the number of the next message to deliver.</summary>
         public long Next { get; set; }
 
         /// <summary>Gets or sets the number of messages that it has published, as far as any relay knows.</summary>
         public long Published { get; set; }
+
+        public long PublishedAtMs { get; set; }
 
         /// <summary>Gets or sets <see cref="Published"/> at the last report of a gap.</summary>
         public long Reported { get; set; }
@@ -220,7 +323,18 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
         /// <summary>Gets or sets whether it was heard since the last report that it is gone.</summary>
         public bool IsWatched { get; set; }
 
-        public TimeSpan? DoubtSince { get; set; }
+        public bool WasReportedGone { get; set; }
+
+        public TimeSpan? GoneSince { get; set; }
+
+        public TimeSpan? BehindSince { get; set; }
+
+        public bool IsInDoubt => GoneSince is not null || BehindSince is not null;
+
+        /// <summary>Gets or sets when a forwarder last mentioned it. Null unless that was recent.</summary>
+        public TimeSpan? LastForwarded { get; set; }
+
+        public TimeSpan LastMissed { get; set; }
 
         public TimeSpan LastHeard { get; set; }
     }

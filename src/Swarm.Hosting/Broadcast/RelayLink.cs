@@ -33,6 +33,18 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
     /// <summary>Gets when the relay has first responded to the current call. Null while there is no such call.</summary>
     public TimeSpan? OpenSince => _call?.Opened;
 
+    /// <summary>Gets when the relay last responded, or when this link was created.</summary>
+    public TimeSpan LastResponse { get; private set; } = runner.Now;
+
+    /// <summary>Gets whether the manager has no relay, like a SwarmKit manager.</summary>
+    public bool IsUnsupported { get; private set; }
+
+    /// <summary>Gets whether the relay has asked this host to forward what it receives.</summary>
+    public bool IsForwarder => _call is { IsForwarder: true };
+
+    /// <summary>Gets whether the relay sends this host the messages of relays that it cannot reach.</summary>
+    public bool IsDetour => _call is { IsDetour: true };
+
     /// <summary>Gets the number of calls that have ended since the relay has last responded. The early rejections count as one.</summary>
     public int Failures { get; private set; }
 
@@ -90,6 +102,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         {
             SwarmException error = ManagerRouter.ToError(e);
             Problem = call.End.IsCancellationRequested ? "the manager does not respond" : error.Message;
+            IsUnsupported = error.Code == SwarmErrorCode.Unimplemented;
             if (error.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unimplemented)
             {
                 OnRejected();
@@ -125,6 +138,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
                     Sender = runner.Outbox.Sender,
                     Position = _position,
                     MaxAgeMs = maxAge,
+                    Hostname = runner.Hostname,
                 }
             );
         }
@@ -137,6 +151,10 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         {
             RelayResponse response = exchange.ResponseStream.Current;
             call.LastHeard = runner.Now;
+            LastResponse = call.LastHeard;
+            call.NeedsStatus |= response.IsForwarder && !call.IsForwarder;
+            call.IsForwarder = response.IsForwarder;
+            call.IsDetour = response.IsDetoured;
             if (call.Opened is null)
             {
                 call.Opened = runner.Now;
@@ -180,15 +198,32 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
 
         // The last status must follow the last message.
         long epoch = runner.IsEnding && request.Batches.Count == 0 ? BroadcastLimits.LastEpoch : runner.Epoch;
+        bool isForwarding = call.IsForwarder && !runner.IsEnding;
+        if (isForwarding)
+        {
+            call.ForwardedIndex = runner.Receiver.Received.Read(call.ForwardedIndex, runner.Now, request.Forwarded);
+        }
+
         if (call.NeedsStatus || epoch != call.Epoch)
         {
+            if (isForwarding)
+            {
+                request.Forwarded.AddRange(runner.Receiver.DescribeLiveSenders(runner.Now));
+            }
+
             request.Batches.Add(runner.Outbox.GetStatus(epoch));
             call.Epoch = epoch;
             call.NeedsStatus = false;
             call.LastStatus = runner.Now;
         }
 
-        return request.Batches.Count > 0 ? request : null;
+        if (call.Relays != runner.Receiver.Relays)
+        {
+            call.Relays = runner.Receiver.Relays;
+            request.Relays.AddRange(call.Relays);
+        }
+
+        return request.Batches.Count + request.Forwarded.Count + request.Relays.Count > 0 ? request : null;
     }
 
 #pragma warning disable CA1001 // The token source has no timer.
@@ -214,6 +249,16 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         public bool NeedsStatus { get; set; } = true;
 
         public bool IsWriting { get; set; }
+
+        public bool IsForwarder { get; set; }
+
+        public bool IsDetour { get; set; }
+
+        /// <summary>Gets or sets the next batch to forward. It never rewinds, so a call forwards each batch at most once.</summary>
+        public long ForwardedIndex { get; set; }
+
+        /// <summary>Gets or sets the relay list that this call last reported.</summary>
+        public IReadOnlyList<string>? Relays { get; set; }
 
         /// <summary>Gets or sets the next batch of the outbox. Each call begins with all that the outbox has.</summary>
         public long Index { get; set; }

@@ -6,18 +6,30 @@ using Kind = Swarm.Api.Ext.BroadcastBatch.Types.Kind;
 namespace Swarm.Manager;
 
 /// <summary>Appends what the hosts send to one log, which all of them read. Pure, and not thread-safe.</summary>
-/// <param name="id">Identifies this log.</param>
-internal sealed class RelayMachine(string id)
+internal sealed class RelayMachine
 {
-    private readonly BatchLog _log = new(2 * BroadcastLimits.BufferBytes);
+    private readonly string _id;
+    private readonly BatchLog _log;
+    private readonly BatchLog _forwarded = new(2 * BroadcastLimits.BufferBytes);
+    private readonly DroppedBatches _dropped = new();
     private readonly List<RelayCaller> _callers = [];
+    private readonly DetourPlanner _detours;
 
-    public bool IsEmpty => _callers.Count == 0 && _log.First == _log.Next;
+    /// <param name="id">Identifies this log.</param>
+    public RelayMachine(string id)
+    {
+        _id = id;
+        _log = new BatchLog(2 * BroadcastLimits.BufferBytes, _dropped.Add);
+        _detours = new DetourPlanner(_callers);
+    }
+
+    public bool IsEmpty => _callers.Count == 0 && _log.First == _log.Next && _forwarded.First == _forwarded.Next;
 
     public RelayCaller Open(RelayRequest first, TimeSpan now)
     {
-        var caller = new RelayCaller(first.Sender) { LastHeard = now, NeedsResponse = true };
-        if (first.Position?.Relay == id)
+        string hostname = first.Hostname[..Math.Min(first.Hostname.Length, BroadcastLimits.MaxNameLength)];
+        var caller = new RelayCaller(first.Sender, hostname) { LastHeard = now, NeedsResponse = true };
+        if (first.Position?.Relay == _id)
         {
             caller.Index = Math.Min(first.Position.Index, _log.Next);
         }
@@ -34,8 +46,19 @@ internal sealed class RelayMachine(string id)
     /// <returns>True if the request has news that must not wait for the next status of the other callers.</returns>
     public bool Receive(RelayCaller caller, RelayRequest request, TimeSpan now)
     {
-        bool isUrgent = false;
+        bool isUrgent = request.Forwarded.Count > 0;
         caller.LastHeard = now;
+        if (request.Relays.Count > 0)
+        {
+            _detours.SetRelays(caller, request.Relays, now);
+        }
+
+        // A dismissed forwarder's last batches are accepted too, because it will not resend them if it is appointed again.
+        foreach (BroadcastBatch batch in request.Forwarded)
+        {
+            _forwarded.Add(batch, now);
+        }
+
         foreach (BroadcastBatch batch in request.Batches)
         {
             batch.Sender = caller.Sender;
@@ -48,6 +71,7 @@ internal sealed class RelayMachine(string id)
 
             if (batch.First != caller.Status?.First || batch.Epoch != caller.Status.Epoch)
             {
+                batch.Hostname = _detours.HasBrokenPath || batch.Epoch != caller.Status?.Epoch ? caller.Hostname : "";
                 _log.Add(batch, now);
             }
 
@@ -63,15 +87,27 @@ internal sealed class RelayMachine(string id)
     /// <summary>Gets the next response for a caller. Null if there is nothing to say.</summary>
     public RelayResponse? Read(RelayCaller caller, TimeSpan now)
     {
-        if (caller.Index == _log.Next && !caller.NeedsResponse)
+        bool hasForwarded = caller.IsDetoured && caller.ForwardedIndex < _forwarded.Next;
+        if (caller.Index == _log.Next && !hasForwarded && !caller.NeedsResponse)
         {
             return null;
         }
 
-        var response = new RelayResponse { HasDropped = caller.Index < _log.First };
+        var response = new RelayResponse { IsForwarder = caller.IsForwarder, IsDetoured = caller.IsDetoured };
+        bool hasDropped = caller.Index < _log.First;
+        if (hasDropped)
+        {
+            _dropped.Describe(caller, response);
+        }
+
+        if (hasForwarded)
+        {
+            caller.ForwardedIndex = _forwarded.Read(caller.ForwardedIndex, now, response.Forwarded, exceptSender: caller.Sender);
+        }
+
         caller.Index = _log.Read(caller.Index, now, response.Batches, exceptSender: caller.Sender);
-        response.Position = new RelayPosition { Relay = id, Index = caller.Index };
-        bool isNeeded = caller.NeedsResponse || response.HasDropped || response.Batches.Count > 0;
+        response.Position = new RelayPosition { Relay = _id, Index = caller.Index };
+        bool isNeeded = caller.NeedsResponse || hasDropped || response.Batches.Count > 0 || response.Forwarded.Count > 0;
         caller.NeedsResponse = false;
         return isNeeded ? response : null;
     }
@@ -79,6 +115,7 @@ internal sealed class RelayMachine(string id)
     public void Close(RelayCaller caller, TimeSpan now)
     {
         _callers.Remove(caller);
+        _detours.OnCallerClosed();
         if (caller.Status is { Epoch: not BroadcastLimits.LastEpoch } status)
         {
             _log.Add(status.WithKind(Kind.Lost), now);
@@ -89,14 +126,18 @@ internal sealed class RelayMachine(string id)
     public List<RelayCaller> Tick(TimeSpan now)
     {
         _log.Trim(now);
+        _forwarded.Trim(now);
+        _detours.Tick(now);
         return _callers.FindAll(caller => now - caller.LastHeard >= BroadcastLimits.MaxSilence);
     }
 }
 
 /// <summary>One open call of a host.</summary>
-internal sealed class RelayCaller(string sender)
+internal sealed class RelayCaller(string sender, string hostname)
 {
     public string Sender => sender;
+
+    public string Hostname => hostname;
 
     /// <summary>Gets or sets the index of the next batch that it gets.</summary>
     public long Index { get; set; }
@@ -106,4 +147,17 @@ internal sealed class RelayCaller(string sender)
     public BroadcastBatch? Status { get; set; }
 
     public bool NeedsResponse { get; set; }
+
+    /// <summary>Gets or sets the ids of the relays that it reads. Empty until it has reported them.</summary>
+    public List<string> Relays { get; set; } = [];
+
+    /// <summary>Gets or sets when it needs a detour, for each relay that only other callers read.</summary>
+    public Dictionary<string, TimeSpan> DetourDue { get; set; } = [];
+
+    public bool IsDetoured { get; set; }
+
+    public bool IsForwarder { get; set; }
+
+    /// <summary>Gets or sets the index of the next forwarded batch that it gets.</summary>
+    public long ForwardedIndex { get; set; }
 }

@@ -11,8 +11,6 @@ namespace Swarm.Manager;
 /// <param name="ids">Creates the id of the log.</param>
 internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids) : BroadcastRelay.BroadcastRelayBase, IAsyncDisposable
 {
-    private const int MaxSenderLength = 64;
-
     private readonly long _started = mailbox.Time.GetTimestamp();
     private readonly OrderedDictionary<RelayCaller, Call> _calls = [];
     private ITimer? _timer;
@@ -37,6 +35,13 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids) : Broadcas
             return true;
         });
 
+    private static bool IsValidId(string id) => id.Length is > 0 and <= BroadcastLimits.MaxNameLength;
+
+    private static bool HasValidIds(RelayRequest request) =>
+        request.Relays.Count <= BroadcastLimits.MaxRelays
+        && request.Relays.All(IsValidId)
+        && request.Forwarded.All(static batch => IsValidId(batch.Sender));
+
     private async Task ServeAsync(
         IAsyncStreamReader<RelayRequest> requests,
         IServerStreamWriter<RelayResponse> responses,
@@ -49,7 +54,7 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids) : Broadcas
             throw new SwarmException(SwarmErrorCode.Unavailable, "the relay has stopped. Use another manager");
         }
 
-        LabelValues.Require(requests.Current.Sender.Length is > 0 and <= MaxSenderLength, "the id of the sender is not valid");
+        LabelValues.Require(IsValidId(requests.Current.Sender), "the id of the sender is not valid");
         RelayCaller caller = Machine.Open(requests.Current, Now);
         var call = new Call(caller, responses, end);
         _calls.Add(caller, call);
@@ -59,6 +64,7 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids) : Broadcas
             Wake(call);
             while (await requests.MoveNext(end.Token))
             {
+                LabelValues.Require(HasValidIds(requests.Current), "the request has too many relays, or an invalid relay or sender id");
                 bool isUrgent = Machine.Receive(caller, requests.Current, Now);
                 foreach (Call reader in isUrgent ? _calls.Values : (IEnumerable<Call>)[call])
                 {
@@ -104,6 +110,14 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids) : Broadcas
     private void Tick()
     {
         Machine.Tick(Now).ForEach(End);
+        foreach (Call call in _calls.Values)
+        {
+            if (call.Caller.NeedsResponse)
+            {
+                Wake(call);
+            }
+        }
+
         if (Machine.IsEmpty)
         {
             _timer?.Dispose();

@@ -114,20 +114,6 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public void HostCannotReachOneRelay_ItLearnsFromTheOthersWhatItMisses()
-    {
-        Start().Network.Cut(_world.Machines[1].Name, _world.Machines[4].Name);
-        _world.RunFor(30);
-        Assert.Empty(_received[4]);
-
-        Publish(1, "a");
-        _world.RunFor(30);
-
-        Assert.Equal([Gap], _received[4]);
-        Assert.Equal(["a"], _received[3]);
-    }
-
-    [Fact]
     public void EachHostRestarts_TheOthersGetItsLastMessage_AndNoNotice()
     {
         Start();

@@ -13,10 +13,13 @@ namespace Swarm.Hosting.Tests;
 /// <param name="isBusy">Says whether the processes publish now.</param>
 internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
 {
+    // Detecting a silent relay and replacing a stalled forwarder take about four seconds each.
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(10);
+
     private readonly SeededRandom _random = loop.ForkRandom();
     private readonly List<Member> _members = [];
 
-    /// <summary>Gets the first message that has come twice, or in the wrong order.</summary>
+    /// <summary>Gets the first message that arrived twice or out of order, or that <see cref="RequireHeard"/> missed.</summary>
     public string? Violation { get; private set; }
 
     /// <summary>Gets who was first told of a gap, and when. The gap of a slow start does not count.</summary>
@@ -40,6 +43,31 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
             .Where(static receiver => receiver.Runs)
             .SelectMany(receiver => _members.Select(sender => FindProblem(receiver, sender)))
             .FirstOrDefault(static problem => problem is not null);
+
+    /// <summary>
+    /// Sets <see cref="Violation"/> unless each host has received, from each of the others, the latest message that is at least 10 seconds
+    /// old, or a newer one. A gap notice does not count.
+    /// </summary>
+    /// <param name="hosts">Running hosts that are connected by working paths.</param>
+    /// <param name="since">When those paths began to work. Earlier messages are not required.</param>
+    public void RequireHeard(IEnumerable<SimulatedMachine> hosts, DateTimeOffset since)
+    {
+        HashSet<SimulatedHost> processes = [.. hosts.Select(static machine => machine.Host)];
+        List<Member> members = _members.FindAll(member => member.Runs && processes.Contains(member.Host));
+        foreach (Member sender in members)
+        {
+            int due = sender.Published.FindLastIndex(time => time >= since && time >= sender.Started && Now - time >= MaxDelay);
+            foreach (Member receiver in members.Where(receiver => due >= 0 && receiver.Started < sender.Published[due]))
+            {
+                if (!receiver.From.TryGetValue(sender.Number, out SortedSet<int>? received) || received.Max < due)
+                {
+                    Violation ??=
+                        $"{Now:HH:mm:ss.fff} {receiver.Host.Name} has not received message {due}, which {sender.Host.Name} published at "
+                        + $"{sender.Published[due]:HH:mm:ss.fff}, although a path between them works";
+                }
+            }
+        }
+    }
 
     private static string? FindProblem(Member receiver, Member sender)
     {
@@ -84,6 +112,8 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
 
         public DateTimeOffset Subscribed { get; private set; }
 
+        public DateTimeOffset? Started { get; private set; }
+
         public DateTimeOffset LastGap { get; private set; }
 
         public List<DateTimeOffset> Published { get; } = [];
@@ -104,6 +134,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
 
         public Task StartedAsync(CancellationToken cancellationToken)
         {
+            Started = all.Now;
             _mayGetGapUntil = all.Now - _created > SlowStart ? all.Now + NoticeTime : default;
             return Task.CompletedTask;
         }
