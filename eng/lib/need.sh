@@ -248,7 +248,7 @@ need_for_smoke_tests() {
 # need_for_long_tests: installs what the long level needs in addition.
 need_for_long_tests() {
   need git git openssl openssl faketime faketime pebble pebble debootstrap debootstrap systemd-container systemd-nspawn openssh-client ssh
-  need python3 /usr/bin/python3 gcc gcc
+  need python3 /usr/bin/python3 gcc gcc vde-switch vde_switch vde-wirefilter wirefilter
   [ -e /usr/include/stdio.h ] || need libc6-dev /usr/include/stdio.h
   need_server prometheus
   need_python_client

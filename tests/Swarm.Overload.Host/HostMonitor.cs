@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
 using Swarm.Hosting;
 
 namespace Swarm.Overload.Host;
@@ -6,7 +7,11 @@ namespace Swarm.Overload.Host;
 /// <summary>Reads the knobs, and watches the node and the thread pool. It has its own thread, so it also works while the pool is blocked.</summary>
 internal sealed class HostMonitor(SwarmNode node, KnobFile knobs, Recorder recorder)
 {
+    private const int PoisonSeconds = 2;
+
     private ulong _term;
+    private bool _isManager;
+    private double? _poisonedSince;
     private int _managers;
     private volatile bool _isProbeWaiting;
     private double _probeQueued;
@@ -22,6 +27,7 @@ internal sealed class HostMonitor(SwarmNode node, KnobFile knobs, Recorder recor
             recorder.FindCancellations();
             WatchNode();
             WatchPool();
+            CrashIfPoisoned();
             Blocker.Sleep(100);
         }
     }
@@ -35,11 +41,35 @@ internal sealed class HostMonitor(SwarmNode node, KnobFile knobs, Recorder recor
             recorder.Write(EventKind.Leader, number: (long)term);
         }
 
+        if (_isManager != (node.Manager is not null))
+        {
+            _isManager = !_isManager;
+            recorder.Write(EventKind.Role, number: _isManager ? 1 : 0);
+        }
+
         int managers = node.Status.Managers.Count;
         if (managers != _managers)
         {
             _managers = managers;
             recorder.Write(EventKind.Managers, number: managers);
+        }
+    }
+
+    private void CrashIfPoisoned()
+    {
+        if (knobs.Current.Poison is not { } poison || !recorder.IsHolding(poison))
+        {
+            _poisonedSince = null;
+            return;
+        }
+
+        _poisonedSince ??= LabEvent.Now;
+        if (LabEvent.Now - _poisonedSince > PoisonSeconds)
+        {
+            // Another host may take over before the test notices the crash.
+            recorder.Write(EventKind.Exit);
+            using var process = Process.GetCurrentProcess();
+            process.Kill();
         }
     }
 

@@ -3,22 +3,25 @@ using Swarm.Hosting;
 
 namespace Swarm.Overload.Host;
 
-internal sealed record QuickJob(string Group, int Position);
+internal sealed record QuickJob(string Group, int Position, string? Call = null, string Padding = "");
 
 internal sealed record EndlessJob;
 
 internal sealed record BlockingJob(BlockMode Mode, int Milliseconds);
 
 /// <summary>Writes one entry to the log, and waits for 20 ms.</summary>
-internal sealed class QuickHandler(Recorder recorder, ILogger<QuickHandler> logger) : IJobHandler<QuickJob>
+internal sealed class QuickHandler(Recorder recorder, KnobFile knobs, ILogger<QuickHandler> logger) : IJobHandler<QuickJob>
 {
     public Task HandleAsync(QuickJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
         recorder.HoldAsync(
-            new($"quick/{attempt.JobId}", attempt.FencingToken, job.Position, job.Group),
+            new($"quick/{job.Call ?? attempt.JobId}", attempt.FencingToken, job.Position, job.Group),
             async () =>
             {
                 logger.LogInformation("handles {Id}", attempt.JobId);
-                await Task.Delay(TimeSpan.FromMilliseconds(20), TimeProvider.System, cancellationToken);
+                do
+                {
+                    await Task.Delay(TimeSpan.FromMilliseconds(20), TimeProvider.System, cancellationToken);
+                } while (knobs.Current.AreJobsHeld);
             },
             cancellationToken
         );

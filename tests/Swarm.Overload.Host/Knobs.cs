@@ -21,4 +21,19 @@ internal sealed record Knobs
 
     /// <summary>Gets the CPU cost of the start of each key. 130,000 spins need about 5 ms.</summary>
     public int StartSpins { get; init; }
+
+    /// <summary>Gets whether ungrouped jobs are enqueued without an id.</summary>
+    public bool OmitsIds { get; init; }
+
+    /// <summary>Gets the number of bytes added to each grouped job.</summary>
+    public int PaddingBytes { get; init; }
+
+    /// <summary>Gets whether quick jobs wait before they complete.</summary>
+    public bool AreJobsHeld { get; init; }
+
+    /// <summary>Gets whether each host publishes broadcast messages.</summary>
+    public bool IsBroadcasting { get; init; }
+
+    /// <summary>Gets the resource, such as <c>key/3</c>, that crashes whichever process runs it.</summary>
+    public string? Poison { get; init; }
 }

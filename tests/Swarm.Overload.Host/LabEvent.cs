@@ -31,6 +31,12 @@ internal enum EventKind
     /// <summary>The host knows another number of managers than before. Number: this number.</summary>
     Managers,
 
+    /// <summary>The host's role changed. Number: 1 for a manager, 0 for a worker.</summary>
+    Role,
+
+    /// <summary>The host received a broadcast message. Number: the sender.</summary>
+    Received,
+
     /// <summary>A work item still waits for a thread of the pool. Number: the seconds since it was queued.</summary>
     PoolBlocked,
 
@@ -46,7 +52,7 @@ internal enum EventKind
     /// <summary>The test lets the host continue.</summary>
     Resume,
 
-    /// <summary>The test has ended the process of the host.</summary>
+    /// <summary>The host's process exited.</summary>
     Exit,
 
     /// <summary>All work runs, and the test begins its fault.</summary>

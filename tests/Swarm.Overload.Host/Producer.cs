@@ -16,7 +16,7 @@ internal sealed class Producer(IJobClient jobs, Recorder recorder, KnobFile knob
     public async Task EnqueueAsync<TRequest>(string kind, TRequest request, string? group, CancellationToken token)
     {
         var options = new EnqueueOptions { Id = NextId(), Group = group };
-        while (!await TryEnqueueAsync(kind, request, options))
+        while (!await TryEnqueueAsync($"{kind}/{options.Id}", request, options))
         {
             await Task.Delay(Pause, TimeProvider.System, token);
         }
@@ -36,7 +36,8 @@ internal sealed class Producer(IJobClient jobs, Recorder recorder, KnobFile knob
         {
             if (knobs.Current.IsProducing)
             {
-                _ = TryEnqueueAsync("quick", new QuickJob("", 0), new EnqueueOptions { Id = NextId() });
+                string call = NextId();
+                _ = TryEnqueueAsync($"quick/{call}", new QuickJob("", 0, call), new() { Id = knobs.Current.OmitsIds ? null : call });
             }
         }
     }
@@ -48,14 +49,13 @@ internal sealed class Producer(IJobClient jobs, Recorder recorder, KnobFile knob
             await Task.Delay(Pause, TimeProvider.System, token);
             if (knobs.Current.IsProducing)
             {
-                await EnqueueAsync("quick", new QuickJob(group, position), group, token);
+                await EnqueueAsync("quick", new QuickJob(group, position, Padding: new('x', knobs.Current.PaddingBytes)), group, token);
             }
         }
     }
 
-    private async Task<bool> TryEnqueueAsync<TRequest>(string kind, TRequest request, EnqueueOptions options)
+    private async Task<bool> TryEnqueueAsync<TRequest>(string resource, TRequest request, EnqueueOptions options)
     {
-        string resource = $"{kind}/{options.Id}";
         try
         {
             await jobs.EnqueueAsync(request, options);

@@ -31,8 +31,12 @@ builder
     .AddJobQueue<TrialJob, TrialHandler>()
     .AddKeyedWork<KeyWorker>("key")
     .AddLeaderOnly<LeaderWork>()
-    .AddLocks();
-builder.Services.AddHostedService(static services => services.GetRequiredService<Producer>()).AddHostedService<LockUser>();
+    .AddLocks()
+    .AddBroadcast();
+builder
+    .Services.AddHostedService(static services => services.GetRequiredService<Producer>())
+    .AddHostedService<LockUser>()
+    .AddHostedService<Broadcaster>();
 
 WebApplication app = builder.Build();
 app.MapSwarmProbes();

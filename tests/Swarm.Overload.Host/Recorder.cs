@@ -12,7 +12,11 @@ internal sealed class Recorder(int host, string path) : IDisposable
     private readonly Lock _writing = new();
     private readonly ConcurrentDictionary<(string Resource, long FencingToken), CancellationToken> _uncancelled = new();
 
+    public int Host => host;
+
     public void Dispose() => _file.Dispose();
+
+    public bool IsHolding(string resource) => _uncancelled.Keys.Any(hold => hold.Resource == resource);
 
     public void Write(EventKind kind, string name = "", long number = 0, long value = 0, string text = "") =>
         Write(new LabEvent(LabEvent.Now, host, kind, name, number, value, text));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
 using System.Globalization;
+using System.Net;
 
 namespace Swarm.Managers.Tests;
 
@@ -15,8 +16,11 @@ internal sealed class MachineNetwork : IAsyncDisposable
 
     // Each process keeps one namespace alive. It ends when this process ends, because its standard input is closed then.
     private readonly List<Process> _holders = [];
+    private readonly List<Process> _tools = [];
 
     private MachineNetwork() { }
+
+    private int Bridge => _holders.Count - 1;
 
     public static async Task<MachineNetwork> CreateAsync(int machines)
     {
@@ -39,9 +43,15 @@ internal sealed class MachineNetwork : IAsyncDisposable
             await network.IpAsync(wire, commands);
             for (int i = 0; i < machines; i++)
             {
+                // Without segmentation offload, the bridge sees packets of their real size.
                 await network.IpAsync(
                     i,
-                    ["link set lo up", $"address add {Address(i)}/24 dev eth0", "link set eth0 up", .. network.Ways(i, _ => false)]
+                    [
+                        "link set lo up",
+                        $"address add {Address(i)}/24 dev eth0",
+                        "link set eth0 gso_max_segs 1 up",
+                        .. network.Ways(i, _ => false),
+                    ]
                 );
             }
 
@@ -76,8 +86,70 @@ internal sealed class MachineNetwork : IAsyncDisposable
     /// <summary>Restores all directions.</summary>
     public Task ReconnectAsync() => DisconnectAsync(static (_, _) => false);
 
+    /// <summary>Silently drops packets that match any of these nftables expressions, replacing the previous ones.</summary>
+    public Task DropAsync(params IEnumerable<string> matches) =>
+        RunAsync(
+            Bridge,
+            ["nft", "-f", "-"],
+            [
+                "flush ruleset",
+                "add table bridge faults",
+                "add chain bridge faults loss { type filter hook forward priority 0; }",
+                .. matches.Select(static match => $"add rule bridge faults loss {match} drop"),
+            ]
+        );
+
+    /// <summary>Black-holes every established connection, like a firewall that has lost its state. New connections work.</summary>
+    public async Task ForgetConnectionsAsync()
+    {
+        var matches = new List<string>();
+        for (int i = 0; i < Bridge; i++)
+        {
+            string sockets = await RunAsync(i, ["ss", "-Htn", "state", "established"]);
+            foreach (string line in sockets.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+            {
+                string[] columns = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+                matches.Add(
+                    $"ip saddr {Address(i)} tcp sport {IPEndPoint.Parse(columns[2]).Port} tcp dport {IPEndPoint.Parse(columns[3]).Port}"
+                );
+            }
+        }
+
+        Assert.NotEmpty(matches);
+        await DropAsync(matches);
+    }
+
+    /// <summary>Adds latency between all machines for good. Uses VDE, because not every kernel has netem.</summary>
+    /// <param name="roundTripMilliseconds">The added round-trip time.</param>
+    /// <param name="directory">A directory for VDE's sockets.</param>
+    public async Task AddLatencyAsync(int roundTripMilliseconds, string directory)
+    {
+        for (int i = 0; i < Bridge; i++)
+        {
+            string hub = Path.Combine(directory, $"hub-{i}");
+            await IpAsync(Bridge, [$"tuntap add near{i} mode tap", $"tuntap add far{i} mode tap", $"link add cable{i} up type bridge"]);
+            StartOnBridge("vde_switch", "--hub", "--tap", $"near{i}", "--sock", hub);
+            await Eventually.TrueAsync("the VDE hub is listening", () => Task.FromResult(File.Exists(Path.Combine(hub, "ctl"))));
+
+            // A round trip crosses two cables, twice each.
+            StartOnBridge("wirefilter", "-v", $"{hub}:tap://far{i}", "-d", $"{roundTripMilliseconds / 4}");
+            await IpAsync(
+                Bridge,
+                [$"link set near{i} master cable{i} up", $"link set far{i} master wire up", $"link set m{i} master cable{i}"]
+            );
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
+        foreach (Process tool in _tools)
+        {
+            tool.Kill();
+            await tool.WaitForExitAsync();
+            tool.Dispose();
+        }
+
+        _tools.Clear();
         foreach (Process holder in _holders)
         {
             holder.StandardInput.Close();
@@ -124,21 +196,28 @@ internal sealed class MachineNetwork : IAsyncDisposable
             .Where(to => to != from)
             .Select(to => $"neighbour replace {Address(to)} lladdr {(isCut(to) ? Nobody : Hardware(to))} nud permanent dev eth0");
 
-    private async Task IpAsync(int machine, IEnumerable<string> commands)
+    private Task<string> IpAsync(int machine, IEnumerable<string> commands) => RunAsync(machine, ["ip", "-batch", "-"], commands);
+
+    private void StartOnBridge(params string[] command) =>
+        _tools.Add(
+            Process.Start(
+                new ProcessStartInfo("nsenter", [.. On(Bridge), .. command]) { RedirectStandardInput = true, RedirectStandardOutput = true }
+            )!
+        );
+
+    private async Task<string> RunAsync(int machine, string[] command, params IEnumerable<string> input)
     {
-        var start = new ProcessStartInfo("nsenter", [.. On(machine), "ip", "-batch", "-"])
+        var start = new ProcessStartInfo("nsenter", [.. On(machine), .. command])
         {
             RedirectStandardInput = true,
+            RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        using Process ip = Process.Start(start)!;
-        await ip.StandardInput.WriteAsync(string.Join('\n', commands) + "\n");
-        ip.StandardInput.Close();
-        string error = await ip.StandardError.ReadToEndAsync();
-        await ip.WaitForExitAsync();
-        if (ip.ExitCode != 0)
-        {
-            throw new InvalidOperationException($"ip: {error}");
-        }
+        using Process process = Process.Start(start)!;
+        await process.StandardInput.WriteAsync(string.Concat(input.Select(static line => $"{line}\n")));
+        process.StandardInput.Close();
+        string[] output = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+        await process.WaitForExitAsync();
+        return process.ExitCode == 0 ? output[0] : throw new InvalidOperationException($"{command[0]}: {output[1]}");
     }
 }

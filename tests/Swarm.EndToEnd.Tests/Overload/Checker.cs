@@ -17,6 +17,11 @@ internal enum Violation
     KeyRestarted,
     NoNewLeader,
     NoProgress,
+    JobRepeated,
+    JobStalled,
+    LockStalled,
+    KeyStranded,
+    BroadcastMissed,
 }
 
 internal sealed record Finding(Violation Violation, string Text);
@@ -39,8 +44,8 @@ internal static class Checker
 
     public static IEnumerable<Finding> LostLeases(History history) => LostLeaseEvents(history).Select(e => LeaseLost(history, e));
 
-    public static IEnumerable<Finding> LostLeasesOfOthers(History history, int host) =>
-        LostLeaseEvents(history).Where(e => e.Host != host).Select(e => LeaseLost(history, e));
+    public static IEnumerable<Finding> LostLeasesOfOthers(History history, int host, double after = 0) =>
+        LostLeaseEvents(history).Where(e => e.Host != host && e.Time >= after).Select(e => LeaseLost(history, e));
 
     public static IEnumerable<Finding> SecondLostLeases(History history) =>
         LostLeaseEvents(history).GroupBy(static e => e.Host).SelectMany(static host => host.Skip(1)).Select(e => LeaseLost(history, e));
@@ -84,6 +89,47 @@ internal static class Checker
             where !history.HasSucceeded(e.Name) && !endless.Contains(e.Name)
             select new Finding(Violation.RequestLost, $"{e.Name} was acknowledged {At(history, e.Time)}, and has not succeeded");
     }
+
+    /// <summary>Finds jobs that ran again after succeeding on one of these hosts. Skips groups, whose producer retries its calls.</summary>
+    public static IEnumerable<Finding> RepeatedJobs(History history, params IReadOnlyList<int> hosts) =>
+        from success in history.SinceFault(EventKind.Succeed)
+        where hosts.Contains(success.Host)
+        join hold in history.Holds on success.Name equals hold.Resource
+        where hold is { Kind: "quick", Group: "" } && hold.FencingToken > success.Number
+        select new Finding(
+            Violation.JobRepeated,
+            $"{hold} started {At(history, hold.Start)}, but the job had succeeded on host {success.Host}"
+        );
+
+    /// <summary>Checks that every quick job acknowledged before a given time has succeeded.</summary>
+    public static IEnumerable<Finding> StalledJobs(History history, double before) =>
+        from e in history.SinceFault(EventKind.Enqueued)
+        where e.Time < before && !history.HasSucceeded(e.Name)
+        select new Finding(Violation.JobStalled, $"{e.Name} was acknowledged {At(history, e.Time)}, and did not run during the fault");
+
+    /// <summary>Checks that each of these hosts has acquired the contended lock since a given time.</summary>
+    public static IEnumerable<Finding> StalledLocks(History history, double after, params IReadOnlyList<int> hosts) =>
+        from host in hosts
+        where !history.Holds.Any(hold => hold.Kind == "turn" && hold.Host == host && hold.Start > after)
+        select new Finding(Violation.LockStalled, $"host {host} never acquired the lock, starting {At(history, after)}");
+
+    /// <summary>Checks that every key is running on a host other than the sick one.</summary>
+    public static IEnumerable<Finding> StrandedKeys(History history, int sick) =>
+        from hold in history.Holds
+        where hold.Kind == "key"
+        group hold by hold.Resource into holds
+        where !holds.Any(hold => hold.IsRunning && hold.Host != sick)
+        select new Finding(Violation.KeyStranded, $"{holds.Key} is not running on a healthy host");
+
+    /// <summary>Checks that each of these hosts has received a broadcast from each of the others since a given time.</summary>
+    public static IEnumerable<Finding> MissedBroadcasts(History history, double after, params IReadOnlyList<int> hosts) =>
+        from sender in hosts
+        from receiver in hosts
+        where sender != receiver && !history.Of(EventKind.Received).Any(e => e.Host == receiver && e.Number == sender && e.Time > after)
+        select new Finding(
+            Violation.BroadcastMissed,
+            $"host {receiver} received nothing from host {sender}, starting {At(history, after)}"
+        );
 
     /// <summary>Lists the number of findings of each kind, with some examples.</summary>
     public static string Report(IEnumerable<Finding> findings) =>

@@ -114,6 +114,7 @@ public sealed class CheckerTests
 
         AssertFinds(Checker.SecondLostLeases(history), Violation.LeaseLost);
         AssertFinds(Checker.LostLeasesOfOthers(history, host: 1), Violation.LeaseLost);
+        AssertFinds(Checker.LostLeasesOfOthers(history, host: 1, after: 2));
     }
 
     [Fact]
@@ -132,6 +133,58 @@ public sealed class CheckerTests
 
         AssertFinds(Checker.Standstill(history, after: 1));
         AssertFinds(Checker.Standstill(history, after: 3), Violation.NoProgress);
+    }
+
+    [Fact]
+    public void RepeatedJobs_JobStartsAgain_FindsItOnlyAfterASuccessOnTheGivenHosts()
+    {
+        static History After(EventKind end) =>
+            Of(new(1, 0, EventKind.Start, "quick/1", 1), new(2, 0, end, "quick/1", 1), new(3, 1, EventKind.Start, "quick/1", 2));
+
+        AssertFinds(Checker.RepeatedJobs(After(EventKind.Succeed), 0), Violation.JobRepeated);
+        AssertFinds(Checker.RepeatedJobs(After(EventKind.Succeed), 1));
+        AssertFinds(Checker.RepeatedJobs(After(EventKind.Abort), 0));
+    }
+
+    [Fact]
+    public void StalledJobs_OldJobHasNotSucceeded_FindsIt()
+    {
+        History history = Of(
+            new(1, 0, EventKind.Enqueued, "quick/1"),
+            new(2, 0, EventKind.Succeed, "quick/1"),
+            new(4, 0, EventKind.Enqueued, "quick/2")
+        );
+
+        AssertFinds(Checker.StalledJobs(history, before: 3));
+        AssertFinds(Checker.StalledJobs(history, before: 5), Violation.JobStalled);
+    }
+
+    [Fact]
+    public void StalledLocks_OneHostGetsNoTurn_FindsIt()
+    {
+        History history = Of(new(2, 0, EventKind.Start, "turn/lock", 1), new(4, 1, EventKind.Start, "turn/lock", 2));
+
+        AssertFinds(Checker.StalledLocks(history, after: 1, 0, 1));
+        AssertFinds(Checker.StalledLocks(history, after: 3, 0, 1), Violation.LockStalled);
+    }
+
+    [Fact]
+    public void StrandedKeys_KeyRunsOnTheSickHostOrNowhere_FindsIt()
+    {
+        LabEvent start = Start(1, host: 0, token: 1);
+
+        AssertFinds(Checker.StrandedKeys(Of(start), sick: 1));
+        AssertFinds(Checker.StrandedKeys(Of(start), sick: 0), Violation.KeyStranded);
+        AssertFinds(Checker.StrandedKeys(Of(start, new(2, 0, EventKind.Exit)), sick: 1), Violation.KeyStranded);
+    }
+
+    [Fact]
+    public void MissedBroadcasts_OneDirectionIsSilent_FindsIt()
+    {
+        History history = Of(new(2, 0, EventKind.Received, Number: 1), new(4, 1, EventKind.Received, Number: 0));
+
+        AssertFinds(Checker.MissedBroadcasts(history, after: 1, 0, 1));
+        AssertFinds(Checker.MissedBroadcasts(history, after: 3, 0, 1), Violation.BroadcastMissed);
     }
 
     private static LabEvent Start(double time, int host, long token) => new(time, host, EventKind.Start, Key, token);

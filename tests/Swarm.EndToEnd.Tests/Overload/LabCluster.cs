@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using Swarm.Managers.Tests;
 using Swarm.Overload.Host;
 
 namespace Swarm.EndToEnd.Tests.Overload;
@@ -21,7 +22,7 @@ internal sealed class LabCluster : IAsyncDisposable
 
     private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("overload-");
     private readonly string _secret = RandomNumberGenerator.GetHexString(64);
-    private readonly HttpClient _http = new() { Timeout = TestLimits.Hang };
+    private readonly HttpClient _http;
     private readonly int[] _webPorts;
     private readonly int[] _peerPorts;
     private readonly SortedDictionary<int, NodeProcess> _running = [];
@@ -30,12 +31,17 @@ internal sealed class LabCluster : IAsyncDisposable
     private readonly History _history = new();
     private readonly EventReader _reader;
     private Knobs _knobs = new();
+    private MachineNetwork? _network;
+
+    // Work that has crashed its hosts, and may therefore stay quarantined.
+    private string? _poison;
 
     public LabCluster(int hosts = Managers)
     {
         Hosts = [.. Enumerable.Range(0, hosts)];
         _webPorts = [.. Hosts.Select(static _ => TestPorts.Take())];
         _peerPorts = [.. Hosts.Select(static _ => TestPorts.Take())];
+        _http = new(new SocketsHttpHandler { UseProxy = false, ConnectCallback = ConnectAsync }) { Timeout = TestLimits.Hang };
         _reader = new EventReader([.. Hosts.Append(NoHost).Select(EventFile)]);
     }
 
@@ -47,11 +53,25 @@ internal sealed class LabCluster : IAsyncDisposable
     /// <summary>Gets whether <see cref="DelayDisks"/> works. It needs gcc.</summary>
     public bool CanDelayDisks { get; init; }
 
+    /// <summary>Gets whether each host runs in its own namespace of <see cref="Network"/>, with no route out. Requires root.</summary>
+    public bool HasNetwork { get; init; }
+
+    /// <summary>Gets the round-trip time of <see cref="Network"/>.</summary>
+    public int RoundTripMilliseconds { get; init; }
+
+    /// <summary>Gets whether a host loses its state when it exits.</summary>
+    public bool IsEphemeral { get; init; }
+
+    public MachineNetwork Network =>
+        _network ?? throw new InvalidOperationException($"Set {nameof(HasNetwork)} and start the cluster first.");
+
     public IReadOnlyList<int> Hosts { get; }
 
     public int Leader => Read().Leader;
 
     public int Follower => Hosts.First(host => host != Leader);
+
+    public IEnumerable<int> Workers => Hosts.Where(host => LastNumber(Read(), EventKind.Role, host) != 1);
 
     private string SlowDiskLibrary => PathOf("slowdisk.so");
 
@@ -67,10 +87,20 @@ internal sealed class LabCluster : IAsyncDisposable
             (await Tool.RunProgramAsync("gcc", null, "-shared", "-fPIC", "-O2", "-o", SlowDiskLibrary, source)).Succeeded();
         }
 
+        if (HasNetwork)
+        {
+            _network = await MachineNetwork.CreateAsync(Hosts.Count);
+        }
+
+        if (RoundTripMilliseconds > 0)
+        {
+            await Network.AddLatencyAsync(RoundTripMilliseconds, _home.FullName);
+        }
+
         await SetAsync(static knobs => knobs);
         await StartHostsAsync(Hosts);
         await UntilAsync("all hosts know all managers", history =>
-            Hosts.All(host => LastNumber(history, EventKind.Managers, host) == Managers)
+            Hosts.All(host => LastNumber(history, EventKind.Managers, host) == Math.Min(Managers, Hosts.Count))
         );
         await PostAsync($"/keys?count={Keys}");
         await PostAsync($"/endless?count={EndlessRequests}");
@@ -84,7 +114,7 @@ internal sealed class LabCluster : IAsyncDisposable
     {
         foreach (int host in hosts)
         {
-            _running.Add(host, NodeProcess.StartProgram(Tool.Path("Swarm.Overload.Host"), EnvironmentOf(host)));
+            Launch(host);
         }
 
         foreach (int host in hosts)
@@ -96,8 +126,7 @@ internal sealed class LabCluster : IAsyncDisposable
     /// <summary>Changes the knobs of all hosts, and waits until they use them.</summary>
     public Task SetAsync(Func<Knobs, Knobs> change)
     {
-        _knobs = change(_knobs) with { Version = _knobs.Version + 1 };
-        ReplaceFile(PathOf("knobs.json"), JsonSerializer.Serialize(_knobs));
+        WriteKnobs(change(_knobs));
         return UntilAsync("all hosts use the knobs", history =>
             _running.Keys.All(host => LastNumber(history, EventKind.Knobs, host) == _knobs.Version)
         );
@@ -174,6 +203,38 @@ internal sealed class LabCluster : IAsyncDisposable
         }
     }
 
+    /// <summary>Makes a resource crash every host that runs it for a while, and restarts those hosts as a supervisor would.</summary>
+    /// <returns>The number of crashes.</returns>
+    public async Task<int> PoisonAsync(string resource, int seconds, int restartSeconds)
+    {
+        _poison = resource;
+        WriteKnobs(_knobs with { Poison = resource });
+        var restarts = new Queue<(int Host, int Second)>();
+        int crashes = 0;
+        for (int second = 0; second <= seconds || restarts.Count > 0; second++)
+        {
+            if (second == seconds)
+            {
+                WriteKnobs(_knobs with { Poison = null });
+            }
+
+            await LastAsync(seconds: 1);
+            foreach (int host in _running.Keys.Where(host => !_running[host].IsRunning).ToList())
+            {
+                crashes++;
+                await RemoveAsync(host);
+                restarts.Enqueue((host, second + restartSeconds));
+            }
+
+            while (restarts.Count > 0 && restarts.Peek().Second <= second)
+            {
+                Launch(restarts.Dequeue().Host);
+            }
+        }
+
+        return crashes;
+    }
+
     /// <summary>Sends SIGKILL.</summary>
     public async Task KillAsync(int host)
     {
@@ -188,8 +249,27 @@ internal sealed class LabCluster : IAsyncDisposable
         await RemoveAsync(host);
     }
 
+    public int PeerPortOf(int host) => _peerPorts[host];
+
+    public string PeerAddressOf(int host) => $"{(HasNetwork ? MachineNetwork.Address(host) : "127.0.0.1")}:{_peerPorts[host]}";
+
+    public string PathOf(string name) => Path.Combine(_home.FullName, name);
+
     public Task UntilAsync(string what, Func<History, bool> condition) =>
         Eventually.TrueAsync(what, () => Task.FromResult(condition(Read())), DescribeAsync);
+
+    public Task UntilAllWorkRunsAsync()
+    {
+        double start = LabEvent.Now;
+        return UntilAsync("all work runs", history =>
+            Count(history, "key") == Keys
+            && history.Running("endless").Count == EndlessRequests
+            && Count(history, "leader") == 1
+            && history.Running("kept").Count == 1
+            && history.Holds.Any(hold => hold.Kind == "turn" && hold.Start > start)
+            && Hosts.All(host => history.CompletedRequests(start).Any(e => e.Host == host))
+        );
+    }
 
     /// <summary>Checks a rule now. <see cref="FinishAsync"/> reports the findings.</summary>
     public void Check(Func<History, IEnumerable<Finding>> rule) => _findings.AddRange(rule(Read()));
@@ -224,6 +304,11 @@ internal sealed class LabCluster : IAsyncDisposable
             await KillAsync(host);
         }
 
+        if (_network is not null)
+        {
+            await _network.DisposeAsync();
+        }
+
         _faults.ForEach(static fault => fault.Dispose());
         _http.Dispose();
         _home.Delete(recursive: true);
@@ -239,17 +324,47 @@ internal sealed class LabCluster : IAsyncDisposable
         File.Move($"{path}.new", path, overwrite: true);
     }
 
-    private Task UntilAllWorkRunsAsync()
+    private int Count(History history, string kind)
     {
-        double start = LabEvent.Now;
-        return UntilAsync("all work runs", history =>
-            history.Running("key").Count == Keys
-            && history.Running("endless").Count == EndlessRequests
-            && history.Running("leader").Count == 1
-            && history.Running("kept").Count == 1
-            && history.Holds.Any(hold => hold.Kind == "turn" && hold.Start > start)
-            && Hosts.All(host => history.CompletedRequests(start).Any(e => e.Host == host))
-        );
+        HashSet<string> running = history.Running(kind);
+        if (_poison?.StartsWith(kind, StringComparison.Ordinal) == true)
+        {
+            running.Add(_poison);
+        }
+
+        return running.Count;
+    }
+
+    private void Launch(int host)
+    {
+        string program = Tool.Path("Swarm.Overload.Host");
+        string[] command = HasNetwork ? ["nsenter", .. Network.On(host), program] : [program];
+        File.Delete(UnixSocketOf(_webPorts[host]));
+        _running.Add(host, NodeProcess.StartProgram(command[0], EnvironmentOf(host), command[1..]));
+    }
+
+    private void WriteKnobs(Knobs knobs)
+    {
+        _knobs = knobs with { Version = _knobs.Version + 1 };
+        ReplaceFile(PathOf("knobs.json"), JsonSerializer.Serialize(_knobs));
+    }
+
+    // Unix sockets work across network namespaces, whatever the fault.
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken token)
+    {
+        int port = context.DnsEndPoint.Port;
+        EndPoint target = HasNetwork ? new UnixDomainSocketEndPoint(UnixSocketOf(port)) : new IPEndPoint(IPAddress.Loopback, port);
+        var socket = new Socket(target.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            await socket.ConnectAsync(target, token);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
     }
 
     private History Read()
@@ -300,6 +415,10 @@ internal sealed class LabCluster : IAsyncDisposable
         Record(EventKind.Exit, host);
         await _running[host].DisposeAsync();
         _running.Remove(host);
+        if (IsEphemeral && Directory.Exists(PathOf($"state-{host}")))
+        {
+            Directory.Delete(PathOf($"state-{host}"), recursive: true);
+        }
     }
 
     private Dictionary<string, string> EnvironmentOf(int host)
@@ -309,19 +428,23 @@ internal sealed class LabCluster : IAsyncDisposable
             // The size of the thread pool must not depend on the machine.
             ["DOTNET_PROCESSOR_COUNT"] = "2",
             ["DOTNET_GCHeapHardLimit"] = $"{HeapBytes:x}",
-            ["ASPNETCORE_URLS"] = $"http://127.0.0.1:{_webPorts[host]}",
+            ["ASPNETCORE_URLS"] = HasNetwork ? $"http://unix:{UnixSocketOf(_webPorts[host])}" : $"http://127.0.0.1:{_webPorts[host]}",
             ["ASPNETCORE_CONTENTROOT"] = Directory.CreateDirectory(PathOf("content")).FullName,
-            ["Swarm__Peers"] = string.Join(',', _peerPorts.Select(static port => $"127.0.0.1:{port}")),
-            ["Swarm__Addresses__Listen"] = $"127.0.0.1:{_peerPorts[host]}",
-            ["Swarm__Secret"] = _secret,
+            ["Swarm__Addresses__Listen"] = PeerAddressOf(host),
             ["Swarm__Hostname"] = $"host-{host}",
-            ["Swarm__Cluster__Managers"] = $"{Managers}",
             ["Swarm__StateDirectory"] = PathOf($"state-{host}"),
-            ["Swarm__Storage__IsEphemeral"] = "false",
+            ["Swarm__Storage__IsEphemeral"] = $"{IsEphemeral}",
             ["Lab__Host"] = $"{host}",
             ["Lab__Events"] = EventFile(host),
             ["Lab__Knobs"] = PathOf("knobs.json"),
         };
+        if (Hosts.Count > 1)
+        {
+            environment["Swarm__Peers"] = string.Join(',', Hosts.Select(PeerAddressOf));
+            environment["Swarm__Secret"] = _secret;
+            environment["Swarm__Cluster__Managers"] = $"{Managers}";
+        }
+
         if (CanDelayDisks)
         {
             environment["LD_PRELOAD"] = SlowDiskLibrary;
@@ -337,7 +460,7 @@ internal sealed class LabCluster : IAsyncDisposable
 
     private string EventFile(int host) => KeptLogs.PathOf(host == NoHost ? $"{_home.Name}-test" : $"{_home.Name}-host-{host}");
 
-    private string PathOf(string name) => Path.Combine(_home.FullName, name);
+    private string UnixSocketOf(int port) => PathOf($"web-{port}");
 
     private Uri UrlOf(int host, string path) => new($"http://127.0.0.1:{_webPorts[host]}{path}");
 }
