@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
@@ -15,6 +16,9 @@ namespace Swarm.Agent.Sessions;
 /// </summary>
 internal sealed partial class SessionRunner
 {
+    // Fills a jumbo frame, but fits in TCP's initial window, so the probe takes one round trip.
+    private static readonly ByteString ProbePadding = ByteString.CopyFrom(new byte[9000]);
+
     private readonly SwarmAgentOptions _options;
     private readonly SessionMachine _machine;
     private readonly IRpcConnector _connector;
@@ -27,6 +31,7 @@ internal sealed partial class SessionRunner
     private SessionConnection? _connection;
     private bool _isStepping;
     private bool _isDescribing;
+    private bool _mustProbe;
 
     internal SessionRunner(
         SwarmAgentOptions options,
@@ -168,6 +173,7 @@ internal sealed partial class SessionRunner
                 break;
             case SessionOutput.Opened opened:
                 _connection!.SessionId = opened.SessionId;
+                _mustProbe = false;
                 if (_options.Networks is not null)
                 {
                     _connection.ShareStream(_mailbox);
@@ -177,6 +183,7 @@ internal sealed partial class SessionRunner
                 _events.OnOpened(_connection, opened.Manager);
                 break;
             case SessionOutput.Lost lost:
+                _mustProbe = true;
                 LogLost(_logger, lost.Part, lost.Status, lost.Reason.TrimEnd('.'), lost.Wait.TotalSeconds);
                 _events.OnLost(lost);
                 break;
@@ -289,8 +296,29 @@ internal sealed partial class SessionRunner
         }
     }
 
-    private static async Task<bool> SessionAsync(SessionConnection connection, SessionRequest request)
+    // A session request marks the node READY, and is small enough to pass an MTU black hole that drops assignments or status reports.
+    // Without this probe, each retry would keep such a node from going DOWN, and its tasks would never be rescheduled.
+    private static async Task ProbePathAsync(SessionConnection connection)
     {
+        try
+        {
+            await connection.Peer.CapabilitiesAsync(new() { Padding = ProbePadding }, cancellationToken: connection.Closed);
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            // SwarmKit managers do not support this call.
+        }
+
+        connection.Closed.ThrowIfCancellationRequested();
+    }
+
+    private async Task<bool> SessionAsync(SessionConnection connection, SessionRequest request)
+    {
+        if (_mustProbe)
+        {
+            await ProbePathAsync(connection);
+        }
+
         using AsyncServerStreamingCall<SessionMessage> call = connection.Dispatcher.Session(request, cancellationToken: connection.Closed);
         try
         {
