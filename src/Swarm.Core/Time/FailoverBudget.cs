@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using Google.Protobuf;
 
 namespace Swarm.Core.Internal;
 
@@ -17,15 +18,17 @@ public static class FailoverBudget
     /// </summary>
     public const int PaddingBytes = 9_000;
 
+    /// <summary>The number of whole ticks for which a manager can be silent before the connections to and from it are probed.</summary>
+    public const int ProbeAfterTicks = 3;
+
+    /// <summary>Gets <see cref="PaddingBytes"/> zeros.</summary>
+    public static ByteString Padding { get; } = ByteString.CopyFrom(new byte[PaddingBytes]);
+
     /// <summary>Gets the default, and shortest, lease duration: 6 s.</summary>
     public static TimeSpan LeaseDuration => TimeSpan.FromSeconds(6);
 
     /// <summary>Gets the default Raft tick: 100 ms. An election timeout is 10 to 15 ticks.</summary>
     public static TimeSpan Tick => LeaseDuration / 60;
-
-    /// <summary>Gets how long a manager can stay silent before the connections to and from it are probed.</summary>
-    /// <param name="electionTimeout">The minimum election timeout.</param>
-    public static TimeSpan ProbeAfter(TimeSpan electionTimeout) => electionTimeout * 0.3;
 
     /// <summary>Gets how long a probe waits on an open connection before it also tries a new one.</summary>
     /// <param name="electionTimeout">The minimum election timeout.</param>

@@ -35,7 +35,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
     private bool _hasLostAllRelays;
     private TimeSpan? _onlyNewRelaysSince;
 
-    /// <summary>Gets the recently received batches, which a forwarder passes on. Duplicates are left out, so forwarding cannot loop.</summary>
+    /// <summary>Gets the recent batches that a forwarder passes on. Duplicates are left out, so forwarding cannot loop.</summary>
     public BatchLog Received { get; } = new(BroadcastLimits.BufferBytes);
 
     /// <summary>Gets the ids of the relays that this host reads. Each change creates a new list.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -14,8 +13,6 @@ internal sealed partial class ClaimRunner
 
     private static readonly TimeSpan MaxApplicationStartTime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MaxWaitForManagers = TimeSpan.FromSeconds(20);
-
-    private static readonly ByteString Padding = ByteString.CopyFrom(new byte[FailoverBudget.PaddingBytes]);
 
     private long _streamMessages;
     private CancellationTokenSource _leaseLost = new();
@@ -209,7 +206,7 @@ internal sealed partial class ClaimRunner
             // manager may have reconnected.
             if (routes[0] != _connection.Route || _stream is not { IsCancellationRequested: false })
             {
-                request.Padding = Padding;
+                request.Padding = FailoverBudget.Padding;
             }
 
             bool isAnswered = false;

@@ -144,7 +144,7 @@ internal sealed partial class RaftMachine
         SendAfterPersist(VoteResponse(pre, m.From, granted ? m.Term : Term, granted));
         if (granted && !pre)
         {
-            _electionElapsed = 0;
+            RestartElectionTimer();
             Vote = m.From;
         }
         else if (_options.FastElections && !pre && Role == RaftRole.Candidate && Outranks(m))
@@ -273,6 +273,16 @@ internal sealed partial class RaftMachine
         }
 
         return false;
+    }
+
+    private void RestartElectionTimer()
+    {
+        _electionElapsed = 0;
+        if (_electionTimeout < _options.ElectionTicks)
+        {
+            // A report of a lost leader shortened the timeout. Keeping it would depose the next leader at its first late heartbeat.
+            DrawElectionTimeout();
+        }
     }
 
     private void DrawElectionTimeout()

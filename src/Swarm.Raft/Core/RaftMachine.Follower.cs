@@ -24,14 +24,8 @@ internal sealed partial class RaftMachine
             throw new RaftStateException($"members {Leader} and {m.From} are both leaders of term {Term}");
         }
 
-        if (_leaseExpired)
-        {
-            // The leader was wrongly reported lost, which shortened the timeout to a few ticks.
-            DrawElectionTimeout();
-        }
-
         Leader = m.From;
-        _electionElapsed = 0;
+        RestartElectionTimer();
         _unansweredRounds = 0;
         _leaseExpired = false;
         Promise();

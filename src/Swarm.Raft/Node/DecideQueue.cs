@@ -246,6 +246,7 @@ internal sealed class DecideQueue
             _reads.Tick(_core);
         }
 
+        _node.TickTransport();
         if (_ticksSinceLeading < 2 * _options.ElectionTicks && ++_ticksSinceLeading == 2 * _options.ElectionTicks)
         {
             _node.Applying.Post(new ApplyWork { FailBefore = _lastLeadingTerm + 1 });

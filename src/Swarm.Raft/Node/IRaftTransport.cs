@@ -21,4 +21,7 @@ public interface IRaftTransport
     /// <param name="message">The message, of type MsgSnap.</param>
     /// <param name="open">Opens the content. It can be called several times. It returns null if the snapshot no longer exists.</param>
     void SendSnapshot(RaftMessage message, Func<Stream?> open);
+
+    /// <summary>Called after each tick, so that a transport can notice silent members without a timer. Does nothing by default.</summary>
+    void OnTick() { }
 }

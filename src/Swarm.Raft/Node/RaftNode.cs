@@ -473,6 +473,8 @@ public sealed class RaftNode : IAsyncDisposable
         SendRun(messages[from..]);
     }
 
+    internal void TickTransport() => _transport.OnTick();
+
     private void SendRun(ReadOnlySpan<RaftMessage> messages)
     {
         if (!messages.IsEmpty)

@@ -72,6 +72,18 @@ public sealed class FastElectionTests
         Assert.InRange(TicksUntilPreVote(follower), 10, 14);
     }
 
+    [Fact]
+    public void LeaderWasLost_VotingForItsSuccessorRestoresTheTimeout()
+    {
+        TestMember follower = Create();
+        follower.Append(term: 2, from: 1, previous: 2, previousTerm: 1, commit: 0);
+        follower.Node.ReportLeaderLost(1);
+
+        follower.AskVote(from: 3, term: 3, lastTerm: 1, last: 2);
+
+        Assert.InRange(TicksUntilPreVote(follower), 10, 14);
+    }
+
     private static TestMember Create(ulong seed = 1) => new([1, 2, 3], [1, 1], id: 2, set: options =>
         {
             options.Seed = seed;

@@ -21,10 +21,8 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     private readonly PeerCalls _calls;
     private readonly PeerHealth _health;
     private readonly ProbedConnection _probed;
-    private readonly ITimer _silenceTimer;
-    private long _lastHeard;
-    private long _lastProbed;
-    private int _isWatching;
+    private int _silentTicks;
+    private volatile bool _hasTraffic;
     private volatile bool _isUnreachable;
     private RaftPeerKind _kind;
     private bool _wasKnown;
@@ -42,12 +40,6 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
         _calls = new PeerCalls(_connection, OnFailedAsync);
         _health = new PeerHealth(_connection);
         _probed = connection;
-        _silenceTimer = Time.CreateTimer(
-            _ => owner.Mailbox.Post(CheckSilenceAsync),
-            null,
-            Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan
-        );
         _kind = peer.Kind;
         _wasKnown = _kind != RaftPeerKind.Unknown;
         _ordered = CreateQueue(owner);
@@ -62,15 +54,22 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     /// <summary>Gets whether the link waits before it connects again. Thread-safe.</summary>
     private bool IsPaused => Volatile.Read(ref _paused) > 0;
 
-    private TimeProvider Time => _owner.Mailbox.Time;
-
-    private TimeSpan ProbeAfter => FailoverBudget.ProbeAfter(_owner.Node.ElectionTimeout);
+    /// <summary>Probes a member that has gone silent. Followers do not talk to each other, so silence counts only after traffic. Thread-safe.</summary>
+    internal void OnTick()
+    {
+        if (_hasTraffic && Interlocked.Increment(ref _silentTicks) > FailoverBudget.ProbeAfterTicks)
+        {
+            _hasTraffic = false;
+            Volatile.Write(ref _silentTicks, 0);
+            _owner.Mailbox.Post(OnSilence);
+        }
+    }
 
     /// <summary>Called for each batch of messages from the member. Thread-safe.</summary>
     internal void OnReceived()
     {
-        Volatile.Write(ref _lastHeard, Time.GetTimestamp());
-        WatchForSilence();
+        Volatile.Write(ref _silentTicks, 0);
+        _hasTraffic = true;
         if (IsPaused)
         {
             _owner.Mailbox.Post(OnSignOfLife);
@@ -110,7 +109,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
             _owner.Mailbox.Post(CheckPreVoteSupport);
         }
 
-        WatchForSilence();
+        _hasTraffic = true;
         return (message.Type == MessageType.MsgApp ? _ordered : _unordered).TryAdd(message);
     }
 
@@ -123,7 +122,6 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _stop.Cancel();
-        _silenceTimer.Dispose();
         _ordered.Wake();
         _unordered.Wake();
         await _connection.Connection.DisposeAsync();
@@ -169,37 +167,19 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
         }
     }
 
-    // Followers do not talk to each other, so the timer runs only after there has been traffic.
-    private void WatchForSilence()
+    private void OnSilence()
     {
-        if (Interlocked.Exchange(ref _isWatching, 1) == 0)
-        {
-            _silenceTimer.Change(ProbeAfter, Timeout.InfiniteTimeSpan);
-        }
-    }
-
-    private async Task CheckSilenceAsync()
-    {
-        long heard = Volatile.Read(ref _lastHeard);
-        TimeSpan left = ProbeAfter - Time.GetElapsedTime(heard);
-        if (left >= TimeSpan.FromMilliseconds(1))
-        {
-            _silenceTimer.Change(left, Timeout.InfiniteTimeSpan);
-            return;
-        }
-
         // A paused link is about to open a new connection anyway.
-        bool mustProbe = _kind == RaftPeerKind.Native && !IsPaused;
-        Task probe = mustProbe ? ProbeAsync(probeBack: true) : Task.CompletedTask;
-        if (heard != _lastProbed && _owner.Node.Leader == Peer.Id)
+        if (_kind == RaftPeerKind.Native && !IsPaused)
+        {
+            _owner.Mailbox.Observe(ProbeAsync(probeBack: true));
+        }
+
+        if (_owner.Node.Leader == Peer.Id)
         {
             // An election may follow. It needs the connections between followers, which have been idle and may be closed or dead.
             _owner.ProbeVoters();
         }
-
-        _lastProbed = heard;
-        await probe;
-        Volatile.Write(ref _isWatching, 0);
     }
 
     private async Task RunAsync(PeerQueue queue, bool isOrdered)

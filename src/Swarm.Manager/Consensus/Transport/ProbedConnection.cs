@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -17,7 +16,6 @@ namespace Swarm.Manager;
 /// <param name="mailbox">Runs the probes.</param>
 internal sealed class ProbedConnection(Func<IRpcConnection> connect, Mailbox mailbox) : IRpcConnection
 {
-    private static readonly ByteString Padding = ByteString.CopyFrom(new byte[FailoverBudget.PaddingBytes]);
     private static readonly TimeSpan FirstHoldTime = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxHoldTime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan StableTime = TimeSpan.FromSeconds(3);
@@ -44,7 +42,7 @@ internal sealed class ProbedConnection(Func<IRpcConnection> connect, Mailbox mai
     {
         if (_probe is not { IsCompleted: false })
         {
-            _probe = RaceAsync(new ProbeRequest { Padding = Padding, ProbeBack = probeBack }, redialAfter);
+            _probe = RaceAsync(new ProbeRequest { Padding = FailoverBudget.Padding, ProbeBack = probeBack }, redialAfter);
         }
 
         return _probe;

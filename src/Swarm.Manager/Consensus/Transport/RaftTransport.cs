@@ -95,6 +95,17 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         }
     }
 
+    public void OnTick()
+    {
+        lock (_gate)
+        {
+            foreach (GrpcPeerLink link in _links.Values)
+            {
+                link.OnTick();
+            }
+        }
+    }
+
     /// <summary>Asks a member whether its Raft service is healthy.</summary>
     /// <returns>False if the service is not healthy, if there is no response in time, or if the member is unknown.</returns>
     public Task<bool> IsHealthyAsync(ulong id) =>

@@ -82,7 +82,7 @@ public sealed class GrayFailureTests
 
         // Dead connections are replaced, and a hedged renewal reaches a live manager, while the election timer is still running.
         Assert.True(
-            FailoverBudget.ProbeAfter(electionTimeout) + FailoverBudget.RedialAfter(electionTimeout) + connect + trip < electionTimeout
+            ((FailoverBudget.ProbeAfterTicks + 1) * tick) + FailoverBudget.RedialAfter(electionTimeout) + connect + trip <= electionTimeout
         );
         Assert.True(FailoverBudget.RenewInterval(Lease) + FailoverBudget.HedgeDelay(Lease) + connect < detection + election);
         Assert.True(lastRenewalAge + detection + election + connect + renewal < FailoverBudget.StopAfter(Lease));

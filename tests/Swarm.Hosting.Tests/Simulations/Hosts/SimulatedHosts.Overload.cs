@@ -121,7 +121,7 @@ internal sealed partial class SimulatedHosts
         }
 
         RunFor(Outage + CheckInterval);
-        Require(Shop.Devices == 0, "keys have survived the outage");
+        Require(CountLostLeases().Zip(lost).All(static count => count.First > count.Second), "a lease has survived the outage");
         for (TimeSpan waited = TimeSpan.Zero; Shop.Devices < devices; waited += CheckInterval)
         {
             Require(waited < 2 * Minute, $"only {Shop.Devices} of {devices} keys run two minutes after the outage");
