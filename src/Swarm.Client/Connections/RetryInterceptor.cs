@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Core;
@@ -39,6 +40,8 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
         "swarm.ext.v1.Revisions",
     ];
 
+    // The cluster keeps one receipt per session. Reusing sessions keeps a busy client from evicting the receipts that retries need.
+    private readonly ConcurrentStack<Session> _idleSessions = new();
     private long _lastResponse;
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
@@ -53,9 +56,13 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
             return continuation(request, context);
         }
 
-        CallOptions options = isRead ? context.Options : WithKey(context.Options);
-        var call = new Attempts<TResponse>(() => continuation(request, new(context.Method, context.Host, options)));
-        Task<TResponse> response = RunAsync(call, isRead, options);
+        Session? session = isRead || context.Options.Headers?.Get(RetryProtocol.KeyHeader) is not null ? null : TakeSession();
+        CallOptions options = session is null ? context.Options : WithHeader(context.Options, RetryProtocol.KeyHeader, session.NextKey());
+        long started = time.GetTimestamp();
+        var call = new Attempts<TResponse>(mayBeApplied =>
+            continuation(request, new(context.Method, context.Host, mayBeApplied ? WithAge(options, started) : options))
+        );
+        Task<TResponse> response = RunInSessionAsync(call, isRead, options, session);
         return new AsyncUnaryCall<TResponse>(
             response,
             call.GetHeadersAsync(response),
@@ -65,13 +72,8 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
         );
     }
 
-    private static CallOptions WithKey(CallOptions options) =>
-        options.Headers?.Get(RetryProtocol.KeyHeader) is null
-            ? options.WithHeaders([
-                .. options.Headers ?? Metadata.Empty,
-                new Metadata.Entry(RetryProtocol.KeyHeader, SystemIdGenerator.Instance.NewId()),
-            ])
-            : options;
+    private static CallOptions WithHeader(CallOptions options, string name, string value) =>
+        options.WithHeaders([.. options.Headers ?? Metadata.Empty, new Metadata.Entry(name, value)]);
 
     // Null if the error of the last attempt is also true for the complete call.
     private static SwarmException? Explain(SwarmException error, bool mayBeApplied)
@@ -88,6 +90,26 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
         }
 
         return CallRetry.IsInterruption(error) ? new SwarmException(error.Code, error.Message, error) { Reason = EndedReason } : null;
+    }
+
+    private CallOptions WithAge(CallOptions options, long started) =>
+        WithHeader(options, RetryProtocol.AgeHeader, $"{(long)time.GetElapsedTime(started).TotalMilliseconds}");
+
+    private Session TakeSession() => _idleSessions.TryPop(out Session? idle) ? idle : new Session();
+
+    private async Task<T> RunInSessionAsync<T>(Attempts<T> call, bool isRead, CallOptions options, Session? session)
+    {
+        try
+        {
+            return await RunAsync(call, isRead, options);
+        }
+        finally
+        {
+            if (session is not null)
+            {
+                _idleSessions.Push(session);
+            }
+        }
     }
 
     private async Task<T> RunAsync<T>(Attempts<T> call, bool isRead, CallOptions options)
@@ -107,7 +129,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
             {
                 SwarmException error = RpcErrors.ToSwarmException(e);
                 mayBeApplied |= !isRead && CallRetry.IsInterruption(error) && error.Code != SwarmErrorCode.NotLeader;
-                if (retry.ShouldRetry(error, options.Deadline) && await call.TryAgainAsync(retry, options.CancellationToken))
+                if (retry.ShouldRetry(error, options.Deadline) && await call.TryAgainAsync(retry, mayBeApplied, options.CancellationToken))
                 {
                     continue;
                 }
@@ -122,14 +144,23 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
         }
     }
 
-    private sealed class Attempts<T>(Func<AsyncUnaryCall<T>> start) : IDisposable
+    private sealed class Session
+    {
+        private readonly string _id = SystemIdGenerator.Instance.NewId();
+        private ulong _lastNumber;
+
+        public string NextKey() => RetryProtocol.FormatKey(_id, ++_lastNumber);
+    }
+
+    // The argument of start says whether an earlier attempt may have been applied.
+    private sealed class Attempts<T>(Func<bool, AsyncUnaryCall<T>> start) : IDisposable
     {
         private readonly Lock _gate = new();
         private bool _disposed;
 
-        public AsyncUnaryCall<T> Last { get; private set; } = start();
+        public AsyncUnaryCall<T> Last { get; private set; } = start(false);
 
-        public async Task<bool> TryAgainAsync(CallRetry retry, CancellationToken cancellationToken)
+        public async Task<bool> TryAgainAsync(CallRetry retry, bool mayBeApplied, CancellationToken cancellationToken)
         {
             try
             {
@@ -138,7 +169,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
                 {
                     ObjectDisposedException.ThrowIf(_disposed, this);
                     Last.Dispose();
-                    Last = start();
+                    Last = start(mayBeApplied);
                     return true;
                 }
             }

@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 
@@ -12,7 +17,7 @@ namespace Swarm.Manager;
 
 /// <summary>
 /// Makes writes with an idempotency key idempotent. The transaction of a write also stores its result, the receipt. So each later leader
-/// responds to a retry with this result, and changes nothing.
+/// responds to a retry with this result, and changes nothing. A client session has one receipt, which its next write replaces.
 /// </summary>
 internal static class Receipts
 {
@@ -21,6 +26,13 @@ internal static class Receipts
 
     /// <summary>The maximum number of receipts. A new one replaces the oldest one.</summary>
     public const int MaxReceipts = 256;
+
+    // A receipt is always written to the newer half of the ring, so it outlasts this many new ones.
+    private const int HalfRing = MaxReceipts / 2;
+    private const string NumberLabel = "number";
+
+    // Covers the time that a retry waits for a leader on its way here, and clock skew between leaders.
+    private static readonly TimeSpan AgeMargin = LeaderForwardingOptions.LeaderWait + TimeSpan.FromSeconds(20);
 
     private static readonly ResourceRing Ring = new("receiptlog", MaxReceipts);
 
@@ -50,25 +62,100 @@ internal static class Receipts
     }
 
     /// <summary>Finds the result of an earlier attempt of a call. Null if there is none.</summary>
-    public static T? Find<T>(IStoreReader state, ServerCallContext context)
-        where T : class, IMessage, new() =>
-        FindName(context) is { } name ? ManagedKinds.ReadPayload<T>(state.GetByName<Resource>(name)) : null;
+    /// <exception cref="SwarmException">An earlier attempt may have been applied, but its receipt is gone.</exception>
+    public static T? Find<T>(IStoreTransaction tx, ServerCallContext context)
+        where T : class, IMessage, new()
+    {
+        if (FindKey(context) is not { } key)
+        {
+            return null;
+        }
+
+        if (tx.GetByName<Resource>(key.Name) is not { } receipt)
+        {
+            RequireNotEvicted(tx, context);
+            return null;
+        }
+
+        ulong applied = GetNumber(receipt);
+        if (key.Number < applied)
+        {
+            throw new SwarmException(SwarmErrorCode.Aborted, "the call arrived after a later call of the same client, and was ignored");
+        }
+
+        return key.Number == applied ? ManagedKinds.ReadPayload<T>(receipt) : null;
+    }
 
     /// <summary>Stores the result of a call, if the call has an idempotency key.</summary>
     public static void Add(IStoreTransaction tx, ServerCallContext context, IMessage result)
     {
-        if (FindName(context) is not { } name)
+        if (FindKey(context) is not { } key)
         {
             return;
         }
 
-        string id = Ring.MakeRoom(tx);
-        ManagedKinds.Write(tx, Kind, "The results of the last writes, for retries. The managers write these resources.", name, result, id);
+        var annotations = new Annotations { Name = key.Name, Labels = { [NumberLabel] = $"{key.Number}" } };
+        if (tx.GetByName<Resource>(key.Name) is { } stored)
+        {
+            if (Ring.Find(tx, HalfRing) is not { } middle || string.CompareOrdinal(stored.Id, middle.Id) < 0)
+            {
+                tx.Update(stored.WithAnnotations(annotations).WithPayload(Payloads.Pack(result)));
+                return;
+            }
+
+            // The ring cannot have gaps, so an empty placeholder stays behind.
+            tx.Update(stored.WithAnnotations(new Annotations { Name = $"{Kind}.{stored.Id}" }).WithPayload(Payloads.Pack(new Empty())));
+        }
+
+        ManagedKinds.EnsureExists(tx, Kind, "The results of the last writes, for retries. The managers write these resources.");
+        tx.Create(
+            new Resource
+            {
+                Id = Ring.MakeRoom(tx),
+                Annotations = annotations,
+                Kind = Kind,
+                Payload = Payloads.Pack(result),
+            }
+        );
+    }
+
+    /// <summary>Gets the number, within its session, of the write that a receipt records.</summary>
+    public static ulong GetNumber(Resource receipt) =>
+        receipt.Annotations.Labels.TryGetValue(NumberLabel, out string? digits)
+        && ulong.TryParse(digits, CultureInfo.InvariantCulture, out ulong number)
+            ? number
+            : 0;
+
+    private static void RequireNotEvicted(IStoreTransaction tx, ServerCallContext context)
+    {
+        // A client that wraps another one adds a second header, and HTTP may join the two. Their sum is the age of the first attempt.
+        string[] ages = [.. context.RequestHeaders.GetAll(RetryProtocol.AgeHeader).SelectMany(static header => header.Value.Split(','))];
+        if (ages.Length == 0 || Ring.Find(tx, MaxReceipts - 1) is null || Ring.Find(tx, HalfRing) is not { } middle)
+        {
+            return;
+        }
+
+        long ageMs = ages.Sum(static age => (long)(uint.TryParse(age, CultureInfo.InvariantCulture, out uint ms) ? ms : uint.MaxValue));
+        TimeSpan covered = tx.Now.ToDateTimeOffset() - middle.Meta.CreatedAt.ToDateTimeOffset();
+        if (covered <= TimeSpan.FromMilliseconds(ageMs) + AgeMargin)
+        {
+            const string Message =
+                "the call was interrupted, and too many other clients have written since to tell whether it was applied. "
+                + "Check before you try again";
+            throw new SwarmException(SwarmErrorCode.OutcomeUnknown, Message) { Reason = ClaimReasons.SessionExpired };
+        }
     }
 
     // The hash limits the length, and hides the key from other callers.
-    private static string? FindName(ServerCallContext context) =>
-        context.RequestHeaders?.GetValue(RetryProtocol.KeyHeader) is { Length: > 0 } key
-            ? $"{Kind}.{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{context.Method} {key}")), 0, 16)}"
-            : null;
+    private static (string Name, ulong Number)? FindKey(ServerCallContext context)
+    {
+        if (context.RequestHeaders?.GetValue(RetryProtocol.KeyHeader) is not { Length: > 0 } key)
+        {
+            return null;
+        }
+
+        (string session, ulong number) = RetryProtocol.ParseKey(key);
+        byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes(number == 0 ? $"{context.Method} {key}" : session));
+        return ($"{Kind}.{Convert.ToHexStringLower(hash, 0, 16)}", number);
+    }
 }

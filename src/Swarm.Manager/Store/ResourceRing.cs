@@ -30,6 +30,9 @@ internal sealed class ResourceRing(string idPrefix, int capacity)
         return GetId(next);
     }
 
+    /// <summary>Finds the resource that has <paramref name="age"/> newer ones. Older resources have higher ids.</summary>
+    public Resource? Find(IStoreTransaction tx, int age) => FindNewest(tx) is { } newest ? tx.Get<Resource>(GetId(newest + age)) : null;
+
     private string GetId(long number) => string.Create(CultureInfo.InvariantCulture, $"{idPrefix}{number:D15}");
 
     // After a search, the transaction must copy each tree node that it changes again.
@@ -42,6 +45,12 @@ internal sealed class ResourceRing(string idPrefix, int capacity)
         }
 
         string? id = tx.ByIdPrefix<Resource>(idPrefix).FirstOrDefault()?.Id;
-        return long.TryParse(id?[idPrefix.Length..], NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;
+        if (!long.TryParse(id?[idPrefix.Length..], NumberStyles.None, CultureInfo.InvariantCulture, out long number))
+        {
+            return null;
+        }
+
+        Volatile.Write(ref _newest, number);
+        return number;
     }
 }

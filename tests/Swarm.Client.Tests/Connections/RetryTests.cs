@@ -3,6 +3,7 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 
 namespace Swarm.Client.Tests.Connections;
@@ -62,16 +63,82 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task Create_MoreWritesThanReceipts_KeepsTheLatestReceipts()
+    public async Task Retry_AfterABusyClientHasWritten_ReturnsTheFirstResult()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        var client = new SwarmClient(manager.Invoker.Intercept(new FirstAttempt(static send => send())), manager.Time);
+        SwarmClient client = LoseResponses(manager, () => WriteManyAsync(() => manager.Client, "other", Receipts.MaxReceipts));
 
-        for (int i = 0; i < Receipts.MaxReceipts + 2; i++)
+        await client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
+
+        Assert.Equal(2, manager.Writer.Committed.ResourcesByKind(Receipts.Kind).Count());
+    }
+
+    [Fact]
+    public async Task Retry_ReceiptWasEvicted_FailsInsteadOfRunningAgain()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        SwarmClient client = LoseResponses(manager, async () =>
         {
-            await client.Services.CreateAsync(TestObjects.Spec($"web-{i}"), Cancellation);
-        }
+            await manager.Client.Services.RemoveAsync(manager.Writer.Committed.GetByName<Service>("web")!.Id, Cancellation);
+            await WriteManyAsync(() => new SwarmClient(manager.Invoker), "other", Receipts.MaxReceipts);
+        });
 
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation)
+        );
+
+        Assert.Equal((SwarmErrorCode.OutcomeUnknown, ClaimReasons.SessionExpired), (error.Code, error.Reason));
+        Assert.Null(manager.Writer.Committed.GetByName<Service>("web"));
         Assert.Equal(Receipts.MaxReceipts, manager.Writer.Committed.ResourcesByKind(Receipts.Kind).Count());
+    }
+
+    [Fact]
+    public async Task Retry_InAnOldSession_KeepsItsReceipt()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        int round = 0;
+        SwarmClient client = LoseResponses(manager, () =>
+            WriteManyAsync(() => new SwarmClient(manager.Invoker), $"round{++round}", (Receipts.MaxReceipts / 2) + 1)
+        );
+        await client.Services.CreateAsync(TestObjects.Spec("first"), Cancellation);
+
+        Service second = await client.Services.CreateAsync(TestObjects.Spec("second"), Cancellation);
+
+        Assert.Equal(manager.Writer.Committed.GetByName<Service>("second")!.Id, second.Id);
+    }
+
+    [Fact]
+    public async Task Attempt_ArrivesAfterTheNextWrite_IsRejected()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        Func<Task>? delayed = null;
+        var delay = new FirstAttempt(send =>
+        {
+            delayed ??= send;
+            return Task.CompletedTask;
+        });
+        var client = new SwarmClient(manager.Invoker.Intercept(delay), manager.Time);
+        await client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
+        await client.Services.RemoveAsync(manager.Writer.Committed.GetByName<Service>("web")!.Id, Cancellation);
+
+        Assert.Equal(StatusCode.Aborted, (await Assert.ThrowsAsync<RpcException>(delayed!)).StatusCode);
+    }
+
+    private static SwarmClient LoseResponses(TestManager manager, Func<Task> beforeRetry)
+    {
+        var lost = new FirstAttempt(async send =>
+        {
+            await send();
+            await beforeRetry();
+        });
+        return new SwarmClient(manager.Invoker.Intercept(lost), manager.Time);
+    }
+
+    private static async Task WriteManyAsync(Func<SwarmClient> getClient, string prefix, int count)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            await getClient().Services.CreateAsync(TestObjects.Spec($"{prefix}-{i}"), Cancellation);
+        }
     }
 }

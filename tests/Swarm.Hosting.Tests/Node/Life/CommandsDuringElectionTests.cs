@@ -43,19 +43,19 @@ public sealed class CommandsDuringElectionTests
             using var world = new FailoverWorld((ulong)step);
             SwarmClient client = Connect(world, callsLeader);
             StoreWriter leader = world.Leader.Node.Manager!.Writer;
-            int before = CountReceipts(leader.Committed);
+            int before = CountWrites(leader.Committed);
             Task commands = world.Begin(() => WriteAsync(client));
 
             // The write is in flight, or it is committed and its response is not sent yet.
-            world.Until(() => CountReceipts(leader.Committed) == before + step - 1);
+            world.Until(() => CountWrites(leader.Committed) == before + step - 1);
             bool isCommitted = fault != Fault.StepDown && (step % 2 == 0) == callsLeader;
-            world.Until(() => isCommitted ? CountReceipts(leader.Committed) == before + step : !leader.Counters.IsIdle);
+            world.Until(() => isCommitted ? CountWrites(leader.Committed) == before + step : !leader.Counters.IsIdle);
             Inject(world, fault);
             world.Await(commands);
 
             world.Loop.RunFor(TimeSpan.FromSeconds(3));
             StoreView state = world.Leader.Node.Manager!.Writer.Committed;
-            Assert.Equal(before + Writes, CountReceipts(state));
+            Assert.Equal(before + Writes, CountWrites(state));
             Assert.Equal(["st_a", "web"], state.All<Service>().Select(static s => s.Spec.Annotations.Name).Order());
             Assert.Equal(1UL, state.GetByName<Service>("st_a")!.Spec.Task.ForceUpdate);
             Assert.Single(state.All<Secret>());
@@ -148,10 +148,10 @@ public sealed class CommandsDuringElectionTests
         world.Loop.RunFor(TimeSpan.FromSeconds(30));
         Assert.Equal([0UL, 0UL, 1UL], GetRunning(world, "a").Select(static t => t.Spec.ForceUpdate).Order());
         StoreWriter leader = world.Leader.Node.Manager!.Writer;
-        int before = CountReceipts(leader.Committed);
+        int before = CountWrites(leader.Committed);
 
         Task promote = world.Begin(() => client.Services.PromoteAsync("a", Cancellation));
-        world.Until(() => CountReceipts(leader.Committed) > before);
+        world.Until(() => CountWrites(leader.Committed) > before);
         Inject(world, fault);
         world.Await(promote);
         world.Loop.RunFor(TimeSpan.FromSeconds(60));
@@ -220,7 +220,8 @@ public sealed class CommandsDuringElectionTests
     private static IEnumerable<ClusterTask> GetRunning(FailoverWorld world, string service) =>
         world.State.All<ClusterTask>().Where(t => t.ServiceAnnotations.Name == service && t.Status.State == TaskState.Running);
 
-    private static int CountReceipts(StoreView state) => state.ResourcesByKind(Receipts.Kind).Count();
+    private static int CountWrites(StoreView state) =>
+        state.ResourcesByKind(Receipts.Kind).Sum(static receipt => (int)Receipts.GetNumber(receipt));
 
     private static SwarmClient Connect(FailoverWorld world, bool callsLeader) =>
         world.Connect(world.Machines.First(n => (n == world.Leader) == callsLeader));
