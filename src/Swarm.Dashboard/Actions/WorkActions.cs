@@ -65,7 +65,7 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
         new(title, button, [effect], warnings, [], queue.IsPaused ? "paused" : "active");
 
     private static ActionPreview Preview(Claim claim, string verb, string button, string effect, params string[] warnings) =>
-        new($"{verb} {ClaimIds.Describe(claim)}?", button, [effect], warnings, [], $"{claim.State} {claim.FencingToken} {claim.AddId}");
+        new($"{verb} {ClaimIds.Describe(claim)}?", button, [effect], warnings, [], $"{claim.State} {claim.FencingToken} {claim.Position}");
 
     private static string[] FindObstacles(WorkSummary queue) =>
         queue switch

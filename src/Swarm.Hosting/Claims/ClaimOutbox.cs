@@ -9,8 +9,8 @@ using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Sends commands to the leader, in order. While one call is in flight, the next commands wait, and then share a call and a log entry. All
-/// commands are idempotent, so it repeats a failed call. Belongs to one mailbox.
+/// Sends commands to the leader, in order. While one call is in flight, the next commands wait, and then share a call and a log entry.
+/// Failed calls are resent, so an outbox needs a session unless all its commands are idempotent. Belongs to one mailbox.
 /// </summary>
 /// <param name="name">Identifies this outbox on the leader.</param>
 /// <param name="mailbox">Runs the work.</param>
@@ -20,6 +20,8 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
 {
     private const int MaxWaiting = 100_000;
     private const int MinBusyBatch = 4;
+    private const string UnknownOutcome =
+        "The change may or may not have been stored. Retrying is safe with the same id or key; without an id, a new call adds a new job";
 
     private static readonly TimeSpan MaxLinger = TimeSpan.FromMilliseconds(2);
 
@@ -29,6 +31,8 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     private readonly LinkedList<Pending> _waiting = [];
     private long _lastResponse = mailbox.Time.GetTimestamp();
     private ulong _lastCall;
+    private ulong _lastCommand;
+    private long _sessionId;
     private (int Count, TaskCompletionSource Reached)? _expected;
 
     // The route of the call in flight, while the leader can delay this call.
@@ -77,6 +81,28 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         Add(new Pending(command, response, Added: 0, IsReport: true, isUrgent));
 
     public void Close() => _isClosed = true;
+
+    /// <summary>Sets the session that deduplicates resends. Commands sent in an earlier one fail rather than run twice.</summary>
+    public void SetSession(long id)
+    {
+        if (id == _sessionId)
+        {
+            return;
+        }
+
+        _sessionId = id;
+        foreach (Pending sent in _waiting.Where(static pending => pending.Number > 0))
+        {
+            const string Message = $"this host's session expired before the leader confirmed the call. {UnknownOutcome}";
+            sent.Response?.TrySetException(
+                new SwarmException(SwarmErrorCode.Unavailable, Message) { Reason = ClaimReasons.SessionExpired }
+            );
+        }
+    }
+
+    // Reads need a fresh result, and the other two carry a fencing token.
+    private static bool IsIdempotent(ClaimCommand command) =>
+        command.Action is ClaimAction.Get or ClaimAction.Watch or ClaimAction.Checkpoint or ClaimAction.Progress;
 
     private static void Complete(Pending pending, ClaimResult result)
     {
@@ -193,6 +219,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
             Sender = name,
             Number = _lastCall,
         };
+        NumberCommands(batch);
         ClaimResults response;
         try
         {
@@ -210,6 +237,28 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         {
             Complete(_waiting.First!.Value, result);
             _waiting.RemoveFirst();
+        }
+    }
+
+    // A command is numbered when it is first sent, so one that is still waiting survives the expiry of the session.
+    private void NumberCommands(ClaimCommands batch)
+    {
+        if (_sessionId == 0 || batch.Commands.All(IsIdempotent))
+        {
+            return;
+        }
+
+        batch.Sequence.SessionId = _sessionId;
+        LinkedListNode<Pending>? node = _waiting.First;
+        foreach (ClaimCommand command in batch.Commands)
+        {
+            if (node!.Value.Number == 0 && !IsIdempotent(command))
+            {
+                node.Value = node.Value with { Number = ++_lastCommand };
+            }
+
+            batch.Sequence.CommandNumbers.Add(node.Value.Number);
+            node = node.Next;
         }
     }
 
@@ -239,15 +288,12 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
             return;
         }
 
-        const string Advice =
-            "If the call changes something, this may or may not be stored. Repeat the call with the same id or key. "
-            + "A job without an id can then run twice";
         IEnumerable<Pending> expired = _waiting.Where(pending =>
             !pending.IsReport && mailbox.Time.GetElapsedTime(pending.Added) >= ManagerRouter.MaxOutage
         );
         foreach (Pending old in expired)
         {
-            old.Response?.TrySetException(ManagerRouter.CreateOutageError(cause, Advice));
+            old.Response?.TrySetException(ManagerRouter.CreateOutageError(cause, UnknownOutcome));
         }
     }
 
@@ -256,6 +302,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         TaskCompletionSource<ClaimResult>? Response,
         long Added,
         bool IsReport,
-        bool IsUrgent
+        bool IsUrgent,
+        ulong Number = 0
     );
 }

@@ -282,6 +282,7 @@ internal sealed partial class ClaimRunner
             SetDeadlines();
             _hasLease = true;
             _hasHadLease = true;
+            _calls.SetSession(response.SessionId);
         }
 
         _clusterProblems = response.Problems;

@@ -18,13 +18,11 @@ public class JobQueue
 {
     private readonly string _work;
     private readonly JobSink _sink;
-    private readonly JobCatalog _catalog;
 
     internal JobQueue(QueueWork queue, JobClient client)
     {
         _work = queue.Offer.Work;
         _sink = client.Sink;
-        _catalog = client.Catalog;
     }
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
@@ -133,12 +131,11 @@ public class JobQueue
     /// cancellation, or follows a job that is cancelled or no longer exists.</exception>
     public virtual Task RetryAsync(string id, CancellationToken cancellationToken = default)
     {
-        // The host repeats the command after an election, when the job can have ended again.
+        // Retain the job briefly, so that the caller can wait for its result.
         var job = new Claim
         {
             Work = _work,
             Key = ClaimArguments.CheckKey(id),
-            RetryId = _catalog.CreateCommandId(),
             KeepMs = (long)JobClient.ShortRetention.TotalMilliseconds,
         };
         return _sink.SendAsync(new ClaimCommand { Action = ClaimAction.Retry, Claim = job }, cancellationToken);

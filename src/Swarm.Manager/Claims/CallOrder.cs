@@ -9,7 +9,8 @@ namespace Swarm.Manager;
 
 /// <summary>
 /// Rejects a call that arrives after a later call of its host. For example, it would add a key again that the host has removed meanwhile.
-/// Each call names its leadership term, so nothing of this must be stored. Not thread-safe.
+/// Each call names its leadership term, so nothing of this must be stored.
+/// <see cref="HostSessions"/> cannot do this job, because it only records calls that change something. Not thread-safe.
 /// </summary>
 internal sealed class CallOrder
 {

@@ -67,12 +67,13 @@ internal sealed partial class ClaimCommandBatch
         LabelValues.Require(Enum.IsDefined(command.IfExists), "the leader does not know this value of IfExists. Upgrade all managers");
         Claim job = ReadJob(sent);
         WorkStatus work = GetQueue(command);
+        bool hasReplaced = false;
         if (stored is not null)
         {
             Claim newest = stored.Next ?? stored;
             if (sent.AddId != 0 && newest.AddId == sent.AddId)
             {
-                return newest.HasReplaced ? Replaced : Success;
+                return Success;
             }
 
             State state = GetEffectiveState(stored);
@@ -94,7 +95,7 @@ internal sealed partial class ClaimCommandBatch
                 return Keep(stored, state, command.IfExists);
             }
 
-            job.HasReplaced = state != State.Running && !isDeleted;
+            hasReplaced = state != State.Running && !isDeleted;
         }
 
         work.Limit = command.Limit > 0 && caller.Role != CallerRole.JobClient ? command.Limit : work.Limit;
@@ -114,7 +115,7 @@ internal sealed partial class ClaimCommandBatch
             work.Waiting += isOneMore ? 1U : 0;
         }
 
-        return job.HasReplaced ? Replaced : Success;
+        return hasReplaced ? Replaced : Success;
     }
 
     private WorkStatus GetQueue(ClaimCommand command)

@@ -24,7 +24,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
     // The size of the claim of a lock.
     private const int LockBytes = 300;
 
-    private static readonly ClaimResult Success = new();
+    public static readonly ClaimResult Success = new();
 
     private readonly SortedDictionary<string, WorkStatus> _work = new(StringComparer.Ordinal);
 
@@ -36,27 +36,36 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
     private ClaimSpace Space => _space ??= ClaimRecords.GetSpace(claims.Store, managers.Members);
 
     /// <summary>Executes commands, until the transaction is full.</summary>
-    public ClaimResults Execute(IEnumerable<ClaimCommand> commands)
+    public ClaimResults ExecuteAll(IEnumerable<ClaimCommand> commands)
     {
-        var results = new ClaimResults();
-        foreach (ClaimCommand command in commands.Take(ClaimLimits.MaxBatch).TakeWhile(_ => !claims.IsFull))
-        {
-            try
-            {
-                results.Results.Add(Execute(command));
-            }
-            catch (SwarmException e)
-            {
-                results.Results.Add(ToResult(e));
-            }
-        }
+        var results = new ClaimResults { Results = { commands.TakeWhile((_, count) => HasRoom(count)).Select(Execute) } };
+        Complete();
+        return results;
+    }
 
+    /// <summary>Checks whether another command fits after <paramref name="count"/> commands.</summary>
+    public bool HasRoom(int count) => count < ClaimLimits.MaxBatch && !claims.IsFull;
+
+    /// <summary>Executes one command. Call <see cref="Complete"/> after the last one.</summary>
+    public ClaimResult Execute(ClaimCommand command)
+    {
+        try
+        {
+            return Apply(command);
+        }
+        catch (SwarmException e)
+        {
+            return ToResult(e);
+        }
+    }
+
+    /// <summary>Writes the status of the work that the commands changed.</summary>
+    public void Complete()
+    {
         foreach (WorkStatus work in _work.Values.Where(work => !work.Equals(ClaimRecords.FindWork(claims.Store, work.Work))))
         {
-            ClaimRecords.Write(claims.Store, work);
+            claims.Write(work);
         }
-
-        return results;
     }
 
     private static ClaimResult ToResult(SwarmException error) =>
@@ -98,7 +107,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             Reason = ClaimReasons.ClaimNotFound,
         };
 
-    private ClaimResult Execute(ClaimCommand command)
+    private ClaimResult Apply(ClaimCommand command)
     {
         if (caller.Role == CallerRole.JobClient)
         {
@@ -151,7 +160,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
                 // ClaimService keeps it in memory.
                 break;
             case Action.CloseBatch when rules.Has(command.Action):
-                claims.FindBatch(ClaimIds.Of(sent))?.IsClosed = true;
+                claims.CloseBatch(ClaimIds.Of(sent));
                 break;
             case Action.Returned or Action.Succeeded or Action.Failed or Action.Released or Action.Unreadable:
                 // A report can arrive twice, or after another host has got the claim.
@@ -366,11 +375,6 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
 
     private void Retry(Claim sent, Claim stored)
     {
-        if (sent.RetryId != 0 && sent.RetryId == stored.RetryId)
-        {
-            return;
-        }
-
         if (stored.State == State.Succeeded)
         {
             throw WrongState(stored, "has succeeded. To run it again, delete it and enqueue it");
@@ -381,7 +385,6 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             throw WrongState(stored, "was cancelled, but still runs. Retry it after its end");
         }
 
-        stored.RetryId = sent.RetryId;
         stored.KeepMs = Math.Max(stored.KeepMs, sent.KeepMs);
         stored.UnreadableBy.Clear();
         if (stored.State == State.Waiting)

@@ -14,9 +14,11 @@ namespace Swarm.Manager;
 /// <summary>Exclusive work inside applications: keys, jobs, leader-only work and locks.</summary>
 internal sealed class ClaimFeature : ManagerFeature
 {
-    public override IReadOnlyList<string> ResourceKinds => [.. BackupKinds, ClaimRecords.LeaseKind, HistoryRecords.Kind];
+    public override IReadOnlyList<string> ResourceKinds =>
+        [.. BackupKinds, ClaimRecords.LeaseKind, ClaimRecords.SessionKind, HistoryRecords.Kind];
 
-    public override IReadOnlyList<string> PrivateKinds => [ClaimRecords.ClaimKind, ClaimRecords.ScheduleKind, HistoryRecords.Kind];
+    public override IReadOnlyList<string> PrivateKinds =>
+        [ClaimRecords.ClaimKind, ClaimRecords.ScheduleKind, ClaimRecords.SessionKind, HistoryRecords.Kind];
 
     public override IReadOnlyList<string> BackupKinds =>
         [

@@ -18,6 +18,7 @@ internal static class ClaimRecords
     public const string ClaimKind = "swarm.ext.v1.claim";
     public const string WorkKind = ClaimIds.WorkResourceKind;
     public const string LeaseKind = "swarm.ext.v1.host-lease";
+    public const string SessionKind = "swarm.ext.v1.host-session";
     public const string CountersKind = "swarm.ext.v1.claim-counters";
     public const string ScheduleKind = "swarm.ext.v1.job-schedule";
     public const string BatchKind = "swarm.ext.v1.job-batch";
@@ -36,6 +37,8 @@ internal static class ClaimRecords
     public static WorkStatus? ReadWork(Resource? resource) => Read(resource, WorkKind, WorkStatus.Parser);
 
     public static HostLease? ReadLease(Resource? resource) => Read(resource, LeaseKind, HostLease.Parser);
+
+    public static HostSession? ReadSession(Resource? resource) => Read(resource, SessionKind, HostSession.Parser);
 
     public static JobSchedule? ReadSchedule(Resource? resource) => Read(resource, ScheduleKind, JobSchedule.Parser);
 
@@ -59,6 +62,11 @@ internal static class ClaimRecords
 
     public static IEnumerable<HostLease> GetAllLeases(IStoreReader state) =>
         state.ResourcesByKind(LeaseKind).Select(ReadLease).OfType<HostLease>();
+
+    public static HostSession? FindSession(IStoreReader state, long id) => ReadSession(state.Get<Resource>(GetSessionId(id)));
+
+    public static IEnumerable<HostSession> GetAllSessions(IStoreReader state) =>
+        state.ResourcesByKind(SessionKind).Select(ReadSession).OfType<HostSession>();
 
     // A node that has the role, but too little memory to join, must not lower the limits.
     public static ClaimSpace GetSpace(IStoreReader state, IEnumerable<ManagerMember> managers) =>
@@ -89,6 +97,10 @@ internal static class ClaimRecords
 
     public static void Write(IStoreTransaction tx, string id, RateUse use) => Write(tx, RateUseKind, id, use);
 
+    public static void Write(IStoreTransaction tx, HostSession session) => Write(tx, SessionKind, GetSessionId(session.Id), session);
+
+    public static void RemoveSession(IStoreTransaction tx, long id) => tx.Remove<Resource>(GetSessionId(id));
+
     public static void RemoveWork(IStoreTransaction tx, string work) => tx.Remove<Resource>(GetWorkId(work));
 
     public static void RemoveLease(IStoreTransaction tx, string leaseId) => tx.Remove<Resource>(GetLeaseId(leaseId));
@@ -100,6 +112,8 @@ internal static class ClaimRecords
     private static string GetWorkId(string work) => "work/" + work;
 
     private static string GetLeaseId(string leaseId) => "lease/" + leaseId;
+
+    private static string GetSessionId(long id) => $"session/{id:x}";
 
     // The kind decides the type. To compare the name of the type would cost as much as to read the claim.
     public static T? Read<T>(Resource? resource, string kind, MessageParser<T> parser)

@@ -122,30 +122,29 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
                 _order.Accept(sequence, caller.NodeId, _writer.LeadingTerm, claims.Store);
             }
 
+            var batch = new ClaimCommandBatch(claims, caller, _managers);
             if (Receipts.Find<ClaimResults>(claims.Store, context) is { } earlier)
             {
-                results = earlier;
+                // A receipt has no complete claims, so reads that shared the call run again.
+                results = new ClaimResults
+                {
+                    Results =
+                    {
+                        request.Commands.Zip(earlier.Results, (command, result) =>
+                            command.Action == Action.Get && !claims.IsFull ? batch.Execute(command) : result
+                        ),
+                    },
+                };
                 return;
             }
 
-            results = new ClaimCommandBatch(claims, caller, _managers).Execute(request.Commands);
+            results = request.Sequence is { SessionId: not 0 }
+                ? HostSessions.Execute(claims, batch, request, caller.NodeId)
+                : batch.ExecuteAll(request.Commands);
             hasWrites = claims.HasWrites;
             if (hasWrites && request.Sequence is null)
             {
-                // Claims can be large and secret, and the callers need only their states.
-                Receipts.Add(
-                    claims.Store,
-                    context,
-                    new ClaimResults
-                    {
-                        Results =
-                        {
-                            results.Results.Select(static r =>
-                                r.WithClaim(r.Claim is null ? null : new Claim { Work = r.Claim.Work, State = r.Claim.State })
-                            ),
-                        },
-                    }
-                );
+                Receipts.Add(claims.Store, context, new ClaimResults { Results = { results.Results.Select(HostSessions.Summarize) } });
             }
         }
     }

@@ -31,7 +31,6 @@ internal sealed partial class ClaimTransaction
         job.RunAtMs = later.RunAtMs;
         job.KeepMs = later.KeepMs;
         job.AddId = later.AddId;
-        job.HasReplaced = later.HasReplaced;
         job.Next = null;
         job.LastRun = null;
         job.Failures = 0;
@@ -79,6 +78,16 @@ internal sealed partial class ClaimTransaction
         batch.IsClosed = false;
         batch.SinceMs = NowMs;
         _batches![id] = batch;
+    }
+
+    /// <summary>Closes the batch of a job, if it is open.</summary>
+    public void CloseBatch(string job)
+    {
+        if (FindBatch(job) is { IsClosed: false } batch)
+        {
+            batch.IsClosed = true;
+            HasWrites = true;
+        }
     }
 
     /// <summary>Counts a job as open again, before it is retried. If its batch has ended, the job leaves it.</summary>

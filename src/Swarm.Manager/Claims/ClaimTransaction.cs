@@ -35,7 +35,7 @@ internal sealed partial class ClaimTransaction
     /// <summary>Gets whether more claims must wait for the next transaction.</summary>
     public bool IsFull => _bytes >= ClaimLimits.MaxBatchBytes;
 
-    /// <summary>Gets whether a claim was written or removed.</summary>
+    /// <summary>Gets whether a claim, a schedule, a batch or the status of a work was changed.</summary>
     public bool HasWrites { get; private set; }
 
     public static void Run(IStoreTransaction tx, Action<ClaimTransaction> change)
@@ -66,6 +66,12 @@ internal sealed partial class ClaimTransaction
         _bytes += size;
         HasWrites = true;
         return size;
+    }
+
+    public void Write(WorkStatus work)
+    {
+        ClaimRecords.Write(Store, work);
+        HasWrites = true;
     }
 
     /// <summary>Removes a claim, whatever waits for it.</summary>

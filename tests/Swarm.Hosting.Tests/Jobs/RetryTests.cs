@@ -17,23 +17,6 @@ public sealed class RetryTests : IDisposable
     private IEnumerable<double> Gaps =>
         _world.Mails.Zip(_world.Mails.Skip(1), static (a, b) => Math.Round((b.Started - a.Started).TotalSeconds));
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void RetryCommand_ArrivesAgainAfterTheNextEnd_DoesNothing(bool succeeds)
-    {
-        _world.OnMail = run => succeeds && _world.Mails.Count > 1 ? Task.CompletedTask : throw new PermanentJobException();
-        string id = _world.Start(hosts: 1).Enqueue("a", new EnqueueOptions()).Id;
-        _world.RunFor(1);
-        _world.Call(0, c => c.Mails.RetryAsync(id));
-        _world.RunFor(1);
-
-        _world.Send(0, Api.Ext.ClaimCommand.Types.Action.Retry, Assert.Single(_world.Claims("queue/mail")));
-        _world.RunFor(1);
-
-        Assert.Equal(2, _world.Mails.Count);
-    }
-
     [Fact]
     public void DefaultRetries_LastAboutADay()
     {

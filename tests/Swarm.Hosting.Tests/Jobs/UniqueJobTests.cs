@@ -130,7 +130,7 @@ public sealed class UniqueJobTests : IDisposable
     }
 
     [Fact]
-    public void Command_ArrivesTwice_HasTheSameResult_AndAddsNoSuccessor()
+    public void OutboxRow_IsRelayedTwice_HasTheSameResult_AndAddsNoSuccessor()
     {
         _world.OnMail = static run => run.WorkAsync(5);
         _world.Start(hosts: 1);

@@ -14,7 +14,7 @@ namespace Swarm.Hosting;
 /// <param name="sink">Receives the commands.</param>
 internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, JobSink sink) : IJobClient
 {
-    /// <summary>Long enough for a caller to read the result, and for a repeated call to arrive.</summary>
+    /// <summary>Long enough for a caller to read the result.</summary>
     public static readonly TimeSpan ShortRetention = TimeSpan.FromMinutes(1);
 
     public JobCatalog Catalog => catalog;
@@ -85,9 +85,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
             ClaimCommand command = CreateCommand(queue, queue.Serialize(job), final);
             change?.Invoke(command);
             ClaimResult result = await sink.SendAsync(command, cancellationToken);
-
-            // Only a repeated call finds a job with a new id.
-            var existing = (JobState?)(final.Id is null ? null : result.Claim?.State);
+            var existing = (JobState?)result.Claim?.State;
             EnqueueOutcome added = result.HasReplaced ? EnqueueOutcome.Replaced : EnqueueOutcome.Added;
             return new EnqueueResult
             {
@@ -139,9 +137,6 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
     public ClaimCommand CreateCommand(QueueWork queue, ByteString data, EnqueueOptions options)
     {
         Validate(options);
-
-        // A repeated call must neither add a job of a group again after a later one, nor count twice in a batch.
-        TimeSpan retentionWithoutId = options is { Group: null, Batch: null } ? TimeSpan.Zero : ShortRetention;
         return new ClaimCommand
         {
             Action = ClaimAction.Add,
@@ -153,7 +148,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
             {
                 Work = queue.Offer.Work,
                 Key = options.Id is null ? catalog.CreateId() : ClaimArguments.CheckKey(options.Id),
-                AddId = options.Id is null ? 0 : catalog.CreateCommandId(),
+                AddId = options.Id is not null && sink.StoresLater ? catalog.CreateCommandId() : 0,
                 Group = options.Group is null ? "" : ClaimArguments.CheckKey(options.Group),
                 Partition = options.Partition is null ? "" : ClaimArguments.CheckKey(options.Partition),
                 Priority = (int)options.Priority,
@@ -161,7 +156,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
                 Headers = HeaderCodec.Write(options.Headers),
                 DelayMs = (long)Math.Ceiling(Math.Max(0, options.Delay.TotalMilliseconds)),
                 RunAtMs = Math.Max(0, options.RunAt?.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds() ?? 0),
-                KeepMs = (long)(options.Id is null ? retentionWithoutId : queue.Options.Retention).TotalMilliseconds,
+                KeepMs = (long)(options.Id is null ? TimeSpan.Zero : queue.Options.Retention).TotalMilliseconds,
                 After = options.After?.ClaimId ?? "",
                 Batch = options.Batch?.ClaimId ?? "",
             },

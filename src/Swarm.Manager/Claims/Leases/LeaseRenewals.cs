@@ -141,6 +141,7 @@ internal sealed class LeaseRenewals : IStartable
             Rejection = lease?.Rejection ?? "",
             Term = term,
             Padding = request.Padding,
+            SessionId = lease?.SessionId ?? 0,
             Problems = { GetProblems() },
             IsRestored = request.IsStarting && _writer.Committed.IsRestored(),
         };

@@ -105,6 +105,7 @@ internal static class LeaseWrites
         }
 
         ClaimTransaction.Run(tx, claims => created.Position = claims.NextNumber(above: request.MinFencingToken));
+        created.SessionId = HostSessions.Open(tx, created);
         ClaimRecords.Write(tx, created);
     }
 
