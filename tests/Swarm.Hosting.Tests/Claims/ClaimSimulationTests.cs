@@ -16,6 +16,7 @@ public sealed class ClaimSimulationTests
         SetClock,
         Election,
         Resets,
+        LostResponses,
     }
 
     [Fact]
@@ -47,7 +48,7 @@ public sealed class ClaimSimulationTests
             return new SimulatedResult(error, world.History, world.Effects);
         }
 
-        private static void Cause(ClaimWorld world, Fault fault, SeededRandom random)
+        private static void Cause(ClaimWorld world, SimulatedShop shop, Fault fault, SeededRandom random)
         {
             SimulatedMachine host = world.Machines[random.Next(world.Machines.Count)];
             double seconds = 12 * random.NextDouble();
@@ -75,6 +76,10 @@ public sealed class ClaimSimulationTests
                 case Fault.Election:
                     world.Leader.Node.Life.Consensus?.StepDown();
                     break;
+                case Fault.LostResponses when host.Responds && host.Started.IsCompleted:
+                    world.Machines.FindAll(other => other != host).ForEach(other => world.Network.CutOneWay(other.Name, host.Name));
+                    _ = host.Host.Create("caller").RunAsync(() => shop.OrderWithoutIdsAsync(host.Program.Services));
+                    break;
                 case Fault.Resets:
                     world.Network.Options.ResetProbability = 0.05;
                     break;
@@ -101,7 +106,7 @@ public sealed class ClaimSimulationTests
                     var fault = (Fault)random.Next(Enum.GetValues<Fault>().Length);
                     world.CountEffect(fault);
                     shop.WasClockSet |= fault == Fault.SetClock;
-                    Cause(world, fault, random);
+                    Cause(world, shop, fault, random);
                 }
 
                 world.Network.StopFaults();

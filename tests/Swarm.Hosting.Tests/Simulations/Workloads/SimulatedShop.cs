@@ -107,6 +107,22 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         host.GetRequiredService<IJobClient>()
             .EnqueueAsync(new Report(time, crashes, new string('x', bytes)), new() { Id = id, Delay = delay });
 
+    /// <summary>Places a few orders now, so that a fault catches a call in flight.</summary>
+    public async Task OrderWithoutIdsAsync(IServiceProvider host)
+    {
+        Order[] orders = [.. Enumerable.Range(_lastNumber + 1, 3).Select(static number => new Order($"order-{number}", number))];
+        _lastNumber += orders.Length;
+        try
+        {
+            IReadOnlyList<EnqueueResult> results = await host.GetRequiredService<IJobClient>().EnqueueManyAsync(orders);
+            _accepted.UnionWith(results.Select(static result => result.Id));
+        }
+        catch (Exception e)
+        {
+            Require(IsUsual(e), $"a customer got {e}");
+        }
+    }
+
     public static Task DeleteReportAsync(IServiceProvider host, string id) =>
         host.GetRequiredService<JobQueues>().GetQueue<Report>().DeleteAsync(id);
 
@@ -338,13 +354,21 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             SimulatedShop shop = branch.Shop;
             using Holder holder = branch.Enter(job.Group, attempt.FencingToken, () => attempt.IsHeld, cancellationToken);
             shop.OnAttempt(branch.Host, attempt);
+
+            // Customers never retry, so a second job can only come from the host's own resend.
+            shop.RequireOneJob($"the call for order {job.Number}", attempt);
             if (holder.IsNewest)
             {
                 shop.Require(job.Number >= shop._lastOfGroup.GetValueOrDefault(job.Group), $"{job} runs after a later job");
                 shop._lastOfGroup[job.Group] = job.Number;
             }
 
-            await branch.WorkAsync(branch.OneIn(10) ? 30 : 2, cancellationToken);
+            // The others complete at once, so they can be gone before their caller has a response.
+            if (job.Number % 3 > 0)
+            {
+                await branch.WorkAsync(branch.OneIn(7) ? 30 : 2, cancellationToken);
+            }
+
             if (attempt.Number < 3 && branch.OneIn(5))
             {
                 throw new IOException("the mail server is busy");
