@@ -60,11 +60,11 @@ internal sealed partial class ClaimRunner
 
     private SwarmException CreateNoLeaseError() => new(SwarmErrorCode.Unavailable, _problem) { Reason = _problemReason };
 
-    // Goes after _problem, which is only the error of whichever attempt failed last.
-    private string DescribeSilence() =>
+    // _problem alone is only the error of whichever attempt failed last.
+    private string DescribeProblem() =>
         _lease.Failures > 0 && _connection.SilentManagers is { Length: > 0 } silent
-            ? $". No response through {string.Join(", ", silent)}. If the managers are running, check the firewall and the MTU on these paths"
-            : "";
+            ? $"{_problem.TrimEnd('.')}. No response through {string.Join(", ", silent)}. " + "If the managers are running, check the firewall and the MTU on these paths"
+            : _problem;
 
     private async Task<T> RetryAsync<T>(Func<ClaimRoute, Task<T>> call, CancellationToken cancellationToken)
     {
@@ -106,7 +106,7 @@ internal sealed partial class ClaimRunner
         if (_phase < Phase.Releasing)
         {
             _problem = ExplainLoss();
-            ClaimLog.LeaseLost(Logger, _problem + DescribeSilence());
+            ClaimLog.LeaseLost(Logger, DescribeProblem());
         }
 
         OnLeaseLost();
@@ -350,7 +350,7 @@ internal sealed partial class ClaimRunner
 
         if (!_lease.IsHeld)
         {
-            return $"this host has no lease, so it starts no keys, jobs or leader-only work: {_problem}{DescribeSilence()}";
+            return $"this host has no lease, so it starts no keys, jobs or leader-only work: {DescribeProblem()}";
         }
 
         List<(string Key, string Text)> problems =

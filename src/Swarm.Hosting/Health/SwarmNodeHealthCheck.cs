@@ -100,7 +100,7 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 
         if (status is { HasManager: true, HasLeader: false })
         {
-            yield return "the cluster has no leader";
+            yield return "this manager can reach no leader";
         }
 
         if (status.SessionManager.Length == 0)

@@ -41,7 +41,7 @@ public sealed class HealthTests : IDisposable
             { "well", "Healthy", "session with the manager at m:1" },
             { "stopped", "Unhealthy", "the node is not running: Stopped" },
             { "no session", "Unhealthy", "no session with a manager: refused" },
-            { "no leader", "Unhealthy", "the cluster has no leader" },
+            { "no leader", "Unhealthy", "this manager can reach no leader" },
             { "expired", "Unhealthy", "the node's certificate expired 00:01:00 ago: nobody answers" },
             { "a quarter left, renewals fail", "Healthy", "session with the manager at m:1" },
             {
@@ -59,7 +59,7 @@ public sealed class HealthTests : IDisposable
             { "disk full", "Degraded", "the disk is full" },
             { "not declared", "Degraded", "the port is taken" },
             { "executor unable", "Degraded", "executor docker: the engine does not answer" },
-            { "executor unable and no leader", "Unhealthy", "the cluster has no leader; executor docker: the engine does not answer" },
+            { "executor unable and no leader", "Unhealthy", "this manager can reach no leader; executor docker: the engine does not answer" },
         };
 
     public void Dispose() => _temporary.Dispose();

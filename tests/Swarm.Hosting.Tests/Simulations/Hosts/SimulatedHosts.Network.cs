@@ -22,6 +22,7 @@ internal sealed partial class SimulatedHosts
         GrayFault fault = Pick(Enum.GetValues<GrayFault>());
         HostMachine[] healthy = this.Inject(fault, victim, other, maxBytes: Pick(1_400, 4_000));
         CountEffect(fault);
+        Machines.ForEach(m => _ = m.Host.Create("caller").RunAsync(() => Shop.OrderWithoutIdsAsync(m.Program.Services)));
 
         // A dead host costs its lease, and a dead leader also costs an election.
         bool hitsLeader = victim == leader || other == leader || fault == GrayFault.ForgetAll;
