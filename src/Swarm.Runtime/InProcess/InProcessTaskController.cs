@@ -17,6 +17,9 @@ internal sealed class InProcessTaskController(
     private ClusterTask _task = task;
     private bool _closed;
 
+    // An earlier process died while it was starting this task. Starting it again would hide a crash loop from the managers.
+    private readonly bool _wasInterrupted = task.Status?.State == TaskState.Starting && !run.Prepared;
+
     public event EventHandler? StatusChanged
     {
         add => run.StatusChanged += value;
@@ -40,6 +43,11 @@ internal sealed class InProcessTaskController(
 
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
+        if (_wasInterrupted)
+        {
+            throw TaskControllerException.Create(StatusReason.TaskEndedWithNode);
+        }
+
         await executor.WaitForApplicationAsync(cancellationToken);
         ThrowIfClosed();
         InProcessSpec spec = InProcessPayload.Read(_task);
