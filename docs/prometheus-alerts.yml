@@ -58,6 +58,11 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "The queue or the keys of {{ $labels.service }} use 80 % of a limit. 'swarmctl work ls' says what uses it." }
+      - alert: SwarmWorkQuarantined
+        expr: max by (service) (swarm_cluster_problems{problem="work-quarantined"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "Work of {{ $labels.service }} keeps crashing its hosts, and is quarantined. See 'swarmctl work ls'." }
       - alert: SwarmQueueStuck
         expr: max by (service) (swarm_cluster_problems{problem="queue-stuck"}) > 0
         for: 1m

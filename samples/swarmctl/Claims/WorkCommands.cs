@@ -159,7 +159,7 @@ internal static class WorkCommands
         Argument<string> work = WorkArgument();
         Argument<string[]> keys = new("key") { Description = "IDs of jobs, or keys", Arity = ArgumentArity.ZeroOrMore };
         Option<bool> failed = new("--failed") { Description = "Retry all failed jobs of the queue" };
-        const string Description = "Start failed jobs again, or end the delay of jobs or keys";
+        const string Description = "Start failed jobs again, or end a delay or a quarantine";
         return cli.CreateCommand("retry", Description, [work, keys, failed], async run =>
         {
             if (SelectsFailed(run, keys, failed))

@@ -247,7 +247,7 @@ public class WorkOperations
     public virtual async Task CancelAsync(string work, string key, CancellationToken cancellationToken = default)
     {
         Claim claim = await ReadClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
-        if (claim.State is State.Failed or State.Succeeded)
+        if (claim is { State: State.Failed or State.Succeeded, Quarantines: 0 })
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{ClaimIds.Describe(claim)} has already ended. You can delete it");
         }

@@ -39,6 +39,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             summary = string.Create(CultureInfo.InvariantCulture, $"was restarted {restarts} times in a row. Its newest task {summary}");
         }
 
+        summary = ReplicaCrashes.ExplainHold(task) ?? summary;
         Node? draining = condition == SlotCondition.Starting ? null : FindDrainingNode(slot, task);
         if (draining is not null)
         {

@@ -73,7 +73,7 @@ public static class ClaimLimits
     /// <summary>The holders and waiters of all locks.</summary>
     public const int MaxLocks = 100_000;
 
-    /// <summary>A job fails after this number of processes have died while they had it.</summary>
+    /// <summary>A job fails, and other work is quarantined, after this many processes have died while they held it.</summary>
     public const int MaxDeaths = 3;
 
     /// <summary>The earlier processes whose normal stop a node remembers.</summary>

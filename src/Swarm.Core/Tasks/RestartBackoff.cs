@@ -61,6 +61,11 @@ public static class RestartBackoff
     /// <returns>False also for a task that must not run.</returns>
     public static bool IsCrashLoop(ClusterTask task, DateTimeOffset now)
     {
+        if (task.DesiredState == TaskState.Ready && ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined })
+        {
+            return true;
+        }
+
         if (GetRestarts(task) < CrashLoopRestarts || task.DesiredState > TaskState.Complete || task.ObservedState() == TaskState.Complete)
         {
             return false;

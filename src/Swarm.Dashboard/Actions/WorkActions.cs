@@ -186,6 +186,11 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
     {
         Require(claim.State is not (State.Running or State.Succeeded), claim, "retry");
         string effect = claim.State == State.Waiting ? "Ends its delay." : "Adds it to the end of the queue, with all its retries.";
+        if (claim is { State: State.Failed, Quarantines: > 0 })
+        {
+            effect = "Ends its quarantine. Unless the cause is fixed, it will crash another host.";
+        }
+
         ActionPreview preview = Preview(claim, "Retry", "Retry", effect);
         return new WorkPlan(preview, cancel => client.RetryAsync(claim.Work, claim.Key, cancel), $"Retried {ClaimIds.Describe(claim)}.");
     }
@@ -194,7 +199,7 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
     {
         WorkKind? kind = ClaimIds.GetKind(claim.Work);
         Require(kind is WorkKind.Queue or WorkKind.Keyed, "you can cancel only jobs and keys");
-        Require(claim.State is State.Waiting or State.Running, claim, "cancel");
+        Require(kind == WorkKind.Keyed || claim.State is State.Waiting or State.Running, claim, "cancel");
         string effect = claim.State == State.Running ? "Its host is requested to stop it." : "It will not start.";
         ActionPreview preview =
             kind == WorkKind.Keyed

@@ -13,8 +13,10 @@ internal sealed class ClaimHostFeature(SwarmNode node, ClaimRunner runner) : Hos
 {
     private volatile IReadOnlyList<string>? _stoppedProcesses;
 
+    public override IEnumerable<FeatureProblem> Problems => OwnProblems.Concat(runner.Quarantines.Select(FeatureProblem.Notice));
+
     // A cluster that has stopped for another one gives no leases, and the node says why.
-    public override IEnumerable<FeatureProblem> Problems =>
+    private IEnumerable<FeatureProblem> OwnProblems =>
         runner.Problem is { Length: > 0 } problem && node.Context.State.OtherCluster is not { Wins: true } ? [new(problem)] : [];
 
     private INodeIdentityStore Identity => node.Context.Dependencies.Identity;
@@ -64,7 +66,7 @@ internal sealed class ClaimHostFeature(SwarmNode node, ClaimRunner runner) : Hos
     public override void BeginStop()
     {
         runner.BeginStop();
-        if (runner.HasJobs && _stoppedProcesses is { } earlier)
+        if (runner.CountsCrashes && _stoppedProcesses is { } earlier)
         {
             SaveStop([.. earlier.TakeLast(ClaimLimits.MaxStoppedProcesses - 1), runner.ProcessId]);
         }

@@ -355,7 +355,9 @@ internal sealed partial class ClaimRunner
 
         List<(string Key, string Text)> problems =
         [
-            .. _clusterProblems.Select(static p => ($"{p.Kind} {p.Work}", ForeignText.Clean(p.Message))),
+            .. _clusterProblems
+                .Where(static p => !IsQuarantine(p))
+                .Select(static p => ($"{p.Kind} {p.Work}", ForeignText.Clean(p.Message))),
         ];
         problems.AddRange(Waits.FindEndless(_runs.Executing, isStarting: !HostStarted.IsCancellationRequested));
         if (

@@ -125,8 +125,8 @@ internal sealed partial class ClaimRunner
     /// <summary>Gets the function that checks whether the cluster lacks managers, so that the end of one process would lose its state.</summary>
     public Func<bool> IsClusterFragile { get; init; } = static () => false;
 
-    /// <summary>Gets whether this host runs jobs. Thread-safe.</summary>
-    public bool HasJobs => _work.Any(static work => work.Rules.IsJob);
+    /// <summary>Gets whether this host runs work that a crash would count against. Thread-safe.</summary>
+    public bool CountsCrashes => _work.Any(static work => !work.Rules.IsHeldByCaller);
 
     /// <summary>Gets the id of this start of the application. Thread-safe.</summary>
     public string ProcessId => _lease.ProcessId;
@@ -497,7 +497,7 @@ internal sealed partial class ClaimRunner
         try
         {
             // The lease can have expired since the decision to start.
-            report = run.Stop is null ? await run.Work.RunAsync(run, this) : run.CreateReport(ClaimAction.Released);
+            report = run.Stop is null ? await RunWorkAsync(run) : run.CreateReport(ClaimAction.Released);
         }
         catch (ClaimLostException)
         {

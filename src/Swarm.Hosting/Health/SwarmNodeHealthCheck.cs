@@ -18,6 +18,7 @@ namespace Swarm.Hosting.Internal;
 /// Or this manager reaches the leader only by a detour.
 /// Or the clock of a manager is wrong. Or the peers have a second cluster, which must stop.
 /// Unhealthy: all other cases.
+/// Quarantined work is named in the description but does not affect the status, so that it cannot block the rollout of its fix.
 /// The description lists each problem. The data contain the state of the session, the leader, the certificate and each executor.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -54,7 +55,8 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             health = HealthStatus.Healthy;
         }
 
-        return new HealthCheckResult(health, description, data: Data(status));
+        IEnumerable<string> notices = status.FeatureProblems.Where(static p => p.IsNotice).Select(static p => p.Text);
+        return new HealthCheckResult(health, string.Join("; ", notices.Prepend(description)), data: Data(status));
     }
 
     private static IEnumerable<string> Failures(SwarmNodeStatus status)
@@ -178,7 +180,7 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             yield return status.ClockProblem;
         }
 
-        foreach (FeatureProblem problem in status.FeatureProblems.Where(static problem => !problem.IsFailure))
+        foreach (FeatureProblem problem in status.FeatureProblems.Where(static problem => !problem.IsFailure && !problem.IsNotice))
         {
             yield return problem.Text;
         }

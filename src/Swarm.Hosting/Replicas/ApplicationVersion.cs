@@ -2,6 +2,9 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using System.Text;
 
 namespace Swarm.Hosting;
 
@@ -26,6 +29,9 @@ internal sealed class ApplicationVersion : IComparable<ApplicationVersion>
     /// there is no entry assembly.
     /// </summary>
     public static ApplicationVersion Current { get; } = Find(Assembly.GetEntryAssembly());
+
+    /// <summary>Gets an id that changes with the version, the source revision or the code of the entry assembly.</summary>
+    public static string CurrentBuild { get; } = FindBuild(Assembly.GetEntryAssembly());
 
     /// <summary>Gets whether this is 1.0.0, the version of a project that sets no version.</summary>
     public bool IsDefault => _numbers is [1, 0, 0, 0] && _preRelease.Length == 0;
@@ -95,6 +101,15 @@ internal sealed class ApplicationVersion : IComparable<ApplicationVersion>
         return TryParse(informational, out ApplicationVersion? version) || TryParse(program?.GetName().Version?.ToString(), out version)
             ? version
             : new ApplicationVersion(new int[MaxNumbers], []);
+    }
+
+    private static string FindBuild(Assembly? program)
+    {
+        string? version = program?.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion;
+
+        // Native AOT does not always keep module ids.
+        Guid? module = RuntimeFeature.IsDynamicCodeSupported ? program?.ManifestModule.ModuleVersionId : null;
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{version} {module}")).AsSpan(0, 8));
     }
 
     private static bool IsIdentifier(string text) => text.Length > 0 && text.All(static c => char.IsAsciiLetterOrDigit(c) || c == '-');

@@ -7,7 +7,10 @@ namespace Swarm.Hosting;
 /// <summary>Writes the services that the application has declared, each time its node becomes a manager.</summary>
 internal sealed class DeclarationFeature(SwarmNode node, ServiceDeclarer declarer, IHostApplicationLifetime lifetime) : HostFeature
 {
-    public override IEnumerable<FeatureProblem> Problems => declarer.Problem is { Length: > 0 } problem ? [new(problem)] : [];
+    public override IEnumerable<FeatureProblem> Problems =>
+        OwnProblems.Concat(declarer.FindHeldReplicas(node).Select(FeatureProblem.Notice));
+
+    private IEnumerable<FeatureProblem> OwnProblems => declarer.Problem is { Length: > 0 } problem ? [new(problem)] : [];
 
     public override void Validate() => declarer.Validate();
 

@@ -36,6 +36,15 @@ internal sealed class ServiceDeclarer(
     /// <summary>Gets why the services are not written yet. Empty if they are. Thread-safe.</summary>
     public string Problem => _problem;
 
+    /// <summary>Describes one held-back replica of each declared service. Only managers know them. Thread-safe.</summary>
+    public IEnumerable<string> FindHeldReplicas(SwarmNode node) =>
+        node.Manager?.Writer.Committed is { } state
+            ? declarations
+                .Select(declaration => state.GetByName<Service>(declaration.Name))
+                .OfType<Service>()
+                .SelectMany(service => state.TasksByService(service.Id).Select(ReplicaCrashes.Describe).OfType<string>().Take(1))
+            : [];
+
     /// <summary>Reports that the start of the program is over. From now on, it wins only against programs that started earlier.</summary>
     public void EndStart() => _start = _start with { IsNow = false };
 

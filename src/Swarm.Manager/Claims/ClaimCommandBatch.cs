@@ -156,6 +156,9 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             case Action.Started when rules.Has(command.Action):
                 OnStarted(sent, stored);
                 break;
+            case Action.Starting or Action.Survived when rules.Has(command.Action):
+                UpdateSuspect(command, stored);
+                break;
             case Action.Progress when rules.Has(command.Action):
                 // ClaimService keeps it in memory.
                 break;
@@ -389,7 +392,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
         stored.UnreadableBy.Clear();
         if (stored.State == State.Waiting)
         {
-            if (stored.Deaths + stored.LostLeaseIds.Count >= ClaimLimits.MaxDeaths)
+            if (stored.CountLostHosts() >= ClaimLimits.MaxDeaths)
             {
                 // The hosts may never return. Without the oldest one, the job stays a suspect, and gets one further attempt.
                 stored.LostLeaseIds.RemoveAt(0);
@@ -397,6 +400,10 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
 
             stored.RunAtMs = 0;
             claims.Release(stored);
+        }
+        else if (stored.State == State.Failed && ClaimRules.Of(stored.Work).IsEndless)
+        {
+            claims.EndQuarantine(stored);
         }
         else if (stored.State != State.Running)
         {
@@ -521,6 +528,23 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
         }
     }
 
+    private void UpdateSuspect(ClaimCommand report, Claim? stored)
+    {
+        if (!IsLastHolder(stored, report.Claim) || stored.State != State.Running)
+        {
+            throw WrongState(report.Claim, "no longer belongs to this host");
+        }
+
+        stored.MustConfirmStart = false;
+        stored.IsOnProbation &= report.Action != Action.Survived;
+        if (report is { Action: Action.Survived, IsFinal: true })
+        {
+            ClaimTransaction.ClearCrashes(stored);
+        }
+
+        claims.Write(stored);
+    }
+
     // During a deployment, only the hosts with the new version can read a new job.
     private bool TryPassOn(Claim stored)
     {
@@ -637,6 +661,12 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             if (hasFailed && stored is { Group.Length: > 0, FailingSinceMs: 0 })
             {
                 stored.FailingSinceMs = claims.NowMs;
+            }
+
+            // A key that keeps throwing exceptions never runs long enough to pass its probation.
+            if (hasFailed && rules.IsEndless && !CrashPolicy.IsRecent(stored.LastCrashMs, claims.NowMs))
+            {
+                ClaimTransaction.ClearCrashes(stored);
             }
 
             claims.Release(stored, sent.DelayMs);

@@ -68,7 +68,7 @@ internal static class ClaimExplanation
 
     private static WaitReason FindWaitReason(Claim claim, WorkStatus work, DateTimeOffset now)
     {
-        long suspicions = claim.Deaths + claim.LostLeaseIds.Count;
+        int suspicions = claim.CountLostHosts();
         if (suspicions >= ClaimLimits.MaxDeaths)
         {
             return WaitReason.LostHosts;

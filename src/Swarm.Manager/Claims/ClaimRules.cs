@@ -18,6 +18,8 @@ internal sealed class ClaimRules
         Action.Watch,
         Action.Checkpoint,
         Action.Started,
+        Action.Starting,
+        Action.Survived,
         Action.Progress,
         Action.CloseBatch
     )
@@ -26,14 +28,18 @@ internal sealed class ClaimRules
         IsInBackups = true,
     };
 
-    private static readonly ClaimRules Keyed = new(WorkKind.Keyed, Action.Retry, Action.Checkpoint)
+    private static readonly ClaimRules Keyed = new(WorkKind.Keyed, Action.Retry, Action.Checkpoint, Action.Starting, Action.Survived)
     {
         IsKeySet = true,
         Spreads = true,
         IsInBackups = true,
     };
 
-    private static readonly ClaimRules LeaderOnly = new(WorkKind.LeaderOnly, Action.Retry) { IsSingleton = true, Spreads = true };
+    private static readonly ClaimRules LeaderOnly = new(WorkKind.LeaderOnly, Action.Retry, Action.Starting, Action.Survived)
+    {
+        IsSingleton = true,
+        Spreads = true,
+    };
 
     private static readonly ClaimRules Lock = new(WorkKind.Lock) { IsHeldByCaller = true };
 
@@ -48,7 +54,7 @@ internal sealed class ClaimRules
     public WorkKind Kind { get; }
 
     /// <summary>
-    /// Gets whether a claim has arguments and an end: it succeeds or fails, and can be the cause of the death of its host. It needs a free place
+    /// Gets whether a claim has arguments and an end: it succeeds or fails. It needs a free place
     /// of a host, and uses the space for jobs.
     /// </summary>
     public bool IsJob { get; private init; }
@@ -61,6 +67,9 @@ internal sealed class ClaimRules
 
     /// <summary>Gets whether a claim belongs to the lease of its caller from the start. It never gets another holder.</summary>
     public bool IsHeldByCaller { get; private init; }
+
+    /// <summary>Gets whether claims run indefinitely. After a crash, they are cleared by a probation, or quarantined.</summary>
+    public bool IsEndless => IsKeySet || IsSingleton;
 
     /// <summary>Gets whether running claims move to hosts with fewer of them.</summary>
     public bool Spreads { get; private init; }

@@ -202,7 +202,20 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
     /// <summary>Adds to copies of claims what only this service knows.</summary>
     public Task ExplainAsync(IEnumerable<Claim> claims) => _runner.Mailbox.InvokeAsync(() => claims.Select(_streams.Explain).ToList());
 
-    private static void LogFailure(ILogger logger, Claim claim) => JobFailed(logger, ClaimIds.Describe(claim), claim.Error);
+    private static void LogFailure(ILogger logger, Claim claim)
+    {
+        if (ClaimRules.Of(claim.Work).IsJob)
+        {
+            JobFailed(logger, ClaimIds.Describe(claim), claim.Error);
+        }
+        else
+        {
+            WorkQuarantined(logger, ClaimIds.Describe(claim), claim.Error);
+        }
+    }
+
+    [LoggerMessage(EventId = 257, Level = LogLevel.Error, Message = "{Work} is {Reason}. Deploy a fix, or use 'swarmctl work retry'")]
+    private static partial void WorkQuarantined(ILogger logger, string work, string reason);
 
     [LoggerMessage(
         EventId = 250,

@@ -117,7 +117,7 @@ internal sealed partial class ClaimTransaction
     {
         bool hadNext = claim.Next is not null;
         claim.Next = null;
-        if (claim.State == State.Waiting)
+        if (claim.State == State.Waiting || (claim.State == State.Failed && ClaimRules.Of(claim.Work).IsEndless))
         {
             End(claim, State.Cancelled);
         }
@@ -146,6 +146,7 @@ internal sealed partial class ClaimTransaction
             StartRun(claim, lease);
         }
 
+        PrepareSuspect(claim, lease);
         claim.Permit = permit;
         claim.RunAtMs = 0;
         SetState(claim, State.Running);
@@ -176,54 +177,6 @@ internal sealed partial class ClaimTransaction
             TakeOver(claim, next);
             claim.DelayMs = Math.Max(delayMs, next.DelayMs);
         }
-
-        Write(claim);
-    }
-
-    /// <summary>Takes a claim from a lease whose process may have died. A job becomes a suspect.</summary>
-    public void ReleaseFromLostHost(Claim claim)
-    {
-        if (ClaimRules.Of(claim.Work).IsJob)
-        {
-            claim.LostLeaseIds.Add(claim.LeaseId);
-            EndRun(claim, Outcome.Lost);
-        }
-
-        Release(claim);
-    }
-
-    /// <summary>Tells a suspect what became of the process of a lost lease.</summary>
-    public void Settle(Claim claim, string leaseId, bool hasDied)
-    {
-        claim.LostLeaseIds.Remove(leaseId);
-        if (hasDied)
-        {
-            claim.Deaths++;
-            claim.DeadLeaseIds.Add(leaseId);
-        }
-        if (claim.Deaths < ClaimLimits.MaxDeaths)
-        {
-            Write(claim);
-            return;
-        }
-
-        Fail(
-            claim,
-            $"{ClaimLimits.MaxDeaths} processes have died while they ran this job. Check whether its handler ends the process, "
-                + "or uses up its memory or its stack"
-        );
-    }
-
-    /// <summary>Takes deaths from a suspect, because another job has caused them.</summary>
-    public void Acquit(Claim claim, IReadOnlySet<string> leaseIds)
-    {
-        foreach (string leaseId in claim.DeadLeaseIds.Where(leaseIds.Contains).ToList())
-        {
-            claim.DeadLeaseIds.Remove(leaseId);
-            claim.Deaths--;
-        }
-
-        claim.WasAcquitted = true;
 
         Write(claim);
     }
@@ -279,9 +232,7 @@ internal sealed partial class ClaimTransaction
         ClearHolder(claim, state);
         claim.NodeId = "";
         claim.DelayMs = 0;
-        claim.LostLeaseIds.Clear();
-        claim.DeadLeaseIds.Clear();
-        claim.WasAcquitted = false;
+        ForgetLostHosts(claim);
         claim.UnreadableBy.Clear();
         if (state != State.Cancelled)
         {
@@ -302,6 +253,7 @@ internal sealed partial class ClaimTransaction
         claim.Stop = Stop.None;
         claim.HasReturned = false;
         claim.IsLong = false;
+        claim.MustConfirmStart = false;
     }
 
     // A job that has only waited so far needs no second time.

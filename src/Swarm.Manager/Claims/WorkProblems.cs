@@ -35,12 +35,18 @@ public static class WorkProblems
                 yield return Create(work, WorkProblem.Types.Kind.Full, message);
             }
 
+            if (work.QuarantinedKeys.Count > 0)
+            {
+                yield return Create(work, WorkProblem.Types.Kind.Quarantined, DescribeQuarantine(work, rules));
+            }
+
             if (work.StuckReason != WaitReason.None)
             {
+                string waiter = rules.IsJob ? "a job" : "it";
                 string problem =
                     work.StuckReason == WaitReason.Group
                         ? "has a job that has failed again and again for minutes, and holds up the other jobs of its group"
-                        : $"cannot continue: a job has waited for minutes for {WaitReasons.Describe(work.StuckReason)}";
+                        : $"cannot continue: {waiter} has waited for minutes for {WaitReasons.Describe(work.StuckReason)}";
                 yield return Create(work, WorkProblem.Types.Kind.Stuck, $"{problem}. See 'swarmctl work ps {work.Work}'");
             }
         }
@@ -81,6 +87,19 @@ public static class WorkProblems
         return space is { IsLimitedByMemory: true, Memory: { } memory }
             ? $"{text}. {advice}. More memory raises the limit: the smallest manager can use {ClaimSpace.Format(memory)}"
             : $"{text}. {advice}";
+    }
+
+    private static string DescribeQuarantine(WorkStatus work, ClaimRules rules)
+    {
+        string advice = $"Deploy a fix, or run 'swarmctl work retry {work.Work}";
+        if (rules.IsSingleton)
+        {
+            return $"is quarantined, because it keeps crashing its host. {advice}'";
+        }
+
+        string keys = string.Join(", ", work.QuarantinedKeys.Select(static key => $"'{key}'"));
+        string more = work.Failed > work.QuarantinedKeys.Count ? $" and {work.Failed - work.QuarantinedKeys.Count} more" : "";
+        return $"has quarantined keys, which keep crashing their hosts: {keys}{more}. {advice} {work.QuarantinedKeys[0]}'";
     }
 
     private static string GetAdvice(WorkStatus work, ClaimRules rules, bool isByCount)

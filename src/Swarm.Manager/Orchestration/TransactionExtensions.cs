@@ -34,6 +34,7 @@ internal static class TransactionExtensions
     /// Whether the task waits until the services that must be ready first are ready. False if it replaces a running task.
     /// </param>
     /// <param name="model">A task whose spec the new task gets instead. Null for the current spec.</param>
+    /// <param name="replaced">The task that the new one replaces. Null for the newest task of the slot.</param>
     public static void CreateTask(
         this IStoreTransaction tx,
         string serviceId,
@@ -41,7 +42,8 @@ internal static class TransactionExtensions
         TaskState desired,
         int restarts = 0,
         bool canWait = true,
-        ClusterTask? model = null
+        ClusterTask? model = null,
+        ClusterTask? replaced = null
     )
     {
         if (tx.Get<Service>(serviceId) is not { } service)
@@ -74,8 +76,10 @@ internal static class TransactionExtensions
         }
 
         long last = 0;
+        ClusterTask? newest = null;
         foreach (ClusterTask earlier in key.GetTasks(service, tx))
         {
+            newest = earlier.GetOrder() >= last ? earlier : newest;
             last = Math.Max(last, earlier.GetOrder());
         }
 
@@ -84,7 +88,7 @@ internal static class TransactionExtensions
             (task.Annotations ??= new Annotations()).Labels[TaskFacts.OrderLabel] = (last + 1).ToString(CultureInfo.InvariantCulture);
         }
 
-        tx.Create(NetworkAllocator.Prepare(task, service));
+        tx.Create(NetworkAllocator.Prepare(SuspectReplicas.Inherit(task, replaced ?? newest, tx), service));
     }
 
     // SwarmKit's tasks have no fields for these values. Its managers keep the labels.

@@ -93,8 +93,16 @@ internal static class ClusterProblems
         }
     }
 
-    private static ClusterProblem OfQueue(WorkProblem problem) =>
-        new(problem.Kind == WorkProblem.Types.Kind.Full ? "queue-full" : "queue-stuck", "", ClaimIds.GetName(problem.Work));
+    private static ClusterProblem OfQueue(WorkProblem problem)
+    {
+        string kind = problem.Kind switch
+        {
+            WorkProblem.Types.Kind.Full => "queue-full",
+            WorkProblem.Types.Kind.Quarantined => "work-quarantined",
+            _ => "queue-stuck",
+        };
+        return new(kind, "", ClaimIds.GetName(problem.Work));
+    }
 
     private static IEnumerable<ClusterProblem> OfTask(ClusterTask task, DateTimeOffset now)
     {

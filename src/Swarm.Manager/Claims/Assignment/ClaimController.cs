@@ -15,6 +15,10 @@ namespace Swarm.Manager;
 internal sealed class ClaimController : IController
 {
     private const string SpreadingTimer = "spreading";
+    private const int MaxNamedKeys = 3;
+
+    // This many quarantined keys suggest a bug that affects all keys. Trying each of them would be a crash loop of its own.
+    private const int QuarantinesBeforePause = 3;
 
     // A deployment or an outage must not remove work. Work that was removed from the code must not stay for ever.
     private static readonly TimeSpan UnusedWorkTime = TimeSpan.FromDays(1);
@@ -30,15 +34,17 @@ internal sealed class ClaimController : IController
 
     private readonly KeySpreading _spreading = new();
 
-    // The leases whose deaths a failed job has caused. If a new leader loses them, the other suspects only stay isolated.
+    // The leases whose deaths failed or quarantined work has caused. If a new leader loses them, the other suspects only stay isolated.
     private readonly HashSet<string> _explainedDeaths = new(StringComparer.Ordinal);
     private readonly ClaimIndex _index;
+    private readonly SuspectReplicas _replicas;
     private readonly ManagerStatusList _managers;
 
     public ClaimController(ManagerStatusList managers)
     {
         _index = new ClaimIndex(_spreading);
         _managers = managers;
+        _replicas = new SuspectReplicas(_index.Hosts.Values, managers);
     }
 
     public string Name => "claims";
@@ -46,21 +52,31 @@ internal sealed class ClaimController : IController
     /// <summary>Gets the index, for reports.</summary>
     public ClaimIndex Index => _index;
 
-    public void Initialize(IControllerInitContext context) => _index.Initialize(context.Head);
+    public void Initialize(IControllerInitContext context)
+    {
+        _index.Initialize(context.Head);
+        _replicas.Initialize(context.Head);
+    }
 
-    public void OnChanged(in StoreChange change, IStoreReader head) => _index.OnChanged(change, head);
+    public void OnChanged(in StoreChange change, IStoreReader head)
+    {
+        _index.OnChanged(change, head);
+        _replicas.OnChanged(change);
+    }
 
     public bool Reconcile(IControllerContext context)
     {
         foreach (string timer in context.DueTimers)
         {
             _index.ChangedWork.Add(timer);
+            _replicas.OnTimer(timer);
         }
 
         bool isDone =
             _index.TryLoadClaims(context.Head, context.Time)
             && _index.GivenUpLeases.TryProcessAll(context, TryEndLease)
             && TryAcquit(context)
+            && _replicas.TryCheck(context)
             && TrySpread(context)
             && _index.EndedPredecessors.TryProcessAll(context, TryTellFollowers)
             && TryShortenHistory(context)
@@ -203,6 +219,7 @@ internal sealed class ClaimController : IController
         }
 
         LogEnd(context, host);
+        HostLoss loss = host.Loss ??= HostLoss.Of(host);
         if (!context.TryChangeAll(host.Claims.Where(claim => !claim.IsLong || host.Lease.HasLongEnded), TakeBack))
         {
             return false;
@@ -235,13 +252,13 @@ internal sealed class ClaimController : IController
             }
             else
             {
-                claims.ReleaseFromLostHost(claim);
+                claims.ReleaseFromLostHost(claim, loss);
             }
         }
 
         void Settle(ClaimTransaction claims, Claim claim)
         {
-            if (fate == Fate.Died && claim.Deaths + 1 == ClaimLimits.MaxDeaths)
+            if (fate == Fate.Died && claim.DeadLeaseIds.Count + 1 == ClaimLimits.MaxDeaths)
             {
                 _explainedDeaths.UnionWith([.. claim.DeadLeaseIds, leaseId]);
             }
@@ -261,6 +278,13 @@ internal sealed class ClaimController : IController
 
     private bool TryAcquit(IControllerContext context)
     {
+        if (_replicas.HasNewCulprit)
+        {
+            // A replica does not know the leases of its hosts. Acquitting too many jobs is safe, because each is acquitted only once.
+            _explainedDeaths.UnionWith(_index.WithDeaths.SelectMany(static claim => claim.DeadLeaseIds));
+            _replicas.HasNewCulprit = false;
+        }
+
         if (_explainedDeaths.Count == 0)
         {
             return true;
@@ -375,14 +399,18 @@ internal sealed class ClaimController : IController
         }
 
         work.EndDelays(context.Now);
-        if (!TryCreateFixedKeys(context, work, status) || !(status.IsPaused || TryGrant(context, work)))
+        if (
+            !TryEndQuarantines(context, work)
+            || !TryCreateFixedKeys(context, work, status)
+            || !(status.IsPaused || TryGrant(context, work))
+        )
         {
             return false;
         }
 
         WorkStatus next = work.Status.Clone();
         SetWaitReasons(context, work, next);
-        bool needsRecheck = work.Suspects.Count > 0 || next.WaitReason == WaitReason.NoSpace || !hasSpace;
+        bool needsRecheck = work.Suspects.Count + work.Quarantined.Count > 0 || next.WaitReason == WaitReason.NoSpace || !hasSpace;
         SetTimer(
             context,
             id,
@@ -398,6 +426,21 @@ internal sealed class ClaimController : IController
         );
         bool hasMoreSchedules = work.Schedules.Changed.Count > 0 || (hasSpace && work.Schedules.NextDue <= context.Now);
         return TryWriteStatus(context, work, next) && !hasMoreSchedules;
+    }
+
+    private bool TryEndQuarantines(IControllerContext context, WorkIndex work)
+    {
+        return work.Quarantined.Count == 0
+            || context.TryChangeAll(work.Quarantined.Where(IsOver), static (claims, claim) => claims.EndQuarantine(claim));
+
+        bool IsOver(ClaimEntry claim) =>
+            claim.Due <= context.Now
+            || (
+                CrashPolicy.IsReplaced(ClaimRecords.FindClaim(context.Head, claim.Id)?.SuspectBuild ?? "", context.Head.All<Node>())
+                && _index.Hosts.Values.Any(host =>
+                    host.Offers(work) && CrashPolicy.GetBuild(context.Head.Get<Node>(host.Lease.NodeId)).Length > 0
+                )
+            );
     }
 
     private bool TryPrepareJobs(IControllerContext context, WorkIndex work, bool hasSpace)
@@ -424,14 +467,26 @@ internal sealed class ClaimController : IController
         ClaimRecords.GetSpace(context.Head, _managers.Members).IsOverfull(work.Bytes, _index.JobBytes);
 
     private SuspectPlacement? CreateSuspectPlacement(IControllerContext context, WorkIndex work) =>
-        work.Suspects.Count == 0 ? null : new SuspectPlacement(work, _index.Hosts.Values, context.Head, _managers.Members);
+        work.Suspects.Count == 0
+            ? null
+            : new SuspectPlacement(_index.Hosts.Values, _replicas.OnProbation, context.Head, _managers.Members)
+            {
+                HasOtherNodes = _index
+                    .Hosts.Values.Where(host => host.HasCode(work))
+                    .DistinctBy(static host => host.Lease.NodeId)
+                    .Skip(1)
+                    .Any(),
+                AreTrialsPaused =
+                    work.Quarantined.Count >= QuarantinesBeforePause
+                    && work.Quarantined.Any(claim => CrashPolicy.IsRecent(claim.SinceMs, context.Now.ToUnixTimeMilliseconds())),
+            };
 
     private void SetWaitReasons(IControllerContext context, WorkIndex work, WorkStatus status)
     {
         status.WaitReason = work.Ready.Count == 0 ? WaitReason.None : Explain(work.Ready.First);
         status.SuspectWaitReason = work.Suspects.Count == 0 ? WaitReason.None : Explain(work.Suspects.Min);
         WaitReason[] reasons = [status.WaitReason, status.SuspectWaitReason, work.Undecided.Count > 0 ? WaitReason.LostHosts : default];
-        WaitReason lasting = work.Rules.IsJob ? Array.Find(reasons, MayNeverEnd) : WaitReason.None;
+        WaitReason lasting = Array.Find(reasons, reason => work.Rules.IsJob ? MayNeverEnd(reason) : reason == WaitReason.Quorum);
         work.BlockedSince = lasting == WaitReason.None ? null : work.BlockedSince ?? context.Now;
         bool isStuck = status.StuckReason is not (WaitReason.None or WaitReason.Group) || work.BlockedSince + StuckTime <= context.Now;
         status.StuckReason = isStuck ? lasting : WaitReason.None;
@@ -497,6 +552,12 @@ internal sealed class ClaimController : IController
         status.Waiting = work.Count(State.Waiting);
         status.Running = work.Count(State.Running);
         status.Failed = work.Count(State.Failed);
+        status.QuarantinedKeys.Clear();
+        foreach (ClaimEntry claim in work.Quarantined.Take(MaxNamedKeys))
+        {
+            status.QuarantinedKeys.Add(claim.Id[(work.Id.Length + 1)..]);
+        }
+
         status.Retained = (uint)work.Ended.Count;
         status.Bytes = work.Bytes;
         status.Schedules = (uint)work.Schedules.Count;

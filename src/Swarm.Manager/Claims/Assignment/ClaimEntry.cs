@@ -94,8 +94,15 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public bool IsLong { get; } = claim.IsLong;
 
-    /// <summary>Gets whether the job runs as the only suspect of its host. So a further death shows that it is the cause.</summary>
-    public bool NeedsIsolation => Suspicions >= ClaimLimits.MaxDeaths - 1;
+    /// <summary>Gets whether the claim is kept apart from other suspects, so that another crash identifies the culprit.</summary>
+    public bool NeedsIsolation => Suspicions >= CrashPolicy.IsolateAfter;
+
+    /// <summary>Gets how many isolated suspects may share a host, including this one.</summary>
+    public int TrialSize => Math.Max(1, _rare?.TrialSize ?? 0);
+
+    public bool IsOnProbation { get; } = claim.IsOnProbation;
+
+    public bool MustConfirmStart { get; } = claim.MustConfirmStart;
 
     public bool IsStopping { get; } = claim.Stop != Claim.Types.Stop.None;
 
@@ -103,10 +110,14 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public bool OnlyIfFree { get; } = claim.OnlyIfFree;
 
-    /// <summary>Gets the end of the delay of a waiting claim, the time at which an ended job is deleted, or the time of its failure.</summary>
+    /// <summary>Gets the end of a delay or a quarantine, the time at which an ended job is deleted, or the time of its failure.</summary>
     public DateTimeOffset? Due => _dueTicks == NotDue ? null : new DateTimeOffset(_dueTicks, TimeSpan.Zero);
 
     public bool IsOpen => State is State.Waiting or State.Running;
+
+    // Keys clear themselves in their own trials. If a second culprit were acquitted, it would crash the trial of innocent work.
+    private static bool CanBeAcquitted(Claim claim) =>
+        claim is { DeadLeaseIds.Count: > 0, WasAcquitted: false } && ClaimRules.Of(claim.Work).IsJob;
 
     private static bool IsCancelledButWaits(Claim claim) => claim is { State: State.Waiting, Stop: Claim.Types.Stop.Cancel };
 
@@ -116,7 +127,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
             State.Waiting when claim.RunAtMs > 0 => DateTimeOffset.FromUnixTimeMilliseconds(claim.RunAtMs),
             State.Waiting when claim.DelayMs > 0 => since.After(TimeSpan.FromMilliseconds(claim.DelayMs)),
             State.Succeeded or State.Cancelled => since.After(TimeSpan.FromMilliseconds(claim.KeepMs)),
-            State.Failed => since,
+            State.Failed => since.After(TimeSpan.FromMilliseconds(claim.DelayMs)),
             _ => null,
         };
 
@@ -128,12 +139,13 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         long FailingSinceMs,
         string FailedNodeId,
         int Suspicions,
+        int TrialSize,
         string[]? LostLeaseIds,
         string[]? DeadLeaseIds,
         string[]? UnreadableBy
     )
     {
-        private static readonly RareFacts None = new("", null, 0, 0, "", 0, null, null, null);
+        private static readonly RareFacts None = new("", null, 0, 0, "", 0, 0, null, null, null);
 
         public static RareFacts? Of(Claim claim)
         {
@@ -143,9 +155,10 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
                 JobCauses.Of(claim),
                 claim.FailingSinceMs,
                 claim.FailedNodeId,
-                (int)claim.Deaths + claim.LostLeaseIds.Count,
+                claim.CountLostHosts(),
+                (int)claim.TrialSize,
                 claim.LostLeaseIds.Count == 0 ? null : [.. claim.LostLeaseIds],
-                claim.DeadLeaseIds.Count == 0 || claim.WasAcquitted ? null : [.. claim.DeadLeaseIds],
+                CanBeAcquitted(claim) ? [.. claim.DeadLeaseIds] : null,
                 claim.UnreadableBy.Count == 0 ? null : [.. claim.UnreadableBy]
             );
             return facts == None ? null : facts;

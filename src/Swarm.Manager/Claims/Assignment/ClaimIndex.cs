@@ -346,7 +346,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
 
         if (old is { Work.Rules.Spreads: true })
         {
-            spreading.OnKeyChanged(id, entry);
+            spreading.OnKeyChanged(old, entry);
         }
     }
 

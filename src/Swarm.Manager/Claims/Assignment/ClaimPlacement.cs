@@ -53,9 +53,14 @@ internal static class ClaimPlacement
         // The suspects have a plan of their own. So the limits of partitions need not count both kinds.
         if (suspects is not null)
         {
-            foreach (ClaimEntry suspect in work.Suspects.Take(ClaimLimits.MaxBatch).TakeWhile(_ => plan.Count < room))
+            // Keys that wait for a trial must not hide those that can fail over now.
+            int maxChecks = work.Rules.IsJob ? ClaimLimits.MaxBatch : int.MaxValue;
+            foreach (ClaimEntry suspect in work.Suspects.Take(maxChecks).TakeWhile(_ => plan.Count < room))
             {
-                if (plan.Count(other => other.Claim.Partition == suspect.Partition) < work.Ready.GetRoom(suspect.Partition))
+                if (
+                    !work.Rules.IsJob
+                    || plan.Count(other => other.Claim.Partition == suspect.Partition) < work.Ready.GetRoom(suspect.Partition)
+                )
                 {
                     Place(suspect);
                 }

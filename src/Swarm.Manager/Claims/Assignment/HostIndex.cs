@@ -21,12 +21,23 @@ internal sealed class HostIndex(HostLease lease)
 
     public SortedSet<ClaimEntry> Claims { get; } = new(ClaimEntry.InQueueOrder);
 
-    /// <summary>Gets the jobs that this lease has lost, until its fate is known.</summary>
+    /// <summary>Gets the claims that this lease has lost, until its fate is known.</summary>
     public SortedSet<ClaimEntry> Lost { get; } = new(ClaimEntry.InQueueOrder);
 
-    public int RunningSuspects { get; private set; }
+    public int SuspectJobs { get; private set; }
 
-    public int IsolatedSuspects { get; private set; }
+    public int IsolatedJobs { get; private set; }
+
+    public int OnProbation { get; private set; }
+
+    /// <summary>Gets the isolated suspects that are on probation here.</summary>
+    public HashSet<ClaimEntry> OnTrial { get; } = [];
+
+    /// <summary>Gets the replicas on trial here. They stay after a crash, because tasks are replaced before the lease ends.</summary>
+    public HashSet<string> ReplicasOnTrial { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Gets or sets what was running when the lease ended. Taking back the claims can need several turns.</summary>
+    public HostLoss? Loss { get; set; }
 
     /// <summary>Gets or sets whether the controller has seen the end of the lease.</summary>
     public bool IsEndKnown { get; set; }
@@ -71,12 +82,34 @@ internal sealed class HostIndex(HostLease lease)
     // A cancelled job keeps its place until its handler has ended. A key that stops already counts as gone.
     private void AddLoad(ClaimEntry entry, int sign)
     {
-        RunningSuspects += entry.Suspicions > 0 ? sign : 0;
-        IsolatedSuspects += entry.NeedsIsolation ? sign : 0;
+        SuspectJobs += entry is { Suspicions: > 0, Work.Rules.IsJob: true } ? sign : 0;
+        IsolatedJobs += entry is { NeedsIsolation: true, Work.Rules.IsJob: true } ? sign : 0;
+        OnProbation += entry.IsOnProbation ? sign : 0;
+        if (entry is { NeedsIsolation: true, IsOnProbation: true })
+        {
+            _ = sign > 0 ? OnTrial.Add(entry) : OnTrial.Remove(entry);
+        }
+
         if (!entry.IsStopping || entry.Work.Rules.IsJob)
         {
             _loads[entry.Work.Pool] = GetLoad(entry.Work.Pool) + sign;
         }
+    }
+}
+
+/// <summary>What the loss of a host says about its claims.</summary>
+/// <param name="HadTrial">Whether keys, leader-only work or replicas were running in isolation, which makes them the likely cause.</param>
+/// <param name="NextTrialSize">The size of the groups in which the prime suspects run next.</param>
+internal sealed record HostLoss(bool HadTrial, uint NextTrialSize)
+{
+    // More groups would find the culprit with fewer crashes, but innocent keys would wait longer for their turn.
+    private const int Groups = 8;
+
+    public static HostLoss Of(HostIndex host)
+    {
+        int onTrial = host.OnTrial.Count(static claim => claim is { MustConfirmStart: false, Work.Rules.IsEndless: true });
+        int suspects = onTrial > 0 ? onTrial : host.Claims.Count(static claim => claim is { Suspicions: > 0, Work.Rules.IsEndless: true });
+        return new HostLoss(onTrial + host.ReplicasOnTrial.Count > 0, (uint)((suspects + Groups - 1) / Groups));
     }
 }
 

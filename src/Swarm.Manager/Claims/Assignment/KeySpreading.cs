@@ -34,12 +34,12 @@ internal sealed class KeySpreading
 
     public void OnNodeRemoved(string nodeId) => _delays.Remove(nodeId);
 
-    public void OnKeyChanged(string id, ClaimEntry? entry)
+    public void OnKeyChanged(ClaimEntry old, ClaimEntry? entry)
     {
-        _keysChanged |= entry is null;
+        _keysChanged |= entry is null || (old.IsOnProbation && !entry.IsOnProbation);
         if (entry is not { IsStopping: true })
         {
-            _inFlight.Remove(id);
+            _inFlight.Remove(old.Id);
         }
     }
 
@@ -101,7 +101,7 @@ internal sealed class KeySpreading
     {
         var receivers = new SortedSet<string>(StringComparer.Ordinal);
         ILookup<(string Lease, string Work), ClaimEntry> movable = hosts
-            .SelectMany(static host => host.Claims)
+            .SelectMany(static host => host.Claims.Where(claim => !claim.IsOnProbation || host.Node.IsDrained))
             .Where(static claim => !claim.IsStopping && !claim.HasReturned)
             .ToLookup(static claim => (claim.LeaseId, claim.Work.Id));
         IEnumerable<WorkIndex> keyed = allWork.Where(static work => work.Rules.Spreads);

@@ -8,8 +8,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Decides where a suspect can run: a job whose host was lost, so that it may end the next one, too. It must neither take another
-/// job with it for good, nor the quorum. Valid for one plan. Not thread-safe.
+/// Decides where a suspect can run: work whose host was lost, and that may crash the next one, too. It must neither get other work
+/// blamed, nor cost quorum for good. Valid for one plan. Not thread-safe.
 /// </summary>
 internal sealed class SuspectPlacement
 {
@@ -17,40 +17,95 @@ internal sealed class SuspectPlacement
 
     private readonly IStoreReader _state;
     private readonly IReadOnlyList<ManagerMember> _members;
-    private readonly HashSet<HostIndex> _withSuspects;
-    private readonly HashSet<HostIndex> _isolated;
+    private readonly HashSet<HostIndex> _withSuspectJobs;
+    private readonly HashSet<HostIndex> _withIsolatedJobs;
+    private readonly HashSet<string> _nodesWithProbation = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Trial> _trials = new(StringComparer.Ordinal);
     private readonly string[] _present;
     private readonly bool _isEphemeral;
-    private readonly bool _hasOtherNodes;
 
-    public SuspectPlacement(WorkIndex work, IReadOnlyCollection<HostIndex> hosts, IStoreReader state, IReadOnlyList<ManagerMember> members)
+    public SuspectPlacement(
+        IReadOnlyCollection<HostIndex> hosts,
+        IEnumerable<ClusterTask> replicasOnProbation,
+        IStoreReader state,
+        IReadOnlyList<ManagerMember> members
+    )
     {
         _state = state;
         _members = members;
-        _withSuspects = [.. hosts.Where(static host => host.RunningSuspects > 0)];
-        _isolated = [.. hosts.Where(static host => host.IsolatedSuspects > 0)];
+        _withSuspectJobs = [.. hosts.Where(static host => host.SuspectJobs > 0)];
+        _withIsolatedJobs = [.. hosts.Where(static host => host.IsolatedJobs > 0)];
         _present = [.. members.Where(member => IsPresent(member, hosts)).Select(static member => member.NodeId)];
         _isEphemeral = members.Any(member => state.Get<Node>(member.NodeId)?.IsEphemeral() == true);
-        _hasOtherNodes = hosts.Where(host => host.HasCode(work)).DistinctBy(static host => host.Lease.NodeId).Skip(1).Any();
+        foreach (HostIndex host in hosts.Where(static host => host is { OnProbation: > 0, Lease.HasEnded: false }))
+        {
+            _nodesWithProbation.Add(host.Lease.NodeId);
+            if (host.OnTrial.Count > 0)
+            {
+                _trials[host.Lease.NodeId] = new Trial(host.OnTrial.Count, host.OnTrial.Min(static claim => claim.TrialSize));
+            }
+        }
+
+        foreach (ClusterTask replica in replicasOnProbation)
+        {
+            Add(replica);
+        }
     }
+
+    /// <summary>Gets whether more than one node can run the work.</summary>
+    public bool HasOtherNodes { get; init; }
+
+    /// <summary>Gets whether no isolated suspect of the work may start.</summary>
+    public bool AreTrialsPaused { get; init; }
 
     /// <summary>Gets why a suspect cannot run on a host.</summary>
     public WaitReason FindObstacle(ClaimEntry suspect, HostIndex host)
     {
-        if (suspect.NeedsIsolation ? _withSuspects.Contains(host) : _isolated.Contains(host))
+        bool isJob = suspect.Work.Rules.IsJob;
+        bool isTrialFull =
+            _trials.TryGetValue(host.Lease.NodeId, out Trial trial) && trial.Count >= Math.Min(trial.Size, suspect.TrialSize);
+        bool meetsJob = isJob && (suspect.NeedsIsolation ? _withSuspectJobs : _withIsolatedJobs).Contains(host);
+        if (meetsJob || (suspect.NeedsIsolation && (isTrialFull || AreTrialsPaused)))
         {
             return WaitReason.OtherSuspect;
         }
 
-        return CanLose(host.Lease.NodeId, suspect) ? WaitReason.None : WaitReason.Quorum;
+        // A host with a volume returns. A job can wait to spare the cluster that short outage, but endless work would be down meanwhile.
+        bool protectsQuorum = _isEphemeral || (isJob && suspect.NeedsIsolation);
+        return !protectsQuorum || CanLose(host.Lease.NodeId, isJob) ? WaitReason.None : WaitReason.Quorum;
     }
+
+    /// <summary>Gets whether a suspect replica can start on its node. Replicas of the same service share a trial.</summary>
+    public bool CanStart(ClusterTask replica, ReplicaCrashes crashes) =>
+        !(crashes.NeedsIsolation && _trials.TryGetValue(replica.NodeId, out Trial trial) && trial.ServiceId != replica.ServiceId)
+        && (!_isEphemeral || CanLose(replica.NodeId, isJob: false));
 
     public void Add(ClaimEntry suspect, HostIndex host)
     {
-        _withSuspects.Add(host);
+        string nodeId = host.Lease.NodeId;
+        _nodesWithProbation.Add(nodeId);
         if (suspect.NeedsIsolation)
         {
-            _isolated.Add(host);
+            Trial trial = _trials.GetValueOrDefault(nodeId, new Trial(0, int.MaxValue));
+            _trials[nodeId] = new Trial(trial.Count + 1, Math.Min(trial.Size, suspect.TrialSize));
+        }
+
+        if (suspect.Work.Rules.IsJob)
+        {
+            _withSuspectJobs.Add(host);
+            if (suspect.NeedsIsolation)
+            {
+                _withIsolatedJobs.Add(host);
+            }
+        }
+    }
+
+    public void Add(ClusterTask replica)
+    {
+        _nodesWithProbation.Add(replica.NodeId);
+        if (ReplicaCrashes.Of(replica) is { NeedsIsolation: true })
+        {
+            _trials[replica.NodeId] = new Trial(1, 1, replica.ServiceId);
         }
     }
 
@@ -62,11 +117,9 @@ internal sealed class SuspectPlacement
         && !node.HasAnnouncedStop()
         && hosts.Where(host => host.Lease.NodeId == node.Id).MaxBy(static host => host.Lease.Position) is not { Lease.HasEnded: true };
 
-    private bool CanLose(string nodeId, ClaimEntry suspect)
+    private bool CanLose(string nodeId, bool isJob)
     {
-        // A host with a lasting directory returns, and most hosts die for other reasons.
-        bool isWorker = _state.Get<Node>(nodeId) is { Role: NodeRole.Worker, Spec.DesiredRole: NodeRole.Worker };
-        if (isWorker || (!_isEphemeral && !suspect.NeedsIsolation))
+        if (_state.Get<Node>(nodeId) is { Role: NodeRole.Worker, Spec.DesiredRole: NodeRole.Worker })
         {
             return true;
         }
@@ -74,7 +127,10 @@ internal sealed class SuspectPlacement
         IEnumerable<string> remaining = _present.Where(id => id != nodeId);
         if (_isEphemeral)
         {
-            remaining = remaining.Except(_withSuspects.Select(static host => host.Lease.NodeId));
+            // A suspect job can run for hours, so only other jobs wait for more than its probation.
+            remaining = remaining
+                .Except(_nodesWithProbation)
+                .Except(isJob ? _withSuspectJobs.Select(static host => host.Lease.NodeId) : []);
         }
 
         if (remaining.Count() > _members.Count(static member => !member.IsLearner) / 2)
@@ -85,6 +141,9 @@ internal sealed class SuspectPlacement
         // A complete cluster is the best that can be. But two ephemeral managers wait for a third one, and a single one for its workers.
         return _members.Count < MinManagersForALoss
             && _present.Length == _members.Count
-            && (!_isEphemeral || (_members.Count == 1 && !_hasOtherNodes));
+            && (!_isEphemeral || (_members.Count == 1 && !HasOtherNodes));
     }
+
+    // The isolated suspects that are on probation on one node, and how many there may be.
+    private readonly record struct Trial(int Count, int Size, string ServiceId = "");
 }

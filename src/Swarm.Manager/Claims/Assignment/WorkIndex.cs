@@ -43,7 +43,7 @@ internal sealed class WorkIndex(string id)
     /// <summary>Gets the jobs that were cancelled, and that no host will end.</summary>
     public SortedSet<ClaimEntry> MustEnd { get; } = new(ClaimEntry.InQueueOrder);
 
-    /// <summary>Gets the jobs that could start, but have run on a host that was lost. One of them may have ended its process.</summary>
+    /// <summary>Gets the claims that could start, but have run on a host that was lost. One of them may have ended its process.</summary>
     public SortedSet<ClaimEntry> Suspects { get; } = new(ClaimEntry.InQueueOrder);
 
     /// <summary>Gets the suspects that fail if all their lost hosts have died. They wait until this is known.</summary>
@@ -57,6 +57,9 @@ internal sealed class WorkIndex(string id)
 
     /// <summary>Gets the failed jobs, the oldest first.</summary>
     public SortedSet<ClaimEntry> Failed { get; } = new(ClaimEntry.ByDue);
+
+    /// <summary>Gets the quarantined keys, in the order in which their quarantines expire.</summary>
+    public SortedSet<ClaimEntry> Quarantined { get; } = new(ClaimEntry.ByDue);
 
     /// <summary>Gets or sets the time since which jobs wait for a reason that may never end.</summary>
     public DateTimeOffset? BlockedSince { get; set; }
@@ -167,10 +170,12 @@ internal sealed class WorkIndex(string id)
             State.Waiting when entry.OnlyIfFree => OnlyIfFree,
             State.Succeeded or State.Cancelled => Ended,
             State.Failed when Rules.IsJob => Failed,
+            State.Failed when Rules.IsEndless => Quarantined,
             _ => null,
         };
 
-    private SortedSet<ClaimEntry> GetSuspects(ClaimEntry entry) => entry.Suspicions < ClaimLimits.MaxDeaths ? Suspects : Undecided;
+    private SortedSet<ClaimEntry> GetSuspects(ClaimEntry entry) =>
+        entry.Suspicions < ClaimLimits.MaxDeaths || Rules.IsEndless ? Suspects : Undecided;
 
     private void AddToQueue(ClaimEntry entry)
     {

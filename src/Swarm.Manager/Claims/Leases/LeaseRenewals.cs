@@ -153,7 +153,16 @@ internal sealed class LeaseRenewals : IStartable
         TimeProvider time = _runner.Mailbox.Time;
         if (state.Index != _problems.Index && (_problems.Index == 0 || time.GetElapsedTime(_problems.Time) >= MaxProblemAge))
         {
-            _problems = ([.. WorkProblems.Find(state, _managers.Members).Take(MaxProblems)], state.Index, time.GetTimestamp());
+            _problems = (
+                [
+                    .. WorkProblems
+                        .Find(state, _managers.Members)
+                        .OrderBy(static p => p.Kind == WorkProblem.Types.Kind.Quarantined)
+                        .Take(MaxProblems),
+                ],
+                state.Index,
+                time.GetTimestamp()
+            );
         }
 
         return _problems.All;

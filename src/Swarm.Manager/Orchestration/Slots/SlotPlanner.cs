@@ -75,6 +75,11 @@ internal static class SlotPlanner
             return new SlotDecision(info, main, null, null) { IsHeld = true };
         }
 
+        if (waits && !main.ObservedState().IsTerminal() && ReplicaCrashes.Of(main) is { IsHeld: true })
+        {
+            return new SlotDecision(info, main, null, null);
+        }
+
         // A waiting replacement can fail before it may start, for example because its image is missing. It then keeps its place until its
         // restart delay is over. Otherwise a new task would be created for each failure, without any delay.
         bool isPreparing = kept?.IsBeingReplaced() == true && PullBeforeStop.IsPreparing(main);
@@ -130,7 +135,7 @@ internal static class SlotPlanner
 
             // The failures of one release say nothing about another one.
             bool hasSameWork = model is not null || SpecForm.HasSameWork(main.Spec, service.Spec?.Task);
-            tx.CreateTask(service.Id, key, desired, hasSameWork ? restarts : 0, model: model);
+            tx.CreateTask(service.Id, key, desired, hasSameWork ? restarts : 0, model: model, replaced: main);
         }
     }
 

@@ -6,7 +6,7 @@ import { count } from '../format.js';
 /** Describes work. The kinds `bad` and `busy` need attention. */
 export function workState({ kind, hosts, waiting, running, failed, retrying, isPaused, schedules, problem, scheduleProblem }) {
   const noHost = !hosts && kind !== 'lock' && 'no host has this work';
-  const problems = [failed && count(failed, 'failed job'), noHost, problem, scheduleProblem].filter(Boolean);
+  const problems = [failed && kind !== 'keyed' && kind !== 'leaderOnly' && count(failed, 'failed job'), noHost, problem, scheduleProblem].filter(Boolean);
   if (problems.length > 0) return { kind: failed || problem || (noHost && (waiting || schedules)) ? 'bad' : 'busy', text: problems.join('; ') };
   if (retrying) return { kind: 'busy', text: `${count(retrying, 'job')} in retries` };
   if (isPaused) return { kind: 'idle', text: 'paused' };

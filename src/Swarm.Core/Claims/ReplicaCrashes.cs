@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using System.Globalization;
+using Swarm.Api;
+using Swarm.Api.Objects;
+
+namespace Swarm.Core.Internal;
+
+/// <summary>Where an in-process task stands after its slot has lost a host.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public enum SuspectPhase
+{
+    /// <summary>It waits until another crash would neither break quorum nor implicate another suspect.</summary>
+    Waiting,
+
+    /// <summary>It may run, and another crash counts against it.</summary>
+    Probation,
+
+    /// <summary>It has passed its probation.</summary>
+    Cleared,
+
+    /// <summary>It has crashed too many hosts, and must not run.</summary>
+    Quarantined,
+}
+
+/// <summary>The crash record of a slot. Each in-process task inherits it, in a label, from the task that it replaces.</summary>
+/// <param name="Phase">Whether the task may run.</param>
+/// <param name="Count">The number of consecutive crashes.</param>
+/// <param name="Doublings">How often the probation was doubled.</param>
+/// <param name="LastCrashMs">The time of the last crash, in milliseconds since 1970.</param>
+/// <param name="Build">The application build that last ran the slot in isolation.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublings, long LastCrashMs, string Build)
+{
+    private const string Label = "swarm.ext.v1.crashes";
+
+    /// <summary>Gets whether the task must not start yet.</summary>
+    public bool IsHeld => Phase is SuspectPhase.Waiting or SuspectPhase.Quarantined;
+
+    /// <summary>Gets whether the task must not share its host with other isolated suspects.</summary>
+    public bool NeedsIsolation => Count >= CrashPolicy.IsolateAfter;
+
+    /// <summary>Gets how long a quarantined task is held.</summary>
+    public TimeSpan Quarantine => CrashPolicy.GetQuarantine(Count - CrashPolicy.IsolateAfter);
+
+    /// <summary>Reads the record of a task. Null if it has none.</summary>
+    public static ReplicaCrashes? Of(ClusterTask task) =>
+        LabelValues.Find(task.Annotations, Label)?.Split(' ', 5) is { Length: 5 } parts
+        && Enum.TryParse(parts[0], out SuspectPhase phase)
+        && uint.TryParse(parts[1], CultureInfo.InvariantCulture, out uint count)
+        && uint.TryParse(parts[2], CultureInfo.InvariantCulture, out uint doublings)
+        && long.TryParse(parts[3], CultureInfo.InvariantCulture, out long time)
+            ? new(phase, count, doublings, time, parts[4])
+            : null;
+
+    /// <summary>Explains why a task is held, as the rest of a sentence about it. Null if it is not held.</summary>
+    public static string? ExplainHold(ClusterTask task) =>
+        (task.DesiredState == TaskState.Ready ? Of(task) : null) switch
+        {
+            { Phase: SuspectPhase.Quarantined } crashes =>
+                $"is quarantined for {GoDuration.Format(crashes.Quarantine)}, because {crashes.Count} hosts crashed while running it. "
+                    + $"Deploy a fix, or run 'swarmctl service update --force {task.ServiceAnnotations?.Name}'",
+            { Phase: SuspectPhase.Waiting } =>
+                "may have crashed its last host, and is held back while another crash would break quorum or implicate other work",
+            _ => null,
+        };
+
+    /// <summary>Names a held task and explains why it is held. Null if it is not held.</summary>
+    public static string? Describe(ClusterTask task) =>
+        ExplainHold(task) is { } hold ? $"the replica {TaskNaming.Name(task)} {hold}" : null;
+
+    /// <summary>Returns a copy of a task with this record.</summary>
+    public ClusterTask AddTo(ClusterTask task)
+    {
+        Annotations annotations = task.Annotations?.Clone() ?? new();
+        annotations.Labels[Label] = string.Create(CultureInfo.InvariantCulture, $"{Phase} {Count} {Doublings} {LastCrashMs} {Build}");
+        return task.WithAnnotations(annotations);
+    }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core.Internal;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+
+namespace Swarm.Hosting;
+
+// The extra reports of claims that may have crashed their last host. Ordinary claims send none of them.
+internal sealed partial class ClaimRunner
+{
+    /// <summary>Gets the descriptions of the cluster's quarantined work. Thread-safe.</summary>
+    public IEnumerable<string> Quarantines =>
+        Volatile.Read(ref _clusterProblems).Where(IsQuarantine).Select(static problem => ForeignText.Clean(problem.Message));
+
+    private static bool IsQuarantine(WorkProblem problem) => problem.Kind == WorkProblem.Types.Kind.Quarantined;
+
+    private Task<ClaimCommand> RunWorkAsync(ClaimRun run) =>
+        run.Claim.IsOnProbation || run.Claim.MustConfirmStart ? RunSuspectAsync(run) : run.Work.RunAsync(run, this);
+
+    private async Task<ClaimCommand> RunSuspectAsync(ClaimRun run)
+    {
+        if (run.Claim.MustConfirmStart && !await ConfirmStartAsync(run))
+        {
+            return run.CreateReport(ClaimAction.Released);
+        }
+
+        // The host measures the probation, because the leader notices a crash only seconds later.
+        bool isJob = run.Work.Rules.IsJob;
+        using ITimer probation = ReportAfter(CrashPolicy.GetProbation(run.Claim.ProbationDoublings), isFinal: !isJob);
+        using ITimer? stable = isJob ? ReportAfter(CrashPolicy.StableJobTime, isFinal: true) : null;
+        ClaimCommand report = await run.Work.RunAsync(run, this);
+        if (report.Action == ClaimAction.Returned)
+        {
+            Reports.Report(CreateSurvival(isFinal: true));
+        }
+
+        return report;
+
+        ClaimCommand CreateSurvival(bool isFinal) => run.CreateReport(ClaimAction.Survived).WithIsFinal(isFinal);
+
+        ITimer ReportAfter(TimeSpan time, bool isFinal) =>
+            Mailbox.Time.CreateTimer(_ => Report(CreateSurvival(isFinal)), null, time, Timeout.InfiniteTimeSpan);
+    }
+
+    private async Task<bool> ConfirmStartAsync(ClaimRun run)
+    {
+        var response = new TaskCompletionSource<ClaimResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using CancellationTokenRegistration stop = run.Cancellation.Token.Register(() => response.TrySetResult(new ClaimResult()));
+        Reports.Report(run.CreateReport(ClaimAction.Starting), response);
+        return (await response.Task).Code == 0 && run.Stop is null;
+    }
+}

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Takes in-process tasks through probation and quarantine. It is part of <see cref="ClaimController"/>, because replicas share their
+/// process with claims, and one <see cref="SuspectPlacement"/> must keep all suspects apart. Not thread-safe.
+/// </summary>
+internal sealed class SuspectReplicas(IReadOnlyCollection<HostIndex> hosts, ManagerStatusList managers)
+{
+    private const string TimerKey = "replicas";
+
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+
+    private readonly SortedDictionary<string, Suspect> _suspects = new(StringComparer.Ordinal);
+    private bool _mustCheck;
+
+    /// <summary>Gets or sets whether a replica has just been quarantined, so that suspect jobs can be acquitted.</summary>
+    public bool HasNewCulprit { get; set; }
+
+    public IEnumerable<ClusterTask> OnProbation =>
+        _suspects.Values.Where(static suspect => suspect.Crashes.Phase == SuspectPhase.Probation).Select(static suspect => suspect.Task);
+
+    /// <summary>Gives a new task the crash record of the task that it replaces. A new or forced spec starts without one.</summary>
+    public static ClusterTask Inherit(ClusterTask task, ClusterTask? replaced, IStoreTransaction tx)
+    {
+        if (
+            replaced is null
+            || RuntimeNames.Get(task.Spec) != RuntimeNames.InProcess
+            || !Equals(task.Spec, replaced.Spec)
+            || GetNextRecord(replaced, tx) is not { } crashes
+        )
+        {
+            return task;
+        }
+
+        return crashes.AddTo(crashes.IsHeld ? task.WithDesiredState(TaskState.Ready) : task);
+    }
+
+    public void Initialize(IStoreReader head)
+    {
+        foreach (ClusterTask task in head.All<ClusterTask>())
+        {
+            Set(task.Id, task);
+        }
+    }
+
+    public void OnChanged(in StoreChange change)
+    {
+        if (change.Subject is ClusterTask task)
+        {
+            HasNewCulprit |= change.Action == ChangeAction.Create && ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined };
+            Set(task.Id, change.New as ClusterTask);
+        }
+    }
+
+    public void OnTimer(string key) => _mustCheck |= key == TimerKey;
+
+    /// <returns>False if the turn has no room for more writes.</returns>
+    public bool TryCheck(IControllerContext context)
+    {
+        if (!_mustCheck || _suspects.Count == 0)
+        {
+            return true;
+        }
+
+        var placement = new SuspectPlacement(hosts, OnProbation, context.Head, managers.Members);
+        foreach (Suspect suspect in _suspects.Values.ToList())
+        {
+            if (Advance(suspect, placement, context) is { } next)
+            {
+                if (!context.TryUpdate(tx => tx.Update(next.AddTo(tx.Get<ClusterTask>(suspect.Task.Id)!))))
+                {
+                    return false;
+                }
+            }
+            else if (!suspect.IsLogged && suspect.Task.NodeId.Length > 0 && ReplicaCrashes.Describe(suspect.Task) is { } problem)
+            {
+                suspect.IsLogged = true;
+                context.Log(problem);
+            }
+        }
+
+        _mustCheck = false;
+        context.SetTimer(TimerKey, context.Now + CheckInterval);
+        return true;
+    }
+
+    private static ReplicaCrashes? GetNextRecord(ClusterTask replaced, IStoreTransaction tx)
+    {
+        ReplicaCrashes? before = ReplicaCrashes.Of(replaced);
+        if (before is { IsHeld: true })
+        {
+            return before;
+        }
+
+        long nowMs = tx.Now.ToDateTimeOffset().ToUnixTimeMilliseconds();
+        ReplicaCrashes next = before ?? new(SuspectPhase.Cleared, 0, 0, 0, "");
+        if (WasLostWithHost(replaced, tx.Get<Node>(replaced.NodeId)))
+        {
+            uint doublings = next.Count > 0 ? next.Doublings : CrashPolicy.ExtendProbation(next.Doublings, next.LastCrashMs, nowMs);
+            next = next with { Count = next.Count + 1, Doublings = doublings, LastCrashMs = nowMs };
+            if (next.Count >= ClaimLimits.MaxDeaths)
+            {
+                return next with { Phase = SuspectPhase.Quarantined };
+            }
+        }
+        else if (!CrashPolicy.IsRecent(next.LastCrashMs, nowMs))
+        {
+            return null;
+        }
+        else if (next.Phase == SuspectPhase.Cleared)
+        {
+            return before;
+        }
+
+        bool mustWait = next.NeedsIsolation || tx.All<Node>().Any(static node => node.Role == NodeRole.Manager && node.IsEphemeral());
+        return next with { Phase = mustWait ? SuspectPhase.Waiting : SuspectPhase.Probation };
+    }
+
+    // A task that crashes in its first instruction may never report that it is running.
+    private static bool WasLostWithHost(ClusterTask task, Node? node) =>
+        task.Status.HasEndedWithHost()
+        || (
+            task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running
+            && task.DesiredState > TaskState.Ready
+            && node?.HasAnnouncedStop() != true
+            && (node is null || node.HasLost(task) || (task.DesiredState == TaskState.Shutdown && NodeReturn.WasLost(task)))
+        );
+
+    // Whether the trial is over for another reason than a crash.
+    private static bool HasEndedTrial(ClusterTask task) =>
+        ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Cleared }
+        || (
+            task.ObservedState().IsTerminal()
+                ? !task.Status.HasEndedWithHost()
+                : task.DesiredState > TaskState.Complete && !NodeReturn.WasLost(task)
+        );
+
+    // Returns null if the task stays in its phase.
+    private static ReplicaCrashes? Advance(Suspect suspect, SuspectPlacement placement, IControllerContext context)
+    {
+        ClusterTask task = suspect.Task;
+        ReplicaCrashes crashes = suspect.Crashes;
+        if (context.Head.Get<Node>(task.NodeId) is not { Status.State: NodeStatus.Types.State.Ready } node)
+        {
+            suspect.RunningSince = null;
+            return null;
+        }
+
+        if (crashes.Phase == SuspectPhase.Probation)
+        {
+            // A task that is stuck before its start must not block the trials of other suspects.
+            suspect.RunningSince ??= task.DesiredState > TaskState.Ready ? context.Now : null;
+            bool hasPassed = suspect.RunningSince + CrashPolicy.GetProbation(crashes.Doublings) <= context.Now;
+            return hasPassed ? crashes with { Phase = SuspectPhase.Cleared, Count = 0 } : null;
+        }
+
+        bool isQuarantined =
+            crashes.Phase == SuspectPhase.Quarantined
+            && context.Time.GetStart(DateTimeOffset.FromUnixTimeMilliseconds(crashes.LastCrashMs)) + crashes.Quarantine > context.Now
+            && !CrashPolicy.IsReplaced(crashes.Build, context.Head.All<Node>());
+        bool waitsForService =
+            context.Head.Get<Service>(task.ServiceId) is { } service && StartOrderGate.IsHeld(task, service, context.Head);
+        if (isQuarantined || waitsForService || !placement.CanStart(task, crashes))
+        {
+            return null;
+        }
+
+        placement.Add(task);
+        return crashes with { Phase = SuspectPhase.Probation, Build = CrashPolicy.GetBuild(node) };
+    }
+
+    private void Set(string id, ClusterTask? task)
+    {
+        _suspects.Remove(id, out Suspect? old);
+        if (old is not null && (task is null || HasEndedTrial(task)))
+        {
+            foreach (HostIndex host in hosts)
+            {
+                host.ReplicasOnTrial.Remove(id);
+            }
+        }
+
+        if (
+            task is { DesiredState: <= TaskState.Complete }
+            && ReplicaCrashes.Of(task) is { Phase: not SuspectPhase.Cleared } crashes
+            && !task.ObservedState().IsTerminal()
+        )
+        {
+            bool hasSameState = old?.Task.ObservedState() == task.ObservedState();
+            _suspects[id] = new Suspect(task, crashes)
+            {
+                RunningSince = hasSameState ? old?.RunningSince : null,
+                IsLogged = old?.IsLogged == true,
+            };
+            _mustCheck = true;
+            if (crashes is { Phase: SuspectPhase.Probation, NeedsIsolation: true } && old?.Crashes.Phase != SuspectPhase.Probation)
+            {
+                hosts.FirstOrDefault(host => host.Lease.NodeId == task.NodeId && !host.Lease.IsReplaced)?.ReplicasOnTrial.Add(id);
+            }
+        }
+    }
+
+    private sealed record Suspect(ClusterTask Task, ReplicaCrashes Crashes)
+    {
+        // Only in memory: a new leader cannot know that the host has stayed up, so it restarts the probation.
+        public DateTimeOffset? RunningSince { get; set; }
+
+        public bool IsLogged { get; set; }
+    }
+}
