@@ -62,6 +62,12 @@ internal enum HostFaultKind
     /// <summary>A job ends each process that runs it. It fails, and the quorum returns. With volumes, the next faults happen meanwhile.</summary>
     PoisonJob,
 
+    /// <summary>A key crashes each process that runs it. It alone is quarantined, and the cluster keeps its state.</summary>
+    PoisonKey,
+
+    /// <summary>The same for leader-only work.</summary>
+    PoisonLeader,
+
     /// <summary>The network fails or all hosts pause, while a long job runs. It does not start again.</summary>
     OutageBesideLongJob,
 
@@ -125,6 +131,8 @@ internal sealed record HostFault(
     [
         HostFaultKind.PoisonJob,
         HostFaultKind.PoisonJob,
+        HostFaultKind.PoisonKey,
+        HostFaultKind.PoisonLeader,
         HostFaultKind.OutageBesideLongJob,
         HostFaultKind.FillQueue,
     ];
@@ -172,7 +180,7 @@ internal sealed record HostFault(
         Kind switch
         {
             HostFaultKind.SlowLeaderDisk => $"{Kind} by {Length}",
-            HostFaultKind.PoisonJob => $"{Kind} after {Length / 4}",
+            >= HostFaultKind.PoisonJob and <= HostFaultKind.PoisonLeader => $"{Kind} after {Length / 4}",
             HostFaultKind.Heal or >= HostFaultKind.BlockAllPools => $"{Kind}",
             HostFaultKind.Pause or HostFaultKind.BlockPool or HostFaultKind.SlowPool or HostFaultKind.SlowDisk =>
                 $"{Kind} host-{Host + 1} for {Length}",

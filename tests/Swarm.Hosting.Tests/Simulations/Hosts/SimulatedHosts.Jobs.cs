@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -32,6 +33,14 @@ internal sealed partial class SimulatedHosts
         {
             case HostFaultKind.PoisonJob:
                 PoisonJob(machine, fault.Length / 4);
+                break;
+            case HostFaultKind.PoisonKey:
+                Poison("key/shard", fault.Length / 4, () => Shop.FindHolder("key/shard/0"));
+                break;
+            case HostFaultKind.PoisonLeader:
+                Poison("leader/leader", fault.Length / 4, () =>
+                    Application.Leaders is [.., var last] ? FindMachine(last.Machine)?.Host : null
+                );
                 break;
             case HostFaultKind.OutageBesideLongJob:
                 OutageBesideLongJob(machine);
@@ -74,6 +83,47 @@ internal sealed partial class SimulatedHosts
 
         Claim? Find() =>
             FindLeader() is { } leader ? ClaimRecords.FindClaim(leader.Node.Manager!.Writer.Committed, $"queue/report/{id}") : null;
+    }
+
+    private void Poison(string work, TimeSpan workTime, Func<SimulatedHost?> findHolder)
+    {
+        string cluster = Machines[0].Node.ClusterId;
+
+        // Each further factor of eight in the number of suspects costs one more crash.
+        int suspects = Claims().Count(static claim => ClaimRules.Of(claim.Work).IsEndless);
+        int maxCrashes = CrashPolicy.IsolateAfter + (int)Math.Ceiling(Math.Log2(suspects) / 3);
+        _crashes = 0;
+        for (DateTimeOffset start = Loop.Now; !Claims().Any(IsQuarantined); RunFor(CheckInterval / 4))
+        {
+            Require(Loop.Now - start < Limit && _crashes <= maxCrashes, $"{work} is not quarantined after {_crashes} crashes");
+            Shop.Close();
+            if (findHolder() is { } process)
+            {
+                // The margin keeps the crash within the probation, although the start is noticed late.
+                RunFor(workTime * 0.9);
+                if (findHolder() == process)
+                {
+                    CrashAndRestart(process);
+                }
+            }
+        }
+
+        RunFor(Minute);
+        string[] blamed = [.. Claims().Where(IsQuarantined).Select(ClaimIds.Of)];
+        Require(blamed.SequenceEqual([$"{work}/0"]), $"{work}/0 crashed its hosts, but these are quarantined: {string.Join(", ", blamed)}");
+        Require(findHolder() is null, $"{work}/0 is running despite its quarantine");
+        Require(Machines.All(m => m.Node.ClusterId == cluster), $"{work} has cost the state of the cluster");
+        Call(FindLeader()!, services => services.GetRequiredService<SwarmNode>().Client.Work.RetryAsync(work, "0"));
+        Settle(withSchedule: false);
+
+        static bool IsQuarantined(Claim claim) => claim is { State: Claim.Types.State.Failed, Quarantines: > 0 };
+
+        IEnumerable<Claim> Claims() =>
+            FindLeader()
+                ?.Node.Manager!.Writer.Committed.ResourcesByKind(ClaimRecords.ClaimKind)
+                .Select(ClaimRecords.ReadClaim)
+                .OfType<Claim>()
+            ?? [];
     }
 
     private void OutageBesideLongJob(HostMachine machine)
@@ -144,7 +194,7 @@ internal sealed partial class SimulatedHosts
         {
             if (Machines.FirstOrDefault(m => m.Host == process && !m.IsOff) is { } machine)
             {
-                Note($"a job ends the process of {machine.Name}");
+                Note($"user code crashes the process of {machine.Name}");
                 _crashes++;
                 _rules.ObserveManagers();
                 TurnOff(machine, silently: false);

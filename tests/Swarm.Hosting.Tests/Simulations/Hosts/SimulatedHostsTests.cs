@@ -124,6 +124,12 @@ public sealed class SimulatedHostsTests
     public void JobEndsItsProcess_OnHostsWithoutVolumes_ItFails_AndTheClusterStays() =>
         Run(ThreeHostsWithoutVolumes, "3 processes have died", new HostFault(HostFaultKind.PoisonJob, 0, Length: TimeSpan.FromSeconds(2)));
 
+    [Theory]
+    [InlineData(ThreeHosts, nameof(HostFaultKind.PoisonKey))]
+    [InlineData(ThreeHostsWithoutVolumes, nameof(HostFaultKind.PoisonLeader))]
+    public void EndlessWorkCrashesItsProcess_ItIsQuarantined_AndTheClusterStays(ulong seed, string kind) =>
+        Run(seed, "is quarantined", new HostFault(Enum.Parse<HostFaultKind>(kind), 0, Length: TimeSpan.FromSeconds(4)));
+
     [Fact]
     public void NewClusterWithoutVolumes_RunsNoJobBeforeItCanLoseAHost()
     {

@@ -91,6 +91,9 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         AddOffice(node);
     }
 
+    /// <summary>Finds the process that is running a claim.</summary>
+    public SimulatedHost? FindHolder(string id) => _holders.FindLast(h => h.Name == id && !h.Host.Crashed)?.Host;
+
     /// <summary>Sets the number of devices.</summary>
     public static Task SetDevicesAsync(IServiceProvider host, int count) =>
         host.GetRequiredService<IKeySet<Device>>().SetAsync(Enumerable.Range(0, count).Select(static number => $"{number}"));
@@ -135,6 +138,15 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         }
 
         _noted = state;
+        string[] endless = ["key/shard/", "leader/"];
+        foreach (Api.Objects.Resource resource in endless.SelectMany(prefix => state.ResourcesByKind(ClaimRecords.ClaimKind, prefix)))
+        {
+            if (ClaimRecords.ReadClaim(resource) is { } claim && claim.CountLostHosts() == ClaimLimits.MaxDeaths)
+            {
+                _explainedDeaths.UnionWith([.. claim.DeadLeaseIds, .. claim.LostLeaseIds]);
+            }
+        }
+
         foreach (
             Claim order in state.ResourcesByKind(ClaimRecords.ClaimKind, "queue/order/").Select(ClaimRecords.ReadClaim).OfType<Claim>()
         )
@@ -248,12 +260,14 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         _hostsOfJob.TryAdd(attempt.JobId, []);
         _hostsOfJob[attempt.JobId].Add(host);
         Require(!NodesStay || run.Claim.Deaths <= _stops.Keys.Count(HasDied), $"{run.Id} is blamed for more deaths than there were");
-        if (run.Claim.Deaths > 0)
+        if (run.Claim.DeadLeaseIds.Count > 0)
         {
             _suspects.RemoveAll(other =>
                 other.Host.Crashed || !other.Run.IsHeld || _explainedDeaths.Overlaps(other.Run.Claim.DeadLeaseIds)
             );
-            bool isAlone = !_suspects.Exists(other => other.Host == host && Math.Max(other.Run.Claim.Deaths, run.Claim.Deaths) > 1);
+            bool isAlone = !_suspects.Exists(other =>
+                other.Host == host && Math.Max(other.Run.Claim.DeadLeaseIds.Count, run.Claim.DeadLeaseIds.Count) > 1
+            );
             Require(isAlone || !run.IsHeld, $"{run.Id} shares {host.Name} with another suspect after two deaths");
             _suspects.Add((host, run));
         }
