@@ -63,7 +63,8 @@ internal sealed partial class ClaimRunner
     // _problem alone is only the error of whichever attempt failed last.
     private string DescribeProblem() =>
         _lease.Failures > 0 && _connection.SilentManagers is { Length: > 0 } silent
-            ? $"{_problem.TrimEnd('.')}. No response through {string.Join(", ", silent)}. " + "If the managers are running, check the firewall and the MTU on these paths"
+            ? $"{_problem.TrimEnd('.')}. No response through {string.Join(", ", silent)}. "
+                + "If the managers are running, check the firewall and the MTU on these paths"
             : _problem;
 
     private async Task<T> RetryAsync<T>(Func<ClaimRoute, Task<T>> call, CancellationToken cancellationToken)

@@ -59,7 +59,11 @@ public sealed class HealthTests : IDisposable
             { "disk full", "Degraded", "the disk is full" },
             { "not declared", "Degraded", "the port is taken" },
             { "executor unable", "Degraded", "executor docker: the engine does not answer" },
-            { "executor unable and no leader", "Unhealthy", "this manager can reach no leader; executor docker: the engine does not answer" },
+            {
+                "executor unable and no leader",
+                "Unhealthy",
+                "this manager can reach no leader; executor docker: the engine does not answer"
+            },
         };
 
     public void Dispose() => _temporary.Dispose();

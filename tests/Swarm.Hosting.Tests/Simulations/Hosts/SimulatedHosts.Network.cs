@@ -34,13 +34,18 @@ internal sealed partial class SimulatedHosts
             string id = $"large-{++_jobs}";
             Task call = caller
                 .Host.Create("operator")
-                .RunAsync(() => SimulatedShop.EnqueueReportAsync(caller.Program.Services, id, default, crashes: false, default, LargeJobBytes));
+                .RunAsync(() =>
+                    SimulatedShop.EnqueueReportAsync(caller.Program.Services, id, default, crashes: false, default, LargeJobBytes)
+                );
             jobs.Enqueue((id, Loop.Now, call));
             RunFor(CheckInterval);
             if (Loop.Now - jobs.Peek().Enqueued >= limit)
             {
                 (string due, _, Task stored) = jobs.Dequeue();
-                Require(stored.IsCompletedSuccessfully || (hitsLeader && !CanElectWithinALease), $"{due} was not enqueued: {stored.Exception}");
+                Require(
+                    stored.IsCompletedSuccessfully || (hitsLeader && !CanElectWithinALease),
+                    $"{due} was not enqueued: {stored.Exception}"
+                );
                 RequireFinished(due, limit);
             }
         }
