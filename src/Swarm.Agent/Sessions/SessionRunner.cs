@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
@@ -8,6 +7,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Agent.Sessions;
 
@@ -16,9 +16,6 @@ namespace Swarm.Agent.Sessions;
 /// </summary>
 internal sealed partial class SessionRunner
 {
-    // Fills a jumbo frame, but fits in TCP's initial window, so the probe takes one round trip.
-    private static readonly ByteString ProbePadding = ByteString.CopyFrom(new byte[9000]);
-
     private readonly SwarmAgentOptions _options;
     private readonly SessionMachine _machine;
     private readonly IRpcConnector _connector;
@@ -296,27 +293,13 @@ internal sealed partial class SessionRunner
         }
     }
 
-    // A session request marks the node READY, and is small enough to pass an MTU black hole that drops assignments or status reports.
-    // Without this probe, each retry would keep such a node from going DOWN, and its tasks would never be rescheduled.
-    private static async Task ProbePathAsync(SessionConnection connection)
-    {
-        try
-        {
-            await connection.Peer.CapabilitiesAsync(new() { Padding = ProbePadding }, cancellationToken: connection.Closed);
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            // SwarmKit managers do not support this call.
-        }
-
-        connection.Closed.ThrowIfCancellationRequested();
-    }
-
     private async Task<bool> SessionAsync(SessionConnection connection, SessionRequest request)
     {
+        // A session request marks the node READY, and is small enough to pass an MTU black hole that drops assignments or statuses.
+        // Without the probe, each retry would keep such a node from going DOWN, and its tasks would never be rescheduled.
         if (_mustProbe)
         {
-            await ProbePathAsync(connection);
+            await MtuProbe.SendAsync(connection.Invoker, _mailbox.Time.GetUtcNow() + _options.RpcTimeout, connection.Closed);
         }
 
         using AsyncServerStreamingCall<SessionMessage> call = connection.Dispatcher.Session(request, cancellationToken: connection.Closed);

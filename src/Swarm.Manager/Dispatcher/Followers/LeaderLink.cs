@@ -5,6 +5,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -22,6 +23,7 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
     private (ChannelWriter<ServedNodeChanges> Reports, CancellationTokenSource End)? _link;
     private bool _isRunning;
     private bool _watchesQuorum;
+    private bool _mustProbe;
 
     /// <summary>Reports to the leader as long as it is another manager. Call it after each change of the leader.</summary>
     public void Run() => runner.Mailbox.Observe(RunAsync());
@@ -118,6 +120,7 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
         }
         catch (Exception e) when (e is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException)
         {
+            _mustProbe = true;
             throw new SwarmException(SwarmErrorCode.OutcomeUnknown, "the leader did not confirm the report. Report again in a moment", e);
         }
     }
@@ -129,6 +132,13 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
         _link = (reports.Writer, end);
         try
         {
+            // Reports are small. If only they get through, this manager must not keep nodes whose task statuses it cannot deliver.
+            if (_mustProbe)
+            {
+                await MtuProbe.SendAsync(route.Invoker, runner.Mailbox.Time.GetUtcNow() + WriteTimeout, end.Token);
+                _mustProbe = false;
+            }
+
             using AsyncDuplexStreamingCall<ServedNodeChanges, ServedNodeChangesResponse> call = new ServedNodes.ServedNodesClient(
                 route.Invoker
             ).Report(cancellationToken: end.Token);
