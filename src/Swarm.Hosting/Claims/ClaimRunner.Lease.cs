@@ -179,7 +179,9 @@ internal sealed partial class ClaimRunner
             && !request.IsStopping
             && _stream is { IsCancellationRequested: false }
             && _clock.Now - _lease.RenewedAt < _times.HedgeDelay;
-        if (!_lease.IsHeld && !_stalls.IsBackingOff)
+
+        // During a backoff, the new lease stays unconfirmed. It still tells the leader that this process did not crash.
+        if (!_lease.IsHeld)
         {
             request.IsFirst = _lease.IsFirst;
             request.MinFencingToken = MinFencingToken;

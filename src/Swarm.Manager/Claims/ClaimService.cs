@@ -76,13 +76,15 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         return _runner.ServeAsync(responseStream, (stream, _) => _streams.Open(stream, request.LeaseId, nodeId), context.CancellationToken);
     }
 
-    public override Task<ClaimResults> Write(ClaimCommands request, ServerCallContext context) =>
-        _pending.TrackAsync(() => WriteAsync(request, context));
+    public override async Task<ClaimResults> Write(ClaimCommands request, ServerCallContext context)
+    {
+        using CallSlot slot = Enter($"write {context.GetCaller().NodeId}");
+        return await _pending.TrackAsync(() => WriteAsync(request, context));
+    }
 
     private async Task<ClaimResults> WriteAsync(ClaimCommands request, ServerCallContext context)
     {
         ICallerIdentity caller = context.GetCaller();
-        using CallSlot slot = Enter($"write {caller.NodeId}");
         if (request.Commands.Count == 0)
         {
             _runner.Mailbox.Post(SubmitDelayed);

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+using Swarm.Core.Internal;
+
 namespace Swarm.Manager;
 
 /// <summary>Tracks the claim writes in progress, so that hosts can tell a slow leader from a broken path. Thread-safe.</summary>
@@ -35,7 +38,7 @@ internal sealed class PendingWrites(TimeProvider time)
         {
             return await write();
         }
-        catch (Exception e) when (e is not OperationCanceledException)
+        catch (Exception e) when (!IsCallerFault(e))
         {
             hasFailed = true;
             throw;
@@ -49,4 +52,11 @@ internal sealed class PendingWrites(TimeProvider time)
             }
         }
     }
+
+    // One misbehaving caller must not excuse every stalled host.
+    private static bool IsCallerFault(Exception error) =>
+        error
+            is OperationCanceledException
+                or SwarmException { Code: SwarmErrorCode.InvalidArgument or SwarmErrorCode.Aborted }
+                or SwarmException { Reason: ClaimReasons.SessionExpired };
 }

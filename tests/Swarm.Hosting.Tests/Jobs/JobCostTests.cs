@@ -34,8 +34,10 @@ public sealed class JobCostTests(ITestOutputHelper output) : IDisposable
         output.WriteLine($"{_world.State.Index - index} entries, and {perJob} messages and {stepsPerJob} steps for each job");
         Assert.Equal(Jobs, _world.Mails.Count);
         Assert.InRange((int)(_world.State.Index - index), Jobs, Jobs + 5);
-        Assert.InRange(perJob, 1, 27);
-        Assert.InRange(stepsPerJob, 1, 149);
+
+        // Placement is random, and jobs on the leader cost less. Seeds range from 25 to 29 messages, and from 145 to 154 steps.
+        Assert.InRange(perJob, 1, 29);
+        Assert.InRange(stepsPerJob, 1, 155);
         Assert.All(_world.Machines, machine => Assert.Equal(_world.State.Index, machine.Node.Manager!.Writer.Committed.Index));
     }
 }

@@ -69,7 +69,10 @@ internal sealed class SuspectReplicas(IReadOnlyCollection<HostIndex> hosts, Mana
             return true;
         }
 
-        var placement = new SuspectPlacement(hosts, OnProbation, context.Head, managers.Members);
+        var placement = new SuspectPlacement(hosts, OnProbation, context.Head, managers.Members)
+        {
+            HasOtherNodes = context.Head.Count<Node>() > 1,
+        };
         foreach (Suspect suspect in _suspects.Values.ToList())
         {
             if (Advance(suspect, placement, context) is { } next)

@@ -58,7 +58,7 @@ internal sealed class DetourMonitor(ManagerConsensus consensus, LeaderForwarding
 
     private async Task ProbeAsync(ulong id)
     {
-        if (consensus.Members.Find(id) is not { Kind: not RaftPeerKind.SwarmKit } member)
+        if (consensus.Members.Find(id) is not { } member)
         {
             return;
         }

@@ -23,7 +23,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     private readonly ProbedConnection _probed;
     private int _silentTicks;
     private volatile bool _hasTraffic;
-    private volatile bool _isUnreachable;
+    private ulong _unreachableInTerm = ulong.MaxValue;
     private RaftPeerKind _kind;
     private bool _wasKnown;
     private bool _isDetecting;
@@ -48,8 +48,8 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
 
     internal RaftPeer Peer => _connection.Peer;
 
-    /// <summary>Gets whether the last probe went unanswered. Thread-safe.</summary>
-    internal bool IsUnreachable => _isUnreachable;
+    /// <summary>Gets whether the last probe went unanswered in the current term. Thread-safe.</summary>
+    internal bool IsUnreachable => Volatile.Read(ref _unreachableInTerm) == _owner.Node.Term;
 
     /// <summary>Gets whether the link waits before it connects again. Thread-safe.</summary>
     private bool IsPaused => Volatile.Read(ref _paused) > 0;
@@ -80,8 +80,11 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     /// <returns>The response, or null if the member cannot be reached.</returns>
     internal async Task<Api.Ext.ProbeResponse?> ProbeAsync(bool probeBack = false)
     {
-        Api.Ext.ProbeResponse? response = await _probed.ProbeAsync(FailoverBudget.RedialAfter(_owner.Node.ElectionTimeout), probeBack);
-        _isUnreachable = response is null;
+        // A snapshot can fill a slow link for minutes, and would start over on a new connection. Its chunks have their own timeout.
+        TimeSpan redialAfter = _sending is null ? FailoverBudget.RedialAfter(_owner.Node.ElectionTimeout) : Timeout.InfiniteTimeSpan;
+        ulong term = _owner.Node.Term;
+        Api.Ext.ProbeResponse? response = await _probed.ProbeAsync(redialAfter, probeBack);
+        Volatile.Write(ref _unreachableInTerm, response is null ? term : ulong.MaxValue);
         return response;
     }
 

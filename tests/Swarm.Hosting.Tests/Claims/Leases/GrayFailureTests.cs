@@ -100,6 +100,7 @@ public sealed class GrayFailureTests
         Check(world, delays.Max() <= 2 * Lease, $"a job took {delays.Max()}");
         Check(world, sick.LostLeases == 3, $"it lost {sick.LostLeases} leases");
         Assert.Contains("its assignments did not arrive through 10.0.0.", sick.Health.Description, StringComparison.Ordinal);
+        Assert.Contains(Manager.ClaimRecords.GetAllLeases(world.State), lease => lease.NodeId == sick.Node.NodeId && lease.IsStarting);
         world.Enqueue("calls still work", host: Worker);
         world.StopFaults();
         world.Until(() => sick.Health.Status == HealthStatus.Healthy);
