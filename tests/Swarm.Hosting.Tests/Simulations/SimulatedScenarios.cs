@@ -74,6 +74,13 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
         Thread[] threads = [.. Enumerable.Range(0, Math.Min(Environment.ProcessorCount, seeds.Length)).Select(_ => new Thread(RunSeeds))];
         Array.ForEach(threads, static thread => thread.Start());
         Array.ForEach(threads, static thread => thread.Join());
+
+        // Shrinking takes minutes, so it must not delay the news of a failure.
+        foreach (ulong seed in _failed.Take(MaxShrunk))
+        {
+            Report(Describe(create(seed).Shrink()));
+        }
+
         Report($"actions with an effect: {string.Join(", ", _effects.Select(static e => $"{e.Key} {e.Value}"))}");
         return _failed;
     }
@@ -89,7 +96,7 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
             if (result.Error is { } error)
             {
                 _failed.Enqueue(scenario.Seed);
-                Report(_failed.Count <= MaxShrunk ? Describe(scenario.Shrink()) : $"seed {scenario.Seed}: {error}");
+                Report($"seed {scenario.Seed}: {error}");
             }
 
             int ended = Interlocked.Increment(ref _ended);
