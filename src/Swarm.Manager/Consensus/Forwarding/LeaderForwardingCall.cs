@@ -171,8 +171,8 @@ internal sealed class LeaderForwardingCall
             RpcErrors.WasNotSent(failure)
             || (!RpcErrors.IsTransportError(failure) && RpcErrors.ToSwarmException(failure).Code == SwarmErrorCode.NotLeader)
             || SwarmKitTexts.IsSecondRedirect(RpcErrors.ToErrorCode(failure.StatusCode), failure.Status.Detail);
-        bool wasClosedHere = route.StreamsEnd.IsCancellationRequested || failure.Status.DebugException is not null;
-        bool isLost = RpcErrors.IsTransportError(failure) || (failure.StatusCode == StatusCode.Cancelled && wasClosedHere);
+        bool isLost =
+            WasConnectionLost(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsEnd.IsCancellationRequested);
         if (isRejected || (isLost && isIdempotent))
         {
             return ErrorAction.Retry;
@@ -180,6 +180,11 @@ internal sealed class LeaderForwardingCall
 
         return isLost ? ErrorAction.Unknown : ErrorAction.Return;
     }
+
+    // When a probe replaces the connection, gRPC reports its open calls as canceled, without the trailer that a manager would send.
+    private static bool WasConnectionLost(RpcException error) =>
+        RpcErrors.IsTransportError(error)
+        || (error.StatusCode == StatusCode.Cancelled && error.Trailers.Get(RpcErrors.CodeTrailer) is null);
 
     /// <summary>Converts an error of the leader to the error of this call.</summary>
     private RpcException ToCallError(RpcException error)
@@ -482,7 +487,7 @@ internal sealed class LeaderForwardingCall
             return error;
         }
 
-        if (RpcErrors.IsTransportError(failure))
+        if (WasConnectionLost(failure))
         {
             return new SwarmException(
                 SwarmErrorCode.Unavailable,
