@@ -89,6 +89,13 @@ internal sealed partial class SimulatedHosts
     {
         string cluster = Machines[0].Node.ClusterId;
 
+        // Work that is still on probation after an earlier fault would be present at more crashes than the culprit.
+        Shop.Close();
+        for (DateTimeOffset start = Loop.Now; Claims().Any(IsOnProbation) || HasSuspectReplicas(); RunFor(CheckInterval))
+        {
+            Require(Loop.Now - start < Limit, $"a probation does not end: {Claims().FirstOrDefault(IsOnProbation)}");
+        }
+
         // Each further factor of eight in the number of suspects costs one more crash.
         int suspects = Claims().Count(static claim => ClaimRules.Of(claim.Work).IsEndless);
         int maxCrashes = CrashPolicy.IsolateAfter + (int)Math.Ceiling(Math.Log2(suspects) / 3);
@@ -115,6 +122,15 @@ internal sealed partial class SimulatedHosts
         Require(Machines.All(m => m.Node.ClusterId == cluster), $"{work} has cost the state of the cluster");
         Call(FindLeader()!, services => services.GetRequiredService<SwarmNode>().Client.Work.RetryAsync(work, "0"));
         Settle(withSchedule: false);
+
+        bool HasSuspectReplicas() =>
+            FindLeader()
+                ?.Node.Manager!.Writer.Committed.All<Api.Objects.ClusterTask>()
+                .Any(static task =>
+                    task.DesiredState <= Api.TaskState.Running && ReplicaCrashes.Of(task) is { Phase: not SuspectPhase.Cleared }
+                ) == true;
+
+        static bool IsOnProbation(Claim claim) => claim.IsOnProbation && ClaimRules.Of(claim.Work).IsEndless;
 
         static bool IsQuarantined(Claim claim) => claim is { State: Claim.Types.State.Failed, Quarantines: > 0 };
 
