@@ -35,7 +35,7 @@ public sealed class AgentRestartTests
         Assert.NotEmpty(_world.Executor.Hostname);
         Assert.True(_world.Executor.World["t1"].IsRunning);
         Assert.All(["t1", "done"], id => Assert.Equal(1, _world.Executor.World[id].Starts));
-        Assert.True(_manager.Calls.Count(static call => call == "Session") > 50, "the agent must continue to retry");
+        Assert.True(_manager.Calls.Count(static call => call is "Session" or "Capabilities") > 50, "the agent must continue to retry");
 
         _manager.IsUp = true;
         _world.UntilReported("t1", TaskState.Running);

@@ -57,7 +57,7 @@ public sealed class MethodRolesTests
 
             ("CA" or "Health" or "Raft" or "RaftMembership" or "ServedNodes" or "StateHashes", _)
             or
-            ("RaftLink", "Messages")
+            ("RaftLink", "Messages" or "Probe")
             or
             ("Backup", "Save" or "Restore")
             or ("Clients", "Create" or "List" or "Revoke") => AllowedCallers.Manager,

@@ -116,11 +116,8 @@ internal sealed class CrashWorld(ulong seed, bool hasVolumes = true)
         {
             while (CrashAfter != 0 || !IsPoison(name))
             {
-                await Task.Delay(
-                    TimeSpan.FromSeconds(CrashAfter > 0 ? CrashAfter.Value : 1 + (4 * Random.NextDouble())),
-                    process.Time,
-                    stop
-                );
+                double seconds = CrashAfter > 0 ? CrashAfter.Value : 1 + (4 * Random.NextDouble());
+                await Task.Delay(TimeSpan.FromSeconds(seconds), process.Time, stop);
                 if (IsPoison(name))
                 {
                     break;

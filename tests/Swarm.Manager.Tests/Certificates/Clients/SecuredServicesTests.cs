@@ -71,13 +71,13 @@ public sealed class SecuredServicesTests
         return caller.Errors;
     }
 
-    // Calls methods without a request. The rules must reject the call before the service reads it.
+    // Calls all methods but Capabilities without a request. The rules must reject the call before the service reads it.
     private sealed class UnknownClient(ManagerWorld world, Func<AllowedCallers, bool> select) : ServiceBinderBase
     {
         public Dictionary<string, string> Errors { get; } = [];
 
         public override void AddMethod<TIn, TOut>(Method<TIn, TOut> method, UnaryServerMethod<TIn, TOut>? handler) =>
-            Call(method, context => handler!(null!, context));
+            Call(method, context => handler!((new Api.Ext.CapabilitiesRequest() as TIn)!, context));
 
         public override void AddMethod<TIn, TOut>(Method<TIn, TOut> method, ClientStreamingServerMethod<TIn, TOut>? handler) =>
             Call(method, context => handler!(null!, context));
