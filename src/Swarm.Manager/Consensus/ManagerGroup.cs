@@ -53,7 +53,7 @@ internal sealed class ManagerGroup : IOtherManagers
 
         var statuses = new ManagerStatusUpdater(context.Statuses, consensus, context.Writer, leaders, roster, _logger)
         {
-            OnCheck = _detours.Check,
+            Detours = _detours,
         };
         _forwarding.GetQuorumAdvice = () => statuses.QuorumAdvice;
         context.Parts.Add(statuses.Start, statuses.DisposeAsync);

@@ -13,6 +13,10 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed class DetourMonitor(ManagerConsensus consensus, LeaderForwarding forwarding, Mailbox mailbox, ILogger logger)
 {
+    // A manager that has just started also takes a short detour, until the leader reconnects.
+    private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(3);
+
+    private long? _unloggedSince;
     private volatile string _problem = "";
     private bool _isChecking;
 
@@ -38,6 +42,12 @@ internal sealed class DetourMonitor(ManagerConsensus consensus, LeaderForwarding
         {
             forwarding.Detour = null;
             return;
+        }
+
+        if (Problem.Length > 0 && _unloggedSince is { } since && mailbox.Time.GetElapsedTime(since) >= WarningDelay)
+        {
+            _unloggedSince = null;
+            ConsensusLog.LeaderUnreachable(logger, _problem);
         }
 
         if (_isChecking)
@@ -82,7 +92,7 @@ internal sealed class DetourMonitor(ManagerConsensus consensus, LeaderForwarding
                 $"{path}. This host can still run work and make calls, but does not count toward the quorum. "
                 + "Check the firewall and the MTU between the two machines";
             forwarding.Detour = peer;
-            ConsensusLog.LeaderUnreachable(logger, _problem);
+            _unloggedSince = mailbox.Time.GetTimestamp();
         }
     }
 }

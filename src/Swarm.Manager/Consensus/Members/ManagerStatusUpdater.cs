@@ -48,8 +48,8 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
     /// <inheritdoc cref="QuorumMonitor.Advice"/>
     public string QuorumAdvice => _quorum.Advice;
 
-    /// <summary>Gets an action that runs with each check: every second, and after a leader change.</summary>
-    public Action OnCheck { get; init; } = static () => { };
+    /// <summary>Gets the monitor that shares these checks. A detour proves that the cluster has a quorum.</summary>
+    public DetourMonitor? Detours { get; init; }
 
     public void Start()
     {
@@ -83,8 +83,8 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
             bool leads = _writer.IsLeading;
             RaftStatus? status = leads ? await _consensus.Node.GetStatusAsync() : null;
             ulong leader = _consensus.Node.Leader;
-            OnCheck();
-            _quorum.Check(leader != 0 || !_consensus.IsStarted);
+            Detours?.Check();
+            _quorum.Check(leader != 0 || Detours is { Problem.Length: > 0 } || !_consensus.IsStarted);
             IReadOnlyList<ulong> learners = _consensus.Node.Members.Learners;
             _statuses.Set([
                 .. _consensus.Members.All.Select(m => new ManagerMember(

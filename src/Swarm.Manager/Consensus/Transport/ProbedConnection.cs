@@ -18,7 +18,7 @@ internal sealed class ProbedConnection(Func<IRpcConnection> connect, Mailbox mai
 {
     private static readonly TimeSpan FirstHoldTime = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxHoldTime = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan StableTime = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StableTime = TimeSpan.FromSeconds(1.5);
 
     private readonly Lock _gate = new();
     private volatile IRpcConnection _current = connect();
@@ -27,6 +27,7 @@ internal sealed class ProbedConnection(Func<IRpcConnection> connect, Mailbox mai
     private Task<ProbeResponse?>? _probe;
     private long? _replacedAt;
     private TimeSpan _holdTime;
+    private bool _hasStalled;
 
     public CallInvoker Invoker => _current.Invoker;
 
@@ -69,7 +70,7 @@ internal sealed class ProbedConnection(Func<IRpcConnection> connect, Mailbox mai
 
         async Task RedialAsync()
         {
-            if (result.Task.IsCompleted || _isDisposed || Age < _holdTime)
+            if (result.Task.IsCompleted || _isDisposed || MustHold())
             {
                 return;
             }
@@ -103,12 +104,24 @@ internal sealed class ProbedConnection(Func<IRpcConnection> connect, Mailbox mai
         }
     }
 
+    // On a slow link, a new connection also beats one that is busy with a large transfer, and then stalls at once on the same transfer.
+    // Backing off lets it finish. A connection that worked for a while is replaced without delay.
+    private bool MustHold()
+    {
+        if (!_hasStalled)
+        {
+            _hasStalled = true;
+            TimeSpan longer = _holdTime == TimeSpan.Zero ? FirstHoldTime : ExponentialBackoff.GetNext(_holdTime, MaxHoldTime);
+            _holdTime = Age < StableTime ? longer : TimeSpan.Zero;
+        }
+
+        return Age < _holdTime;
+    }
+
     /// <returns>The connection that is no longer needed.</returns>
     private IRpcConnection Replace(IRpcConnection next)
     {
-        // On a slow link, a new connection also beats one that is busy with a large transfer. Backing off lets that transfer finish.
-        TimeSpan longer = _holdTime == TimeSpan.Zero ? FirstHoldTime : ExponentialBackoff.GetNext(_holdTime, MaxHoldTime);
-        _holdTime = Age < _holdTime + StableTime ? longer : TimeSpan.Zero;
+        _hasStalled = false;
         _replacedAt = mailbox.Time.GetTimestamp();
         lock (_gate)
         {

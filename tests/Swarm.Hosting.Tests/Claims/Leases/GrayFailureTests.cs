@@ -65,6 +65,20 @@ public sealed class GrayFailureTests
     }
 
     [Fact]
+    public void ConnectionsAreForgottenAgainAndAgain_NoLeaseIsLost()
+    {
+        using ClaimWorld world = Start(seed: 1, roundTripMs: 2);
+
+        for (int i = 0; i < 10; i++)
+        {
+            world.Inject(GrayFault.ForgetAll, world.Leader, world.Leader);
+            world.RunFor(2.4);
+        }
+
+        Check(world, world.Machines.All(static host => host.LostLeases == 0), "a host lost its lease");
+    }
+
+    [Fact]
     public void WorstCaseFailover_At100MsRoundTrip_FitsWithinTheLease()
     {
         TimeSpan trip = TimeSpan.FromMilliseconds(100);
