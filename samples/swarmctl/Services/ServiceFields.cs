@@ -81,7 +81,7 @@ internal static class ServiceFields
                 task.DesiredState < TaskState.Running && start > now
                     ? ", next start in " + GoDuration.Format(TimeSpan.FromSeconds(Math.Ceiling((start - now).TotalSeconds)))
                     : "";
-            fields.Add("Crash Loop", $"{PsTable.NameOf(task, names)}: {restarts}{next}");
+            fields.Add("Crash Loop", $"{PsTable.NameOf(task, names)}: {ReplicaCrashes.ExplainHold(task) ?? restarts + next}");
         }
     }
 

@@ -127,7 +127,7 @@ public sealed record ServiceProgress(
             case State.Updating when Canaries.AreWaiting(service):
                 return (ServicePhase.Canary, OfCanaries(service));
             case State.Updating or State.RollbackStarted:
-                return (ServicePhase.Converging, ServiceFailures.OfSlots(service, tasks));
+                return (ServicePhase.Converging, FindHeldReplica(tasks) ?? ServiceFailures.OfSlots(service, tasks));
             default:
                 string final = all ? "" : ServiceFailures.Final(service, tasks);
                 if (all)
@@ -140,7 +140,10 @@ public sealed record ServiceProgress(
                     return (ServicePhase.Stopped, final);
                 }
 
-                return (ServicePhase.Converging, isMissing ? ServiceFailures.NoTasks : ServiceFailures.OfSlots(service, tasks));
+                return (
+                    ServicePhase.Converging,
+                    isMissing ? ServiceFailures.NoTasks : FindHeldReplica(tasks) ?? ServiceFailures.OfSlots(service, tasks)
+                );
         }
     }
 
@@ -164,4 +167,7 @@ public sealed record ServiceProgress(
 
     internal static bool IsCurrent(Service service, ClusterTask task) =>
         (task.SpecVersion?.Index ?? 0) == (service.SpecVersion?.Index ?? 0) || SpecForm.HasCurrentWork(task, service);
+
+    private static string? FindHeldReplica(IEnumerable<ClusterTask> tasks) =>
+        tasks.Select(ReplicaCrashes.Describe).FirstOrDefault(static hold => hold is not null);
 }

@@ -39,7 +39,11 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             summary = string.Create(CultureInfo.InvariantCulture, $"was restarted {restarts} times in a row. Its newest task {summary}");
         }
 
-        summary = ReplicaCrashes.ExplainHold(task) ?? summary;
+        if (ReplicaCrashes.ExplainHold(task) is { } hold)
+        {
+            return new SlotStory(NameOf(task), task.Id, condition, hold, Since: null, obstacles, attempts, Advice: "");
+        }
+
         Node? draining = condition == SlotCondition.Starting ? null : FindDrainingNode(slot, task);
         if (draining is not null)
         {

@@ -50,7 +50,8 @@ public static class SwarmHealthChecksBuilderExtensions
     {
         response.ContentType = "text/plain";
         return response.WriteAsync(
-            report.Entries.TryGetValue(name, out HealthReportEntry node) && node.Status != HealthStatus.Healthy
+            report.Entries.TryGetValue(name, out HealthReportEntry node)
+            && (node.Status != HealthStatus.Healthy || node.Data.ContainsKey(SwarmNodeHealthCheck.HeldWorkKey))
                 ? $"{report.Status}\n{node.Description}\n"
                 : report.Status.ToString()
         );

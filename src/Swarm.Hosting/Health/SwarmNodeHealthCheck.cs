@@ -24,6 +24,9 @@ namespace Swarm.Hosting.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 {
+    /// <summary>The data key that is present while the description names quarantined or held-back work.</summary>
+    internal const string HeldWorkKey = "heldWork";
+
     private const double RenewalWarningFraction = 0.25;
 
     /// <inheritdoc/>
@@ -215,6 +218,11 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
         if (status.HasManager)
         {
             data["leader"] = status.HasLeader;
+        }
+
+        if (status.FeatureProblems.Any(static problem => problem.IsNotice))
+        {
+            data[HeldWorkKey] = true;
         }
 
         foreach ((string executor, string problem) in status.Executors)

@@ -212,12 +212,17 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
         }
         else
         {
-            WorkQuarantined(logger, ClaimIds.Describe(claim), claim.Error);
+            string arguments = ClaimRules.Of(claim.Work).IsSingleton ? claim.Work : $"{claim.Work} {claim.Key}";
+            WorkQuarantined(logger, ClaimIds.Describe(claim), claim.Error, arguments);
         }
     }
 
-    [LoggerMessage(EventId = 257, Level = LogLevel.Error, Message = "{Work} is {Reason}. Deploy a fix, or use 'swarmctl work retry'")]
-    private static partial void WorkQuarantined(ILogger logger, string work, string reason);
+    [LoggerMessage(
+        EventId = 257,
+        Level = LogLevel.Error,
+        Message = "{Work} is {Reason}. Deploy a fix, or run 'swarmctl work retry {Arguments}'"
+    )]
+    private static partial void WorkQuarantined(ILogger logger, string work, string reason, string arguments);
 
     [LoggerMessage(
         EventId = 250,

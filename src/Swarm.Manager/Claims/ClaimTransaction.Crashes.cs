@@ -181,7 +181,7 @@ internal sealed partial class ClaimTransaction
         claim.NodeId = "";
         claim.DelayMs = (long)duration.TotalMilliseconds;
         claim.IsFailedByLeader = true;
-        claim.Error = $"quarantined for {GoDuration.Format(duration)}, because its last {claim.Deaths} hosts crashed while running it";
+        claim.Error = $"quarantined for {GoDuration.Format(duration)}, because {claim.Deaths} processes in a row crashed while running it";
         Write(claim);
     }
 }

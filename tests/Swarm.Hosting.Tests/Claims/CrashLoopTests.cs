@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests.Claims;
 
@@ -40,6 +41,14 @@ public sealed class CrashLoopTests
         };
         Assert.Matches(culprit, world.History);
         Assert.All(world.Machines, host => Assert.Matches(culprit, host.Health.Description));
+        Assert.All(world.Machines, static host => Assert.Contains(SwarmNodeHealthCheck.HeldWorkKey, host.Health.Data));
+        Store.StoreView state = world.FindLeader()!.Node.Manager!.Writer.Committed;
+        IEnumerable<string> reasons = state
+            .All<Api.Objects.Service>()
+            .Select(service =>
+                Client.ServiceProgress.Of(service, [.. state.All<Api.Objects.ClusterTask>().Where(t => t.ServiceId == service.Id)]).Reason
+            );
+        Assert.Equal(poison == Replica, reasons.Any(static reason => reason.Contains("is quarantined", StringComparison.Ordinal)));
         Assert.All(world.Machines, host => Assert.Equal(cluster, host.Node.ClusterId));
     }
 
