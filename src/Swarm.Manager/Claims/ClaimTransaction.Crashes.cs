@@ -148,6 +148,7 @@ internal sealed partial class ClaimTransaction
             claim.LostLeaseIds.Add(claim.LeaseId);
         }
 
+        claim.FailedNodeId = lost > 0 ? claim.NodeId : "";
         claim.TrialSize = loss.NextTrialSize;
         claim.IsOnProbation = true;
         claim.LastCrashMs = NowMs;

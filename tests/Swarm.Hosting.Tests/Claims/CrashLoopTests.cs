@@ -185,17 +185,24 @@ public sealed class CrashLoopTests
         Assert.Equal(all, world.Running);
     }
 
-    [Fact]
-    public void JobCrashesInItsFirstInstruction_ItFailsAlone()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void JobCrashesInItsFirstInstruction_ItFailsAlone_EvenIfOtherWorkIsOnProbation(int earlierCrashes)
     {
         using var world = new CrashWorld(1) { CrashAfter = 0, IsPoison = static name => name == "job/bad" };
         world.Start(hosts: 1, keys: 4);
         string[] all = world.Running;
+        for (int i = 0; i < earlierCrashes; i++)
+        {
+            world.Crash(world.Machines[0]);
+            world.RunFor(14);
+        }
 
         world.Call(static c => c.Jobs.EnqueueAsync(new Mail("bad"), new() { Delay = TimeSpan.FromSeconds(1) }));
         world.RunFor(200);
 
-        AssertOnlyStopped(world, "job/bad", all, crashes: 3);
+        AssertOnlyStopped(world, "job/bad", all, crashes: 3 + earlierCrashes);
         Assert.Equal("queue/mail", Assert.Single(world.Claims, static claim => claim.State == Claim.Types.State.Failed).Work);
     }
 

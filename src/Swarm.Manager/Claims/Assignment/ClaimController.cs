@@ -76,7 +76,7 @@ internal sealed class ClaimController : IController
             _index.TryLoadClaims(context.Head, context.Time)
             && _index.GivenUpLeases.TryProcessAll(context, TryEndLease)
             && TryAcquit(context)
-            && _replicas.TryCheck(context)
+            && (!_replicas.IsCheckDue || (TryStartSuspectJobs(context) && _replicas.TryCheck(context)))
             && TrySpread(context)
             && _index.EndedPredecessors.TryProcessAll(context, TryTellFollowers)
             && TryShortenHistory(context)
@@ -260,7 +260,8 @@ internal sealed class ClaimController : IController
         {
             if (fate == Fate.Died && claim.DeadLeaseIds.Count + 1 == ClaimLimits.MaxDeaths)
             {
-                _explainedDeaths.UnionWith([.. claim.DeadLeaseIds, leaseId]);
+                // A new poison job can cause the crash that quarantines a key, so that crash acquits nobody.
+                _explainedDeaths.UnionWith(ClaimRules.Of(claim.Work).IsJob ? [.. claim.DeadLeaseIds, leaseId] : claim.DeadLeaseIds);
             }
 
             claims.Settle(claim, leaseId, hasDied: fate == Fate.Died);
@@ -401,6 +402,7 @@ internal sealed class ClaimController : IController
         work.EndDelays(context.Now);
         if (
             !TryEndQuarantines(context, work)
+            || (work is { Rules.IsEndless: true, Suspects.Count: > 0 } && !TryStartSuspectJobs(context))
             || !TryCreateFixedKeys(context, work, status)
             || !(status.IsPaused || TryGrant(context, work))
         )
@@ -427,6 +429,13 @@ internal sealed class ClaimController : IController
         bool hasMoreSchedules = work.Schedules.Changed.Count > 0 || (hasSpace && work.Schedules.NextDue <= context.Now);
         return TryWriteStatus(context, work, next) && !hasMoreSchedules;
     }
+
+    // Suspect jobs and trials exclude each other. Jobs go first, because most finish at once, while trials follow each other without a gap.
+    private bool TryStartSuspectJobs(IControllerContext context) =>
+        _index
+            .Work.Values.Where(static work => work is { Rules.IsJob: true, Suspects.Count: > 0 })
+            .ToList()
+            .TrueForAll(work => TryCheck(context, work.Id));
 
     private bool TryEndQuarantines(IControllerContext context, WorkIndex work)
     {

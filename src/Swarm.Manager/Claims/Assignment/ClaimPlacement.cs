@@ -95,6 +95,13 @@ internal static class ClaimPlacement
             // If no host can read the job, it uses up its retries.
             bool needsReader =
                 claim.UnreadableBy.Length > 0 && hosts.Any(host => host.Offers(work) && host.Node.IsActive && CanRead(host, claim));
+
+            // Otherwise one faulty machine could get innocent work quarantined.
+            bool avoidsLastHost =
+                claim is { NeedsIsolation: true, Work.Rules.IsEndless: true }
+                && candidates.Exists(host =>
+                    host.Lease.NodeId != claim.FailedNodeId && suspects!.FindObstacle(claim, host) != WaitReason.Quorum
+                );
             int? best = null;
             long bestCost = long.MaxValue;
             for (int step = 0; step < candidates.Count; step++)
@@ -104,6 +111,7 @@ internal static class ClaimPlacement
                 if (
                     loads[i] < capacities[i]
                     && cost < bestCost
+                    && !(avoidsLastHost && candidates[i].Lease.NodeId == claim.FailedNodeId)
                     && (!needsReader || CanRead(candidates[i], claim))
                     && (claim.Suspicions == 0 || suspects!.FindObstacle(claim, candidates[i]) == WaitReason.None)
                 )

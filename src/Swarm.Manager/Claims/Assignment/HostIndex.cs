@@ -30,6 +30,8 @@ internal sealed class HostIndex(HostLease lease)
 
     public int OnProbation { get; private set; }
 
+    public int JobsOnProbation { get; private set; }
+
     /// <summary>Gets the isolated suspects that are on probation here.</summary>
     public HashSet<ClaimEntry> OnTrial { get; } = [];
 
@@ -84,6 +86,7 @@ internal sealed class HostIndex(HostLease lease)
     {
         SuspectJobs += entry is { Suspicions: > 0, Work.Rules.IsJob: true } ? sign : 0;
         IsolatedJobs += entry is { NeedsIsolation: true, Work.Rules.IsJob: true } ? sign : 0;
+        JobsOnProbation += entry is { IsOnProbation: true, Work.Rules.IsJob: true } ? sign : 0;
         OnProbation += entry.IsOnProbation ? sign : 0;
         if (entry is { NeedsIsolation: true, IsOnProbation: true })
         {

@@ -20,6 +20,7 @@ internal sealed class SuspectPlacement
     private readonly HashSet<HostIndex> _withSuspectJobs;
     private readonly HashSet<HostIndex> _withIsolatedJobs;
     private readonly HashSet<string> _nodesWithProbation = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _nodesWithJobProbation = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Trial> _trials = new(StringComparer.Ordinal);
     private readonly string[] _present;
     private readonly bool _isEphemeral;
@@ -40,6 +41,11 @@ internal sealed class SuspectPlacement
         foreach (HostIndex host in hosts.Where(static host => host is { OnProbation: > 0, Lease.HasEnded: false }))
         {
             _nodesWithProbation.Add(host.Lease.NodeId);
+            if (host.JobsOnProbation > 0)
+            {
+                _nodesWithJobProbation.Add(host.Lease.NodeId);
+            }
+
             if (host.OnTrial.Count > 0)
             {
                 _trials[host.Lease.NodeId] = new Trial(host.OnTrial.Count, host.OnTrial.Min(static claim => claim.TrialSize));
@@ -65,7 +71,10 @@ internal sealed class SuspectPlacement
         bool isTrialFull =
             _trials.TryGetValue(host.Lease.NodeId, out Trial trial) && trial.Count >= Math.Min(trial.Size, suspect.TrialSize);
         bool meetsJob = isJob && (suspect.NeedsIsolation ? _withSuspectJobs : _withIsolatedJobs).Contains(host);
-        if (meetsJob || (suspect.NeedsIsolation && (isTrialFull || AreTrialsPaused)))
+
+        // A poison job beside a trial would get innocent work quarantined.
+        bool spoilsTrial = isJob ? trial.Count > 0 : suspect.NeedsIsolation && _nodesWithJobProbation.Contains(host.Lease.NodeId);
+        if (meetsJob || spoilsTrial || (suspect.NeedsIsolation && (isTrialFull || AreTrialsPaused)))
         {
             return WaitReason.OtherSuspect;
         }
@@ -78,6 +87,7 @@ internal sealed class SuspectPlacement
     /// <summary>Gets whether a suspect replica can start on its node. Replicas of the same service share a trial.</summary>
     public bool CanStart(ClusterTask replica, ReplicaCrashes crashes) =>
         !(crashes.NeedsIsolation && _trials.TryGetValue(replica.NodeId, out Trial trial) && trial.ServiceId != replica.ServiceId)
+        && !(crashes.NeedsIsolation && _nodesWithJobProbation.Contains(replica.NodeId))
         && (!_isEphemeral || CanLose(replica.NodeId, isJob: false));
 
     public void Add(ClaimEntry suspect, HostIndex host)

@@ -23,6 +23,9 @@ internal sealed class SuspectReplicas(IReadOnlyCollection<HostIndex> hosts, Mana
     /// <summary>Gets or sets whether a replica has just been quarantined, so that suspect jobs can be acquitted.</summary>
     public bool HasNewCulprit { get; set; }
 
+    /// <summary>Gets whether <see cref="TryCheck"/> has anything to do.</summary>
+    public bool IsCheckDue => _mustCheck && _suspects.Count > 0;
+
     public IEnumerable<ClusterTask> OnProbation =>
         _suspects.Values.Where(static suspect => suspect.Crashes.Phase == SuspectPhase.Probation).Select(static suspect => suspect.Task);
 
@@ -64,7 +67,7 @@ internal sealed class SuspectReplicas(IReadOnlyCollection<HostIndex> hosts, Mana
     /// <returns>False if the turn has no room for more writes.</returns>
     public bool TryCheck(IControllerContext context)
     {
-        if (!_mustCheck || _suspects.Count == 0)
+        if (!IsCheckDue)
         {
             return true;
         }

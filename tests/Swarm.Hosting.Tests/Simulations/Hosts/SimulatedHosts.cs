@@ -191,6 +191,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         {
             RunFor(CheckInterval);
             RemoveFormerNonVoters();
+            ReleaseUnluckyWork();
             problem = _rules.FindProblem(withSchedule ? start : null) ?? Broadcast.FindProblem();
         } while (problem is not null && Loop.Now - start < Limit);
 
@@ -326,6 +327,30 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
             )
             {
                 _ = leader.Host.Create("operator").RunAsync(() => leader.Node.Client.Nodes.RemoveAsync(node.Id));
+            }
+        }
+    }
+
+    // Three kills in a row look exactly like a crash loop, so the quarantine is correct, and an operator ends it.
+    private void ReleaseUnluckyWork()
+    {
+        if (FindLeader() is not { } leader)
+        {
+            return;
+        }
+
+        Store.StoreView state = leader.Node.Manager!.Writer.Committed;
+        foreach (Api.Ext.WorkStatus work in ClaimRecords.GetAllWork(state))
+        {
+            foreach (string key in work.QuarantinedKeys)
+            {
+                if (
+                    ClaimRecords.FindClaim(state, $"{work.Work}/{key}")?.DeadLeaseIds.Count(Shop.HasDied)
+                    >= Core.Internal.ClaimLimits.MaxDeaths
+                )
+                {
+                    _ = leader.Host.Create("operator").RunAsync(() => leader.Node.Client.Work.RetryAsync(work.Work, key));
+                }
             }
         }
     }

@@ -76,6 +76,10 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     /// <summary>Lets customers come for some time.</summary>
     public void Open() => _openUntil = loop.Now + TimeSpan.FromSeconds(40);
 
+    /// <summary>Gets whether the process that held a lease was really killed.</summary>
+    public bool HasDied(string leaseId) =>
+        _processes.TryGetValue(leaseId[..leaseId.LastIndexOf('x')], out SimulatedHost? host) && HasDied(host);
+
     public void Close() => _openUntil = default;
 
     public void AddTo(ISwarmBuilder node)
