@@ -96,7 +96,9 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
     {
         Sender sender = GetSender(batch.Sender, now);
         UpdateRelays(sender, batch, relay);
-        bool isNewStop = batch.Epoch == BroadcastLimits.LastEpoch && batch.Epoch > sender.Epoch && batch.Kind == Kind.Status;
+
+        // A new epoch refutes a LOST, so it must travel the whole length of a detour.
+        bool isNewEpoch = batch.Epoch > sender.Epoch && batch.Kind == Kind.Status;
         long before = sender.Next;
         long end = batch.First + batch.Messages.Count;
         long nowMs = (long)now.TotalMilliseconds;
@@ -127,7 +129,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
             sender.LostEpoch = batch.Kind == Kind.Lost ? Math.Max(sender.LostEpoch, batch.Epoch) : sender.LostEpoch;
         }
 
-        if (isNewStop || (batch.Kind == Kind.Messages && sender.Next > before))
+        if (isNewEpoch || (batch.Kind == Kind.Messages && sender.Next > before))
         {
             Received.Add(batch, now);
         }
@@ -171,9 +173,8 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
             reason = "all managers that this host had reached have ended";
         }
 
-        foreach (
-            Sender sender in _inDoubt.FindAll(sender => now - sender.GoneSince >= MaxDoubt || now - sender.BehindSince >= MaxTimeBehind)
-        )
+        List<Sender> overdue = _inDoubt.FindAll(sender => now - sender.GoneSince >= MaxDoubt || now - sender.BehindSince >= MaxTimeBehind);
+        foreach (Sender sender in overdue)
         {
             bool isGone = sender.IsLost || IsOutOfReach(sender);
             reason = isGone ? "a host has died, or is cut off" : $"no working network path leads from {sender.Hostname} to this host";
