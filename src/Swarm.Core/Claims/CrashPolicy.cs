@@ -20,6 +20,7 @@ public static class CrashPolicy
     public static readonly TimeSpan StableJobTime = TimeSpan.FromHours(6);
 
     private const uint MaxDoublings = 4;
+    private const long RecentMs = 10 * TimeSpan.MillisecondsPerMinute;
 
     /// <summary>Gets the number of processes that have died while they held a claim, or may have.</summary>
     public static int CountLostHosts(this Claim claim) => claim.DeadLeaseIds.Count + claim.LostLeaseIds.Count;
@@ -28,7 +29,7 @@ public static class CrashPolicy
     public static TimeSpan GetProbation(uint doublings) => TimeSpan.FromSeconds(15 << (int)Math.Min(doublings, MaxDoublings));
 
     /// <summary>Gets whether an earlier crash is recent enough to be related to what happens now.</summary>
-    public static bool IsRecent(long crashMs, long nowMs) => Math.Abs(nowMs - crashMs) < RestartBackoff.HealthyTime.TotalMilliseconds;
+    public static bool IsRecent(long crashMs, long nowMs) => Math.Abs(nowMs - crashMs) < RecentMs;
 
     /// <summary>Gets the doublings for work that passed its probation and then lost its host. This catches slow crashes.</summary>
     public static uint ExtendProbation(uint doublings, long lastCrashMs, long nowMs) =>

@@ -88,7 +88,7 @@ internal static class TransactionExtensions
             (task.Annotations ??= new Annotations()).Labels[TaskFacts.OrderLabel] = (last + 1).ToString(CultureInfo.InvariantCulture);
         }
 
-        tx.Create(NetworkAllocator.Prepare(SuspectReplicas.Inherit(task, replaced ?? newest, tx), service));
+        tx.Create(NetworkAllocator.Prepare(SlotCrashes.Inherit(task, replaced ?? newest, tx), service));
     }
 
     // SwarmKit's tasks have no fields for these values. Its managers keep the labels.

@@ -31,8 +31,8 @@ internal static class Receipts
     private const int HalfRing = MaxReceipts / 2;
     private const string NumberLabel = "number";
 
-    // Covers the time that a retry waits for a leader on its way here, and clock skew between leaders.
-    private static readonly TimeSpan AgeMargin = LeaderForwardingOptions.LeaderWait + TimeSpan.FromSeconds(20);
+    // Covers the 10 s that a retry can wait for a leader on its way here, and clock skew between leaders.
+    private static readonly TimeSpan AgeMargin = TimeSpan.FromSeconds(30);
 
     private static readonly ResourceRing Ring = new("receiptlog", MaxReceipts);
 

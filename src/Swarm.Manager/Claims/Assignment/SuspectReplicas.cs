@@ -29,22 +29,6 @@ internal sealed class SuspectReplicas(IReadOnlyCollection<HostIndex> hosts, Mana
     public IEnumerable<ClusterTask> OnProbation =>
         _suspects.Values.Where(static suspect => suspect.Crashes.Phase == SuspectPhase.Probation).Select(static suspect => suspect.Task);
 
-    /// <summary>Gives a new task the crash record of the task that it replaces. A new or forced spec starts without one.</summary>
-    public static ClusterTask Inherit(ClusterTask task, ClusterTask? replaced, IStoreTransaction tx)
-    {
-        if (
-            replaced is null
-            || RuntimeNames.Get(task.Spec) != RuntimeNames.InProcess
-            || !Equals(task.Spec, replaced.Spec)
-            || GetNextRecord(replaced, tx) is not { } crashes
-        )
-        {
-            return task;
-        }
-
-        return crashes.AddTo(crashes.IsHeld ? task.WithDesiredState(TaskState.Ready) : task);
-    }
-
     public void Initialize(IStoreReader head)
     {
         foreach (ClusterTask task in head.All<ClusterTask>())
@@ -96,48 +80,6 @@ internal sealed class SuspectReplicas(IReadOnlyCollection<HostIndex> hosts, Mana
         context.SetTimer(TimerKey, context.Now + CheckInterval);
         return true;
     }
-
-    private static ReplicaCrashes? GetNextRecord(ClusterTask replaced, IStoreTransaction tx)
-    {
-        ReplicaCrashes? before = ReplicaCrashes.Of(replaced);
-        if (before is { IsHeld: true })
-        {
-            return before;
-        }
-
-        long nowMs = tx.Now.ToDateTimeOffset().ToUnixTimeMilliseconds();
-        ReplicaCrashes next = before ?? new(SuspectPhase.Cleared, 0, 0, 0, "");
-        if (WasLostWithHost(replaced, tx.Get<Node>(replaced.NodeId)))
-        {
-            uint doublings = next.Count > 0 ? next.Doublings : CrashPolicy.ExtendProbation(next.Doublings, next.LastCrashMs, nowMs);
-            next = next with { Count = next.Count + 1, Doublings = doublings, LastCrashMs = nowMs };
-            if (next.Count >= ClaimLimits.MaxDeaths)
-            {
-                return next with { Phase = SuspectPhase.Quarantined };
-            }
-        }
-        else if (!CrashPolicy.IsRecent(next.LastCrashMs, nowMs))
-        {
-            return null;
-        }
-        else if (next.Phase == SuspectPhase.Cleared)
-        {
-            return before;
-        }
-
-        bool mustWait = next.NeedsIsolation || tx.All<Node>().Any(static node => node.Role == NodeRole.Manager && node.IsEphemeral());
-        return next with { Phase = mustWait ? SuspectPhase.Waiting : SuspectPhase.Probation };
-    }
-
-    // A task that crashes in its first instruction may never report that it is running.
-    private static bool WasLostWithHost(ClusterTask task, Node? node) =>
-        task.Status.HasEndedWithHost()
-        || (
-            task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running
-            && task.DesiredState > TaskState.Ready
-            && node?.HasAnnouncedStop() != true
-            && (node is null || node.HasLost(task) || (task.DesiredState == TaskState.Shutdown && NodeReturn.WasLost(task)))
-        );
 
     // Whether the trial is over for another reason than a crash.
     private static bool HasEndedTrial(ClusterTask task) =>

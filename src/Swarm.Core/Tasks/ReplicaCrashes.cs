@@ -58,7 +58,7 @@ public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublin
         (task.DesiredState == TaskState.Ready ? Of(task) : null) switch
         {
             { Phase: SuspectPhase.Quarantined } crashes =>
-                $"is quarantined for {GoDuration.Format(crashes.Quarantine)}, because {crashes.Count} processes crashed while running it. "
+                $"is quarantined for {(int)crashes.Quarantine.TotalMinutes} minutes, because {crashes.Count} processes crashed while running it. "
                     + $"Deploy a fix, or run 'swarmctl service update --force {task.ServiceAnnotations?.Name}'",
             { Phase: SuspectPhase.Waiting } =>
                 "may have crashed its last host, and is held back while another crash would break quorum or implicate other work",
