@@ -45,4 +45,7 @@ public static class FailoverBudget
     /// <summary>Gets how long a host keeps working after it sent its last successful renewal.</summary>
     /// <param name="lease">The lease duration.</param>
     public static TimeSpan StopAfter(TimeSpan lease) => lease * 2 / 3;
+
+    /// <summary>Gets the padding for a response: as much as the request had, up to <see cref="PaddingBytes"/>.</summary>
+    public static ByteString Echo(ByteString padding) => padding.Length <= PaddingBytes ? padding : Padding;
 }

@@ -82,7 +82,7 @@ internal sealed class DetourMonitor(ManagerConsensus consensus, LeaderForwarding
                 forwarding.Detour = null;
             }
         }
-        else if (IsCutOff() && !consensus.Members.All.Any(other => other.NodeId == forwarding.Detour?.NodeId))
+        else if (IsCutOff() && !consensus.Members.All.Any(other => new ManagerPeer(other.NodeId, other.Addr) == forwarding.Detour))
         {
             string path =
                 leader.Id == id

@@ -28,7 +28,7 @@ internal sealed class LeaderForwardingCall
         _context = context;
         _forwarded = ForwardedIdentity.IsForwarded(context.RequestHeaders);
 
-        // An agent moves its session to another manager by itself.
+        // An agent moves its session to another manager by itself. A stopping agent has no time for that, so Departure may take the detour.
         _allowDetour =
             !_forwarded
             && !ForwardedIdentity.IsDetour(context.RequestHeaders)

@@ -2,6 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Swarm.Api.Ext;
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
@@ -13,8 +14,6 @@ namespace Swarm.Manager;
 /// <param name="features">The names of the features, in any order.</param>
 internal sealed class PeerService(string version, IReadOnlyList<string> features) : Api.Ext.Peer.PeerBase
 {
-    private const int MaxPaddingBytes = 16 * 1024;
-
     /// <summary>Gets the id of this manager's node. Default: empty, which means that the service does not report it.</summary>
     internal string NodeId { get; init; } = "";
 
@@ -26,11 +25,7 @@ internal sealed class PeerService(string version, IReadOnlyList<string> features
         var response = new CapabilitiesResponse { Version = version, NodeId = NodeId };
         response.Time = Time?.GetUtcNow().ToTimestamp();
         response.Features.AddRange(features);
-        if (request.Padding.Length <= MaxPaddingBytes)
-        {
-            response.Padding = request.Padding;
-        }
-
+        response.Padding = FailoverBudget.Echo(request.Padding);
         return Task.FromResult(response);
     }
 }

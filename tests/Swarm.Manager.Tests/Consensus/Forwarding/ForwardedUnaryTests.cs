@@ -50,6 +50,16 @@ public sealed class ForwardedUnaryTests
     }
 
     [Fact]
+    public void Call_CanceledByAReplacedConnection_IsReportedAsUnavailable()
+    {
+        var world = new ForwardingWorld();
+        world.Lead(1);
+        world.Managers[1].Service.Rejection = new RpcException(new Status(StatusCode.Cancelled, "gRPC call disposed."));
+
+        Assert.Equal(StatusCode.Unavailable, world.Rejected(world.Client(0), "x").StatusCode);
+    }
+
+    [Fact]
     public void Deadline_IsCarried_AndTheLeaderIsCancelled()
     {
         var world = new ForwardingWorld();
