@@ -36,8 +36,12 @@ public static class CrashPolicy
         IsRecent(lastCrashMs, nowMs) ? Math.Min(doublings + 1, MaxDoublings) : 0;
 
     /// <summary>Gets the duration of the nth consecutive quarantine. It expires, in case the crashes had an outside cause.</summary>
-    public static TimeSpan GetQuarantine(uint number) =>
-        TimeSpan.FromMinutes(Math.Min(15 * Math.Pow(4, number - 1.0), TimeSpan.MinutesPerDay));
+    /// <remarks>The longer the probation, the more likely it overlaps an unrelated crash, so each doubling halves the quarantine.</remarks>
+    public static TimeSpan GetQuarantine(uint number, uint doublings)
+    {
+        double minutes = 15 * Math.Pow(4, number - 1.0) / Math.Pow(2, doublings);
+        return TimeSpan.FromMinutes(Math.Clamp(Math.Round(minutes), 2, TimeSpan.MinutesPerDay));
+    }
 
     /// <summary>Gets the application build of a node. Empty if it is unknown.</summary>
     public static string GetBuild(Node? node) =>

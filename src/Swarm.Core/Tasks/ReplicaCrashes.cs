@@ -28,9 +28,10 @@ public enum SuspectPhase
 /// <param name="Count">The number of consecutive crashes.</param>
 /// <param name="Doublings">How often the probation was doubled.</param>
 /// <param name="LastCrashMs">The time of the last crash, in milliseconds since 1970.</param>
+/// <param name="LastHost">The host name of the last crash. Unlike the node id, it survives a restart without a volume.</param>
 /// <param name="Build">The application build that last ran the slot in isolation.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublings, long LastCrashMs, string Build)
+public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublings, long LastCrashMs, string LastHost, string Build)
 {
     private const string Label = "swarm.ext.v1.crashes";
 
@@ -41,17 +42,21 @@ public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublin
     public bool NeedsIsolation => Count >= CrashPolicy.IsolateAfter;
 
     /// <summary>Gets how long a quarantined task is held.</summary>
-    public TimeSpan Quarantine => CrashPolicy.GetQuarantine(Count - CrashPolicy.IsolateAfter);
+    public TimeSpan Quarantine => CrashPolicy.GetQuarantine(Count - CrashPolicy.IsolateAfter, Doublings);
 
     /// <summary>Reads the record of a task. Null if it has none.</summary>
     public static ReplicaCrashes? Of(ClusterTask task) =>
-        LabelValues.Find(task.Annotations, Label)?.Split(' ', 5) is { Length: 5 } parts
+        LabelValues.Find(task.Annotations, Label)?.Split(' ', 6) is { Length: 6 } parts
         && Enum.TryParse(parts[0], out SuspectPhase phase)
         && uint.TryParse(parts[1], CultureInfo.InvariantCulture, out uint count)
         && uint.TryParse(parts[2], CultureInfo.InvariantCulture, out uint doublings)
         && long.TryParse(parts[3], CultureInfo.InvariantCulture, out long time)
-            ? new(phase, count, doublings, time, parts[4])
+            ? new(phase, count, doublings, time, Uri.UnescapeDataString(parts[4]), parts[5])
             : null;
+
+    /// <summary>Gets the host that a task should avoid, so that one faulty machine cannot get it quarantined. Usually null.</summary>
+    public static string? FindHostToAvoid(ClusterTask task) =>
+        Of(task) is { NeedsIsolation: true, LastHost: { Length: > 0 } host } ? host : null;
 
     /// <summary>Explains why a task is held, as the rest of a sentence about it. Null if it is not held.</summary>
     public static string? ExplainHold(ClusterTask task) =>
@@ -73,7 +78,10 @@ public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublin
     public ClusterTask AddTo(ClusterTask task)
     {
         Annotations annotations = task.Annotations?.Clone() ?? new();
-        annotations.Labels[Label] = string.Create(CultureInfo.InvariantCulture, $"{Phase} {Count} {Doublings} {LastCrashMs} {Build}");
+        annotations.Labels[Label] = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Phase} {Count} {Doublings} {LastCrashMs} {Uri.EscapeDataString(LastHost)} {Build}"
+        );
         return task.WithAnnotations(annotations);
     }
 }

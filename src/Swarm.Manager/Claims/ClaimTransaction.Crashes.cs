@@ -21,6 +21,7 @@ internal sealed partial class ClaimTransaction
         claim.TrialSize = 0;
         claim.Quarantines = 0;
         claim.SuspectBuild = "";
+        claim.CrashedHost = "";
     }
 
     /// <summary>Takes a claim from a lease whose process may have died. It becomes a suspect, unless it cannot be the cause.</summary>
@@ -149,6 +150,7 @@ internal sealed partial class ClaimTransaction
         }
 
         claim.FailedNodeId = lost > 0 ? claim.NodeId : "";
+        claim.CrashedHost = lost > 0 ? loss.Hostname : "";
         claim.TrialSize = loss.NextTrialSize;
         claim.IsOnProbation = true;
         claim.LastCrashMs = NowMs;
@@ -177,12 +179,13 @@ internal sealed partial class ClaimTransaction
     private void Quarantine(Claim claim)
     {
         claim.Quarantines++;
-        TimeSpan duration = CrashPolicy.GetQuarantine(claim.Quarantines);
+        TimeSpan duration = CrashPolicy.GetQuarantine(claim.Quarantines, claim.ProbationDoublings);
+        uint crashes = claim.Deaths + claim.Quarantines - 1;
         ClearHolder(claim, State.Failed);
         claim.NodeId = "";
         claim.DelayMs = (long)duration.TotalMilliseconds;
         claim.IsFailedByLeader = true;
-        claim.Error = $"quarantined for {GoDuration.Format(duration)}, because {claim.Deaths} processes in a row crashed while running it";
+        claim.Error = $"quarantined for {GoDuration.Format(duration)}, because {crashes} processes in a row crashed while running it";
         Write(claim);
     }
 }

@@ -12,6 +12,7 @@ internal sealed class GroupContext
     private readonly Rejections _rejections = new();
     private readonly string _serviceId;
     private readonly ServiceVersion? _version;
+    private readonly string? _crashedHost;
     private readonly DateTimeOffset _now;
     private readonly long _number;
     private NodeOrder? _constrained;
@@ -23,6 +24,7 @@ internal sealed class GroupContext
         _context = context;
         _serviceId = context.Task.ServiceId;
         _version = TaskDemands.VersionOf(context.Task);
+        _crashedHost = ReplicaCrashes.FindHostToAvoid(context.Task);
         _now = now;
         _number = nodes.NextGroupNumber();
         IsBinPacked = PlacementLabels.IsBinPacked(context.Task);
@@ -75,15 +77,14 @@ internal sealed class GroupContext
     }
 
     /// <summary>Whether there can be avoided nodes.</summary>
-    public bool CanAvoidNodes => Nodes.WithProblem.Count > 0 || Nodes.Failures.HasFailed(_version);
+    public bool CanAvoidNodes => Nodes.WithProblem.Count > 0 || Nodes.Failures.HasFailed(_version) || _crashedHost is not null;
 
     /// <summary>Whether a node gets tasks only if no other node can: it reported a problem, or the service often failed on it.</summary>
     public bool IsAvoided(NodeInfo node) => node.HasProblem || FailuresOf(node) > 0;
 
     /// <summary>Gets the avoided nodes of an order, best first.</summary>
     public IEnumerable<NodeInfo> GetAvoided(NodeOrder order) =>
-        Nodes
-            .Failures.NodesOf(_version)
+        (_crashedHost is null ? Nodes.Failures.NodesOf(_version) : order.Nodes)
             .Where(static n => !n.HasProblem)
             .Concat(Nodes.WithProblem.Values)
             .Where(n => n.IsReady && IsAvoided(n) && order.Contains(n))
@@ -151,5 +152,9 @@ internal sealed class GroupContext
         return _plugins.Explain(_context, _rejections);
     }
 
-    private int FailuresOf(NodeInfo node) => node.Failures is null ? 0 : Nodes.Failures.Weight(node, _version, _now);
+    private int FailuresOf(NodeInfo node)
+    {
+        int failures = node.Failures is null ? 0 : Nodes.Failures.Weight(node, _version, _now);
+        return _crashedHost is not null && node.Node.Description?.Hostname == _crashedHost ? failures + 1 : failures;
+    }
 }

@@ -121,7 +121,10 @@ internal readonly record struct GroupKey(ServiceVersion Version, string TaskId)
 {
     /// <summary>Gets the group to which a task belongs.</summary>
     public static GroupKey Of(ClusterTask task) =>
-        task.NodeId.Length == 0 && !TaskDemands.HasLocalVolumes(task) && TaskDemands.VersionOf(task) is { } version
+        task.NodeId.Length == 0
+        && !TaskDemands.HasLocalVolumes(task)
+        && ReplicaCrashes.FindHostToAvoid(task) is null
+        && TaskDemands.VersionOf(task) is { } version
             ? new GroupKey(version, "")
             : new GroupKey(default, task.Id);
 }

@@ -121,8 +121,8 @@ public sealed class CrashLoopTests
     [Theory]
     [Slow]
     [InlineData(Key, 3, 2_000, 10, 5)]
-    [InlineData(Key, 1, 4, 40, 5)]
-    [InlineData(Replica, 1, 1, 40, 5)]
+    [InlineData(Key, 1, 4, 40, 6)]
+    [InlineData(Replica, 1, 1, 40, 6)]
     public void ManySuspectsOrASlowCrash_CostAFewMoreCrashes(string poison, int hosts, int keys, int crashAfter, int crashes)
     {
         using var world = new CrashWorld(1) { CrashAfter = crashAfter };
@@ -163,6 +163,48 @@ public sealed class CrashLoopTests
             world.RunFor(610);
             Assert.All(world.Claims, static claim => Assert.True(claim is { Deaths: 0, IsOnProbation: false, ProbationDoublings: 0 }));
         }
+    }
+
+    [Theory]
+    [Slow]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void OneMachineKeepsCrashing_ItsWorkMovesAway_AndIsNotQuarantined(bool hasVolumes)
+    {
+        using var world = new CrashWorld(1, hasVolumes) { RestartAfter = 0.1 };
+        world.Start(hosts: 3);
+        string[] all = world.Running;
+        SimulatedMachine faulty = world.HostOf(Replica);
+
+        for (int round = 0; round < 5; round++)
+        {
+            world.Crash(faulty);
+            world.RunFor(8);
+            world.Until(() => world.IsHealthy);
+        }
+
+        world.RunFor(120);
+        Assert.DoesNotContain("quarantined", world.History, StringComparison.Ordinal);
+        Assert.Equal(all, world.Running);
+    }
+
+    [Fact]
+    [Slow]
+    public void HostIsKilledEveryMinute_BlamedWorkRunsAgainWithinMinutes()
+    {
+        using var world = new CrashWorld(1);
+        world.Start(hosts: 1, keys: 1);
+        string[] all = world.Running;
+
+        for (int round = 0; round < 8; round++)
+        {
+            world.Crash(world.Machines[0]);
+            world.RunFor(60);
+        }
+
+        Assert.Contains("quarantined", world.History, StringComparison.Ordinal);
+        world.RunFor(480);
+        Assert.Equal(all, world.Running);
     }
 
     [Fact]

@@ -80,6 +80,8 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public string FailedNodeId => _rare?.FailedNodeId ?? "";
 
+    public string CrashedHost => _rare?.CrashedHost ?? "";
+
     /// <summary>Gets the number of processes that have died with this job, or may have.</summary>
     public int Suspicions => _rare?.Suspicions ?? 0;
 
@@ -138,6 +140,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         ulong Cause,
         long FailingSinceMs,
         string FailedNodeId,
+        string CrashedHost,
         int Suspicions,
         int TrialSize,
         string[]? LostLeaseIds,
@@ -145,7 +148,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         string[]? UnreadableBy
     )
     {
-        private static readonly RareFacts None = new("", null, 0, 0, "", 0, 0, null, null, null);
+        private static readonly RareFacts None = new("", null, 0, 0, "", "", 0, 0, null, null, null);
 
         public static RareFacts? Of(Claim claim)
         {
@@ -155,6 +158,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
                 JobCauses.Of(claim),
                 claim.FailingSinceMs,
                 claim.FailedNodeId,
+                claim.CrashedHost,
                 claim.CountLostHosts(),
                 (int)claim.TrialSize,
                 claim.LostLeaseIds.Count == 0 ? null : [.. claim.LostLeaseIds],

@@ -412,7 +412,7 @@ internal sealed class ClaimIndex(KeySpreading spreading)
         {
             foreach (HostIndex host in Hosts.Values.Where(host => host.Lease.NodeId == nodeId))
             {
-                host.Node = HostNode.Of(after);
+                host.Node = after is null ? HostNode.Of(null) with { Hostname = host.Node.Hostname } : HostNode.Of(after);
                 OnHostChanged(host);
             }
         }

@@ -97,11 +97,9 @@ internal static class ClaimPlacement
                 claim.UnreadableBy.Length > 0 && hosts.Any(host => host.Offers(work) && host.Node.IsActive && CanRead(host, claim));
 
             // Otherwise one faulty machine could get innocent work quarantined.
-            bool avoidsLastHost =
-                claim is { NeedsIsolation: true, Work.Rules.IsEndless: true }
-                && candidates.Exists(host =>
-                    host.Lease.NodeId != claim.FailedNodeId && suspects!.FindObstacle(claim, host) != WaitReason.Quorum
-                );
+            int minDistance = claim is { NeedsIsolation: true, Work.Rules.IsEndless: true }
+                ? candidates.Max(host => suspects!.FindObstacle(claim, host) == WaitReason.Quorum ? 0 : GetDistanceFromCrash(claim, host))
+                : 0;
             int? best = null;
             long bestCost = long.MaxValue;
             for (int step = 0; step < candidates.Count; step++)
@@ -111,7 +109,7 @@ internal static class ClaimPlacement
                 if (
                     loads[i] < capacities[i]
                     && cost < bestCost
-                    && !(avoidsLastHost && candidates[i].Lease.NodeId == claim.FailedNodeId)
+                    && (minDistance == 0 || GetDistanceFromCrash(claim, candidates[i]) >= minDistance)
                     && (!needsReader || CanRead(candidates[i], claim))
                     && (claim.Suspicions == 0 || suspects!.FindObstacle(claim, candidates[i]) == WaitReason.None)
                 )
@@ -175,6 +173,17 @@ internal static class ClaimPlacement
 
     private static QueueLimits.Types.Rate? Combine(QueueLimits.Types.Rate? a, QueueLimits.Types.Rate? b) =>
         a is null || b is null ? a ?? b : new() { Count = Math.Min(a.Count, b.Count), PeriodMs = Math.Max(a.PeriodMs, b.PeriodMs) };
+
+    // 0 for the same node, 1 for another node on the same machine, 2 for another machine.
+    private static int GetDistanceFromCrash(ClaimEntry claim, HostIndex host)
+    {
+        if (host.Lease.NodeId == claim.FailedNodeId)
+        {
+            return 0;
+        }
+
+        return host.Node.Hostname == claim.CrashedHost ? 1 : 2;
+    }
 
     private static bool CanRead(HostIndex host, ClaimEntry claim) => !claim.UnreadableBy.Contains(host.Lease.ProcessId);
 }

@@ -103,7 +103,8 @@ internal sealed class HostIndex(HostLease lease)
 /// <summary>What the loss of a host says about its claims.</summary>
 /// <param name="HadTrial">Whether keys, leader-only work or replicas were running in isolation, which makes them the likely cause.</param>
 /// <param name="NextTrialSize">The size of the groups in which the prime suspects run next.</param>
-internal sealed record HostLoss(bool HadTrial, uint NextTrialSize)
+/// <param name="Hostname">The machine that was lost. Empty if it is unknown.</param>
+internal sealed record HostLoss(bool HadTrial, uint NextTrialSize, string Hostname)
 {
     // More groups would find the culprit with fewer crashes, but innocent keys would wait longer for their turn.
     private const int Groups = 8;
@@ -112,7 +113,7 @@ internal sealed record HostLoss(bool HadTrial, uint NextTrialSize)
     {
         int onTrial = host.OnTrial.Count(static claim => claim is { MustConfirmStart: false, Work.Rules.IsEndless: true });
         int suspects = onTrial > 0 ? onTrial : host.Claims.Count(static claim => claim is { Suspicions: > 0, Work.Rules.IsEndless: true });
-        return new HostLoss(onTrial + host.ReplicasOnTrial.Count > 0, (uint)((suspects + Groups - 1) / Groups));
+        return new HostLoss(onTrial + host.ReplicasOnTrial.Count > 0, (uint)((suspects + Groups - 1) / Groups), host.Node.Hostname ?? "");
     }
 }
 
@@ -122,6 +123,8 @@ internal sealed record HostLoss(bool HadTrial, uint NextTrialSize)
 /// <param name="AllowsMoves">Whether its work spreads by itself.</param>
 internal readonly record struct HostNode(NodeSpec.Types.Availability Availability, bool SeemsLost, bool AllowsMoves)
 {
+    public string? Hostname { get; init; }
+
     public bool IsRemoved { get; private init; }
 
     public bool IsActive => Availability == NodeSpec.Types.Availability.Active;
@@ -136,6 +139,9 @@ internal readonly record struct HostNode(NodeSpec.Types.Availability Availabilit
         }
 
         bool seemsLost = node.Status?.State == NodeStatus.Types.State.Down || node.HasEnded();
-        return new HostNode(node.Spec?.Availability ?? default, seemsLost, RebalanceLabels.AllowsAutomaticMoves(node));
+        return new HostNode(node.Spec?.Availability ?? default, seemsLost, RebalanceLabels.AllowsAutomaticMoves(node))
+        {
+            Hostname = node.Description?.Hostname is { Length: <= ClaimLimits.MaxNameLength } name ? name : null,
+        };
     }
 }

@@ -41,7 +41,11 @@ internal sealed class SuspectReplicas(IReadOnlyCollection<HostIndex> hosts, Mana
     {
         if (change.Subject is ClusterTask task)
         {
-            HasNewCulprit |= change.Action == ChangeAction.Create && ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined };
+            // A replacement that merely inherits a quarantine explains no further crashes.
+            HasNewCulprit |=
+                change.Action == ChangeAction.Create
+                && ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined } crashes
+                && crashes.LastCrashMs == task.Meta.CreatedAt.ToDateTimeOffset().ToUnixTimeMilliseconds();
             Set(task.Id, change.New as ClusterTask);
         }
     }

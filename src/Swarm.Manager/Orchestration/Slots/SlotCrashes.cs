@@ -35,11 +35,18 @@ internal static class SlotCrashes
         }
 
         long nowMs = tx.Now.ToDateTimeOffset().ToUnixTimeMilliseconds();
-        ReplicaCrashes next = before ?? new(SuspectPhase.Cleared, 0, 0, 0, "");
-        if (WasLostWithHost(replaced, tx.Get<Node>(replaced.NodeId)))
+        ReplicaCrashes next = before ?? new(SuspectPhase.Cleared, 0, 0, 0, "", "");
+        Node? node = tx.Get<Node>(replaced.NodeId);
+        if (WasLostWithHost(replaced, node))
         {
             uint doublings = next.Count > 0 ? next.Doublings : CrashPolicy.ExtendProbation(next.Doublings, next.LastCrashMs, nowMs);
-            next = next with { Count = next.Count + 1, Doublings = doublings, LastCrashMs = nowMs };
+            next = next with
+            {
+                Count = next.Count + 1,
+                Doublings = doublings,
+                LastCrashMs = nowMs,
+                LastHost = node?.Description?.Hostname ?? "",
+            };
             if (next.Count >= ClaimLimits.MaxDeaths)
             {
                 return next with { Phase = SuspectPhase.Quarantined };

@@ -22,6 +22,9 @@ internal sealed class CrashWorld(ulong seed, bool hasVolumes = true)
     /// <summary>Gets or sets the seconds from the start of poison work to its crash. Null: from 1 to 5.</summary>
     public double? CrashAfter { get; set; }
 
+    /// <summary>Gets the seconds that the supervisor takes to restart a host.</summary>
+    public double RestartAfter { get; init; } = 10;
+
     public string Build { get; set; } = "first";
 
     public int Crashes { get; private set; }
@@ -75,7 +78,7 @@ internal sealed class CrashWorld(ulong seed, bool hasVolumes = true)
             Crashes++;
             Kill(machine, cutsPower: false);
             machine.Directory = hasVolumes ? machine.Directory : MachineDirectory.Create();
-            After(10, () => Start(machine));
+            After(RestartAfter, () => Start(machine));
         }
     }
 
