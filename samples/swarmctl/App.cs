@@ -3,7 +3,6 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -55,7 +54,7 @@ internal static class App
         }
         catch (Exception e) when (e is SwarmException or IOException or UnauthorizedAccessException)
         {
-            await cli.Error.WriteLineAsync("Error: " + (e is SwarmException error ? SpecErrors.Explain(error) : e.Message));
+            await cli.Error.WriteLineAsync("Error: " + (e is SwarmException error ? error.Explain() : e.Message));
             return Failure;
         }
         catch (Exception e)

@@ -5,7 +5,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -65,7 +64,7 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
             {
                 if (last is not null)
                 {
-                    await Cli.Error.WriteLineAsync("Error: " + SpecErrors.Explain(last));
+                    await Cli.Error.WriteLineAsync("Error: " + last.Explain());
                 }
 
                 last = e;

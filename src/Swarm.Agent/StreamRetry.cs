@@ -2,7 +2,6 @@
 using System.ComponentModel;
 using Grpc.Core;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Agent.Internal;

@@ -4,7 +4,6 @@ using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Client.Internal;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -56,7 +55,7 @@ public abstract class ObjectOperations<T, TFilters>
             throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{KindName}: an ID or a name is required");
         }
 
-        if (SwarmId.IsValid(reference))
+        if (ObjectNaming.IsId(reference))
         {
             try
             {

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -46,9 +45,9 @@ internal sealed class ReferenceResolver(ApiCalls calls)
 
     private static bool IsNamed(ConfigReference config) => config.ConfigId.Length == 0 && config.ConfigName.Length > 0;
 
-    private static bool IsNamed(ResourceReference reference) => reference.ResourceId.Length > 0 && !SwarmId.IsValid(reference.ResourceId);
+    private static bool IsNamed(ResourceReference reference) => reference.ResourceId.Length > 0 && !ObjectNaming.IsId(reference.ResourceId);
 
-    private static bool IsNamed(NetworkAttachmentConfig network) => network.Target.Length > 0 && !SwarmId.IsValid(network.Target);
+    private static bool IsNamed(NetworkAttachmentConfig network) => network.Target.Length > 0 && !ObjectNaming.IsId(network.Target);
 
     // Finds a credential spec in a config that the node would not get, because the container does not refer to it.
     private static Privileges.Types.CredentialSpec? FindCredentials(ContainerSpec container) =>

@@ -1,37 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
+namespace Swarm.Core;
 
-namespace Swarm.Core.Internal;
-
-/// <summary>Makes text from other machines safe for logs and terminals. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+/// <summary>Sanitizes untrusted strings, such as messages from other nodes, for logs and terminals. Thread-safe.</summary>
 public static class ForeignText
 {
     /// <summary>
-    /// Replaces each character that is no text by a space: line breaks, the escape codes of terminals, and the marks that change the direction
-    /// of writing. So the text cannot forge or hide other lines.
+    /// Replaces control characters, line separators and bidirectional overrides with spaces, so that a string cannot forge or hide other
+    /// output. The result is a single line of the same length.
     /// </summary>
-    /// <param name="text">The text.</param>
-    /// <returns>One line of the same length.</returns>
     public static string Clean(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
         return text.Any(IsUnsafe) ? string.Concat(text.Select(static c => IsUnsafe(c) ? ' ' : c)) : text;
     }
 
-    /// <summary>Shortens a text, and marks its end with an ellipsis. It does not divide a surrogate pair.</summary>
-    /// <param name="text">The text.</param>
-    /// <param name="maxLength">The maximum length of the result. At least 2.</param>
-    /// <returns>The text, or its beginning.</returns>
+    /// <summary>
+    /// Truncates a string to at most <paramref name="maxLength"/> UTF-16 code units, including a trailing ellipsis, without splitting a
+    /// surrogate pair. The limit must be at least 2.
+    /// </summary>
     public static string Cut(string text, int maxLength)
     {
         ArgumentNullException.ThrowIfNull(text);
         return text.Length <= maxLength ? text : $"{text[..(maxLength - (char.IsHighSurrogate(text[maxLength - 2]) ? 2 : 1))]}…";
     }
 
-    /// <summary>Does the same as <see cref="Clean"/>, but keeps the line feeds.</summary>
-    /// <param name="text">The text.</param>
-    /// <returns>A text of the same length.</returns>
+    /// <summary>Sanitizes a string like <see cref="Clean"/>, but preserves line feeds.</summary>
     public static string CleanLines(string text)
     {
         ArgumentNullException.ThrowIfNull(text);

@@ -1,22 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
-/// <summary>Gets the names with which people refer to stored objects. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+/// <summary>Helpers for the names and IDs by which users refer to cluster objects. Thread-safe.</summary>
 public static class ObjectNaming
 {
     /// <summary>The label with the name of the stack that an object belongs to. <c>docker stack</c> uses the same label.</summary>
     public const string StackLabel = "com.docker.stack.namespace";
 
-    /// <summary>Gets the name of an object.</summary>
-    /// <param name="o">The object.</param>
-    /// <returns>
-    /// The name in its spec. A node has its host name, and a task the result of <see cref="TaskNaming.Name"/>. Empty if the object has no name.
-    /// </returns>
+    /// <summary>
+    /// Gets an object's display name: the host name of a node, <c>SERVICE.SLOT.ID</c> for an unnamed task (<c>SERVICE.NODE.ID</c> in a
+    /// global service), and otherwise the name in its spec. Returns an empty string if it has none.
+    /// </summary>
     public static string GetName(IStoreObject o)
     {
         ArgumentNullException.ThrowIfNull(o);
@@ -24,25 +22,23 @@ public static class ObjectNaming
         {
             // A new node has not reported its host name yet.
             Node { Description.Hostname: { Length: > 0 } hostname } => hostname,
-            ClusterTask task => TaskNaming.Name(task),
+            ClusterTask task => GetTaskName(task),
             _ => o.Name,
         };
     }
 
-    /// <summary>Gets the name and the labels that a user has set.</summary>
-    /// <param name="o">The object.</param>
-    /// <returns>The annotations of the spec, or those of a task. Null if the object has none.</returns>
-    public static Annotations? GetAnnotations(this IStoreObject o) =>
-        o switch
+    /// <summary>Gets whether a string has the form of a full object ID: 25 digits and lowercase letters.</summary>
+    public static bool IsId(ReadOnlySpan<char> text) =>
+        text.Length == SwarmId.Length && !text.ContainsAnyExcept("0123456789abcdefghijklmnopqrstuvwxyz");
+
+    private static string GetTaskName(ClusterTask task)
+    {
+        if (task.Annotations is { Name.Length: > 0 } own)
         {
-            Service service => service.Spec?.Annotations,
-            Node node => node.Spec?.Annotations,
-            Network network => network.Spec?.Annotations,
-            Volume volume => volume.Spec?.Annotations,
-            Secret secret => secret.Spec?.Annotations,
-            Config config => config.Spec?.Annotations,
-            Cluster cluster => cluster.Spec?.Annotations,
-            ClusterTask task => task.Annotations,
-            _ => null,
-        };
+            return own.Name;
+        }
+
+        string service = task.ServiceAnnotations?.Name ?? "";
+        return task.Slot != 0 ? $"{service}.{task.Slot}.{task.Id}" : $"{service}.{task.NodeId}.{task.Id}";
+    }
 }

@@ -103,10 +103,6 @@ public static class StatusText
     public static bool HasEndedWithHost(this ClusterTaskStatus? status) =>
         status.GetReason() is StatusReason.TaskEndedWithNode or StatusReason.TaskEndedWithMachine;
 
-    /// <summary>Gets whether the rollback of a service followed a failed update. Only a rollback that a user requests keeps a previous spec.</summary>
-    public static bool HasAutomaticRollback(this Service service) =>
-        service.PreviousSpec is null && service.UpdateStatus.GetReason() != StatusReason.RolledBackBeforeBackup;
-
     /// <summary>Gets the sentence for a reason.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The reason has no sentence of its own, because its text contains details.</exception>
     public static string Describe(StatusReason reason) =>

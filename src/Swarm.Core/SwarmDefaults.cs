@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
+namespace Swarm.Core;
 
-namespace Swarm.Core.Internal;
-
-/// <summary>Defaults and limits that several packages use. The values are the same as in SwarmKit.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+/// <summary>Cluster defaults and limits. Settings that also exist in SwarmKit have the same values.</summary>
 public static partial class SwarmDefaults
 {
     /// <summary>The name of the cluster object. There is only one.</summary>
@@ -28,9 +25,18 @@ public static partial class SwarmDefaults
     /// <summary>The maximum size of a gRPC message, in bytes.</summary>
     public const int MaxMessageSize = 4 * 1024 * 1024;
 
-    /// <summary>
-    /// The label of a pending task that has the reason for programs: <c>REASON</c> or <c>REASON=NODES</c>. Several reasons are separated by
-    /// commas. The status of the task has the reason as a text for people.
-    /// </summary>
-    public const string WaitingLabel = "swarm.ext.v1.waiting";
+    /// <summary>The default network driver, whose networks span nodes.</summary>
+    public const string NetworkDriver = "overlay";
+
+    /// <summary>The default IP address management (IPAM) driver, and the only one that managers accept.</summary>
+    public const string IpamDriver = "default";
+
+    /// <summary>The templating driver that expands secrets and configs as Go templates.</summary>
+    public const string TemplateDriver = "golang";
+
+    /// <summary>The longest delay that <see cref="ServiceBuilder.StopDelay"/> accepts: 5 minutes.</summary>
+    public static readonly TimeSpan MaxStopDelay = TimeSpan.FromMinutes(5);
+
+    /// <summary>The longest delay that <see cref="ServiceBuilder.RestartWithBackoff"/> accepts: 1 day.</summary>
+    public static readonly TimeSpan MaxRestartBackoff = TimeSpan.FromDays(1);
 }

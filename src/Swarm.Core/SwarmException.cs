@@ -40,4 +40,10 @@ public class SwarmException : Exception
     /// of a manager, all values are strings.
     /// </summary>
     public IReadOnlyList<object?> Arguments { get; init; } = [];
+
+    /// <summary>
+    /// Gets the message to show to users. Some validation messages must match SwarmKit's word for word; this method replaces them with
+    /// plain, actionable ones, and returns other messages unchanged.
+    /// </summary>
+    public string Explain() => SpecErrors.Explain(this);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Gateway.Proxying;
 using Swarm.Gateway.Publishing;
 using Swarm.ServiceDiscovery;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using Swarm.Core;
 
 namespace Swarm.Rpc;
 
@@ -15,7 +16,7 @@ public sealed class RpcClientOptions
     public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Gets or sets the maximum size of a sent message, in bytes. Default: 4 MiB, which is the limit of managers.</summary>
-    public int MaxSendSize { get; set; } = Core.Internal.SwarmDefaults.MaxMessageSize;
+    public int MaxSendSize { get; set; } = SwarmDefaults.MaxMessageSize;
 
     /// <summary>Gets or sets the clock that is used to validate certificates. Default: the system clock.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Runtime.Versioning;
+using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker;
@@ -57,7 +58,7 @@ public sealed class DockerExecutorOptions
     public TimeSpan ReconnectDelay { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The grace period of containers whose specification contains none. Default: 10 s. Must not be negative.</summary>
-    public TimeSpan StopGracePeriod { get; set; } = Core.Internal.SwarmDefaults.StopGracePeriod;
+    public TimeSpan StopGracePeriod { get; set; } = SwarmDefaults.StopGracePeriod;
 
     /// <summary>
     /// A directory in memory (tmpfs) for the files of secrets and configs, which containers mount. Each node uses its own subdirectory.

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+
 namespace Swarm.Runtime.Process;
 
 /// <summary>Options for <see cref="ProcessExecutor"/>.</summary>
@@ -42,7 +44,7 @@ public sealed class ProcessExecutorOptions
     /// The maximum time for a process to end after a stop signal, if the specification contains no value. Default: 10 s. Must not be
     /// negative.
     /// </summary>
-    public TimeSpan StopGracePeriod { get; set; } = Core.Internal.SwarmDefaults.StopGracePeriod;
+    public TimeSpan StopGracePeriod { get; set; } = SwarmDefaults.StopGracePeriod;
 
     /// <summary>
     /// The maximum time for killed processes to end. After this time, the executor reports an error. Default: 10 s. Range: 1 s to 10 min.

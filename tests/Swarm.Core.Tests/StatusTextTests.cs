@@ -36,8 +36,8 @@ public sealed class StatusTextTests
     [Fact]
     public void Decisions_RewordedSentence_StayTheSame_AndTheSentenceAloneDecidesNothing()
     {
-        Assert.True(Canaries.AreWaiting(CreateUpdating(StatusText.Create("other words", StatusReason.CanariesWait))));
-        Assert.False(Canaries.AreWaiting(CreateUpdating(StatusText.Describe(StatusReason.CanariesWait))));
+        Assert.True(CreateUpdating(StatusText.Create("other words", StatusReason.CanariesWait)).HasWaitingCanaries());
+        Assert.False(CreateUpdating(StatusText.Describe(StatusReason.CanariesWait)).HasWaitingCanaries());
         Assert.True(CreateDisconnected(StatusText.Create("other words", StatusReason.NodeStopping)).IsLeaving());
         Assert.False(CreateDisconnected(StatusText.Describe(StatusReason.NodeStopping)).IsLeaving());
         Assert.True(

@@ -4,7 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.EndToEnd.Testing;
 using Swarm.Tests.Engines;
 using Engines = Docker.DotNet.Models;

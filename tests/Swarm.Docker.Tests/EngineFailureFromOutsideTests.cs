@@ -2,6 +2,7 @@
 using Docker.DotNet;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Testing;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Client;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.EndToEnd.Testing;
 

@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using InProcessCluster = Swarm.Testing.TestCluster;
 
 namespace Swarm.EndToEnd.Tests;

@@ -2,7 +2,7 @@
 using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Gateway.Tests.Support;
 using Swarm.ServiceDiscovery;
 

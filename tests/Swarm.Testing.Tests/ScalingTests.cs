@@ -124,7 +124,7 @@ public sealed class ScalingTests
         await cluster.Client.Services.CreateAsync(Web().Canary(1));
         await RunsAsync(cluster, "web", 3);
         await cluster.Client.Services.EditAsync("web", static spec => spec.Task.ForceUpdate++);
-        await cluster.WaitUntilAsync("the canary waits", static s => Canaries.AreWaiting(Get(s, "web")));
+        await cluster.WaitUntilAsync("the canary waits", static s => Get(s, "web").HasWaitingCanaries());
 
         _queue = 300;
         await RunsAsync(cluster, "web", 6);

@@ -3,6 +3,8 @@ using System.CommandLine;
 using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
+using Swarm.Client;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Cause = Swarm.Api.Ext.ListJobCausesResponse.Types.Cause;
 using JobList = Swarm.Api.Ext.ListJobsRequest.Types.List;
@@ -128,7 +130,7 @@ internal static class JobHistoryCommands
                     () =>
                         TextTable.Of(
                             causes,
-                            ("Queue", static cause => ClaimIds.GetName(cause.Work)),
+                            ("Queue", static cause => WorkSummary.GetName(cause.Work)),
                             ("State", static cause => cause.IsRetrying ? "RETRYING" : "FAILED"),
                             ("Jobs", static cause => Format(cause.Count)),
                             ("First", static cause => FormatTime(cause.FirstMs)),
@@ -147,7 +149,7 @@ internal static class JobHistoryCommands
         Argument<string?> queue = OptionalQueue();
         Option<bool> hours = new("--hours") { Description = "One row for each hour, and not for each minute" };
         Option<long?> limit = Flag.Value("--limit", $"Number of minutes or hours (default: {DefaultPeriods})", "number", static text =>
-            Parse.Number(text, 1, ClaimLimits.MaxHistoryMinutes)
+            Parse.Number(text, 1, JobHistoryOperations.MaxReportMinutes)
         );
         var flags = new ListFlags();
         return cli.CreateCommand(
@@ -224,7 +226,7 @@ internal static class JobHistoryCommands
                         TextTable.Of(
                             all,
                             ("ID", static s => s.Id),
-                            ("Queue", static s => ClaimIds.GetName(s.Job.Work)),
+                            ("Queue", static s => WorkSummary.GetName(s.Job.Work)),
                             ("Rule", static s => $"{s.Rule.Expression} ({s.Rule.TimeZone})"),
                             ("Next", static s => s.IsPaused ? "paused" : Human.FormatTime(s.Status.Next)),
                             ("Last Run", static s =>
@@ -243,7 +245,7 @@ internal static class JobHistoryCommands
 
     private static Option<long?> LimitFlag() =>
         Flag.Value("--limit", $"Maximum number of rows (default: {DefaultLimit})", "number", static text =>
-            Parse.Number(text, 1, ClaimLimits.MaxBatch)
+            Parse.Number(text, 1, JobHistoryOperations.MaxPageSize)
         );
 
     private static Option<string?> PageFlag() => Flag.Text("--page", "Continue an earlier list", "token");

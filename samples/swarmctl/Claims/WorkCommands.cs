@@ -5,7 +5,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Samples.Swarmctl;

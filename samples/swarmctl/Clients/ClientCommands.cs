@@ -5,7 +5,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -47,7 +46,7 @@ internal static class ClientCommands
             catch (SwarmException)
             {
                 // Without the file, nobody has the key of this client.
-                await run.Client.Clients.RevokeAsync(file.Credentials.ClientId, run.Cancellation);
+                await run.Client.Clients.RevokeAsync(file.ClientId, run.Cancellation);
                 throw;
             }
 

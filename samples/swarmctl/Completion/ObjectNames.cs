@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Compose;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -54,7 +53,7 @@ internal static class ObjectNames
         };
 
     private static IEnumerable<CompletionWord> OfTasks(IEnumerable<ClusterTask> tasks) =>
-        tasks.Select(static t => new CompletionWord(t.Id, TaskNaming.Name(t)));
+        tasks.Select(static t => new CompletionWord(t.Id, ObjectNaming.GetName(t)));
 
     private static IEnumerable<CompletionWord> Of(IEnumerable<IStoreObject> objects) =>
         objects.Select(static o => new CompletionWord(o.Name, o.Id));

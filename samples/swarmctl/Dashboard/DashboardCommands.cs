@@ -3,7 +3,6 @@ using System.CommandLine;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Samples.Swarmctl;

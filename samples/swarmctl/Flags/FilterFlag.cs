@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;

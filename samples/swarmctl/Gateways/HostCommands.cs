@@ -5,7 +5,7 @@ using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Rpc;
 using Source = Swarm.Api.Ext.HostStatus.Types.Source;
 

@@ -2,7 +2,7 @@
 using System.CommandLine;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Option = System.CommandLine.Option;
 
 namespace Swarm.Samples.Swarmctl;
@@ -49,7 +49,7 @@ internal sealed class LogFlags
     /// <returns>The options.</returns>
     public LogSubscriptionOptions GetOptions(Invocation run)
     {
-        var options = new LogSubscriptionOptions { Follow = run.Get(_follow), Tail = LogTail.Last(run.Get(_tail) ?? -1) };
+        LogSubscriptionOptions options = new LogSubscriptionOptions { Follow = run.Get(_follow) }.WithLastLines(run.Get(_tail) ?? -1);
         if (run.Get(_since) is { } since)
         {
             options.Since = Timestamp.FromDateTimeOffset(since.Get(run.Now));

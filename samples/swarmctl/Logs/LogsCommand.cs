@@ -4,7 +4,6 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -30,7 +29,7 @@ internal static class LogsCommand
                 {
                     selector.ServiceIds.Add((await run.Client.Services.ResolveAsync(reference, run.Cancellation)).Id);
                 }
-                catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound && SwarmId.IsValid(reference))
+                catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound && ObjectNaming.IsId(reference))
                 {
                     selector.TaskIds.Add((await run.Client.Tasks.GetAsync(reference, run.Cancellation)).Id);
                 }

@@ -147,7 +147,7 @@ internal sealed class NetworkCreateFlags
         SpecFlags.ReplacePairs(spec.Annotations.Labels, result.GetValue(_labels) ?? []);
         if (result.IsSet(_driver) || result.IsSet(_options))
         {
-            spec.DriverConfig = new Driver { Name = result.GetValue(_driver) ?? NetworkObjects.Overlay };
+            spec.DriverConfig = new Driver { Name = result.GetValue(_driver) ?? SwarmDefaults.NetworkDriver };
             SpecFlags.ReplacePairs(spec.DriverConfig.Options, result.GetValue(_options) ?? []);
         }
 
@@ -203,7 +203,7 @@ internal sealed class NetworkCreateFlags
             spec.Ipam = new IPAMOptions { Configs = { subnets.Select(static s => s.Config) } };
             if (driver is not null || options.Length > 0)
             {
-                spec.Ipam.Driver = new Driver { Name = driver ?? NetworkObjects.DefaultAddressDriver };
+                spec.Ipam.Driver = new Driver { Name = driver ?? SwarmDefaults.IpamDriver };
                 SpecFlags.ReplacePairs(spec.Ipam.Driver.Options, options);
             }
 

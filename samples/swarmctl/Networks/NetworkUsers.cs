@@ -4,7 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -51,7 +51,7 @@ internal sealed record NetworkUsers(
             [.. users.Select(static s => s.Spec?.Annotations?.Name ?? s.Id)],
             connected.Length,
             [.. attached.Select(t => $"{GetContainer(t)} on {names.Node(t.NodeId)}").Order(StringComparer.Ordinal)],
-            addresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>().ToHashSet()
+            addresses.Select(static cidr => IPAddress.TryParse(cidr.Split('/')[0], out IPAddress? address) ? address : null).OfType<IPAddress>().ToHashSet()
         );
     }
 
@@ -70,7 +70,7 @@ internal sealed record NetworkUsers(
             : string.Create(CultureInfo.InvariantCulture, $"{used} addresses");
     }
 
-    private static string GetContainer(ClusterTask task) => AttachedContainer.GetShortId(task) is { Length: > 0 } id ? id : "unknown id";
+    private static string GetContainer(ClusterTask task) => task.GetAttachedContainerId() is { Length: > 0 } id ? id : "unknown id";
 
     private static bool Uses(Service service, Network network) =>
         network.IsIngress()

@@ -3,6 +3,7 @@ using System.CommandLine;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
@@ -131,7 +132,7 @@ internal static class NodeCommands
         {
             IReadOnlyList<Node> all = await run.Client.Nodes.ListAsync(cancellationToken: run.Cancellation);
             Node[] nodes = Names.Sort(all.Where(n => filter.Matches(run, (key, value) => _filters[key](n, value))), Names.NodeName);
-            run.PrintList(flags, nodes, static n => n.Id, () => Table(nodes, NodeHostnames.FindReplaced(all)));
+            run.PrintList(flags, nodes, static n => n.Id, () => Table(nodes, all.FindReplaced()));
         });
     }
 

@@ -3,7 +3,6 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -26,7 +25,7 @@ internal static class NodeFields
         fields.AddIfSet("Leader-only Work", string.Join(", ", leaderOnlyWork));
         fields.AddHeading("Status:");
         fields.Add("  State", Wire.Name(node.Status?.State ?? NodeStatus.Types.State.Unknown));
-        fields.AddIfSet("  Message", StatusText.WithoutTags(node.Status?.Message));
+        fields.AddIfSet("  Message", node.Status.GetDisplayMessage());
         fields.Add("  Availability", Wire.Name(node.Spec?.Availability ?? NodeSpec.Types.Availability.Active));
         fields.AddIfSet("  Address", node.Status?.Addr);
         if (node.ManagerStatus is { } manager)

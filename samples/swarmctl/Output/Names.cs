@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -69,7 +69,7 @@ internal sealed partial class Names(
     /// <summary>Gets whether the slot of a task has a number. In global services, each node is a slot.</summary>
     /// <param name="task">The task.</param>
     /// <returns>True if it has a number.</returns>
-    public bool HasSlotNumber(ClusterTask task) => TaskNaming.HasSlotNumber(task, services.GetValueOrDefault(task.ServiceId));
+    public bool HasSlotNumber(ClusterTask task) => task.HasSlotNumber(services.GetValueOrDefault(task.ServiceId));
 
     /// <summary>Gets the part of the name of a task that identifies its slot.</summary>
     /// <param name="task">The task.</param>

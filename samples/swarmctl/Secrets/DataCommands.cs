@@ -5,7 +5,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -43,7 +43,7 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
         Option<string?> template = Flag.OneOf(
             "--template-driver",
             $"golang: the {kind} is a template, and each task gets its own values, such as {{{{.Task.Slot}}}}",
-            PayloadTemplate.Language
+            SwarmDefaults.TemplateDriver
         );
         return cli.CreateCommand("create", $"Create a {kind}", [name, .. file.Symbols, label, .. CreateFlags, template], async run =>
         {

@@ -2,10 +2,8 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Client.Internal;
 using Swarm.Compose;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 
 namespace Swarm.Samples.Swarmctl;
@@ -243,7 +241,7 @@ internal static class ServiceCommands
                 services,
                 ("ID", static s => s.Id),
                 ("Name", ObjectNaming.GetName),
-                ("Image", static s => TaskWork.GetName(s.Spec?.Task)),
+                ("Image", static s => (s.Spec?.Task).GetWorkName()),
                 ("Replicas", s => ServiceFields.Replicas(s, byId.GetValueOrDefault(s.Id) ?? new ServiceStatus()))
             )
             .AddColumn(
@@ -258,12 +256,12 @@ internal static class ServiceCommands
 
     private static string UpdateOf(Service service)
     {
-        if (Canaries.AreWaiting(service))
+        if (service.HasWaitingCanaries())
         {
-            return Canaries.GetPromoteAfter(service.Spec) is null ? "canary waits for promotion" : "canary waits for automatic promotion";
+            return service.Spec.GetCanaryPromotionDelay() is null ? "canary waits for promotion" : "canary waits for automatic promotion";
         }
 
-        if (Canaries.AreActive(service))
+        if (service.HasActiveCanaries())
         {
             return "canary starts";
         }

@@ -38,7 +38,7 @@ internal static class ServiceFields
         fields.AddLabels("Labels", "  ", service.Spec?.Annotations?.Labels);
         fields.Add("Replicas", Replicas(service, status));
         fields.AddIfSet("Scaling", ScalingFlags.Describe(service.Spec));
-        fields.AddIfSet("Start After", string.Join(", ", StartOrder.GetServices(service.Spec?.Annotations)));
+        fields.AddIfSet("Start After", string.Join(", ", (service.Spec?.Annotations).GetStartDependencies()));
         BatchJobFields.Add(fields, service, tasks, planned, now);
         if (service.UpdateStatus is { } update && update.State != UpdateState.Unknown)
         {
@@ -46,7 +46,7 @@ internal static class ServiceFields
             fields.Add(" State", Wire.Name(update.State));
             fields.AddIfSet(" Started", Human.Ago(update.StartedAt, now));
             fields.AddIfSet(" Completed", Human.Ago(update.CompletedAt, now));
-            fields.AddIfSet(" Message", StatusText.WithoutTags(update.Message));
+            fields.AddIfSet(" Message", update.GetDisplayMessage());
         }
 
         CrashLoops(fields, tasks, names, now);
@@ -73,15 +73,15 @@ internal static class ServiceFields
     // One line for each task that was restarted several times in a row.
     private static void CrashLoops(FieldList fields, IEnumerable<ClusterTask> tasks, Names names, DateTimeOffset now)
     {
-        foreach (ClusterTask task in tasks.Where(t => RestartBackoff.IsCrashLoop(t, now)))
+        foreach (ClusterTask task in tasks.Where(t => t.IsCrashLoop(now)))
         {
-            string restarts = string.Create(CultureInfo.InvariantCulture, $"{RestartBackoff.GetRestarts(task)} restarts in a row");
-            DateTimeOffset start = (task.Meta?.CreatedAt.ToTime() ?? now) + RestartBackoff.GetDelay(task);
+            string restarts = string.Create(CultureInfo.InvariantCulture, $"{task.GetRestarts()} restarts in a row");
+            DateTimeOffset start = (task.Meta?.CreatedAt.ToTime() ?? now) + task.GetRestartDelay();
             string next =
                 task.DesiredState < TaskState.Running && start > now
                     ? ", next start in " + GoDuration.Format(TimeSpan.FromSeconds(Math.Ceiling((start - now).TotalSeconds)))
                     : "";
-            fields.Add("Crash Loop", $"{PsTable.NameOf(task, names)}: {ReplicaCrashes.ExplainHold(task) ?? restarts + next}");
+            fields.Add("Crash Loop", $"{PsTable.NameOf(task, names)}: {task.ExplainHold() ?? restarts + next}");
         }
     }
 

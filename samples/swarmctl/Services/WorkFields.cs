@@ -2,7 +2,7 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Client.Internal;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
@@ -21,7 +21,7 @@ internal static class WorkFields
         {
             Container(fields, container, indent);
         }
-        else if (TaskWork.GetProcess(spec) is { } process)
+        else if (spec.GetProcess() is { } process)
         {
             Process(fields, process, indent);
             References(fields, spec, references, indent + " ");

@@ -2,8 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Client.Internal;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -41,7 +40,7 @@ internal static class PsTable
             table.Add(
                 task.Id,
                 name == previous ? " \\_ " + name : name,
-                TaskWork.GetName(task.Spec),
+                task.Spec.GetWorkName(),
                 names.Node(task.NodeId),
                 TaskTables.State(task.DesiredState),
                 TaskTables.LastState(task, now),

@@ -3,7 +3,6 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -63,7 +62,7 @@ internal static class TaskFields
         fields.Add("  Desired State", Wire.Name(task.DesiredState));
         fields.Add("  Last State", Wire.Name(task.ObservedState()));
         fields.AddIfSet("  Since", Human.Ago(task.Status?.Timestamp, now));
-        fields.AddIfSet("  Message", StatusText.WithoutTags(task.Status?.Message));
+        fields.AddIfSet("  Message", task.Status.GetDisplayMessage());
         fields.AddIfSet("  Error", task.Status?.Err);
         if (task.Status?.Container is { } container)
         {

@@ -3,7 +3,7 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Client.Internal;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
@@ -39,7 +39,7 @@ internal static class TaskTables
 
         // 'service ps' has these columns, as in docker.
         table.AddHidden("Name", tasks.Select(t => t.ServiceId.Length == 0 ? SlotName(t, names) : PsTable.NameOf(t, names)));
-        table.AddHidden("Image", tasks.Select(static t => TaskWork.GetName(t.Spec)));
+        table.AddHidden("Image", tasks.Select(static t => t.Spec.GetWorkName()));
         table.AddHidden("Current State", tasks.Select(t => LastState(t, now)));
         return table;
     }
@@ -57,7 +57,7 @@ internal static class TaskTables
                 t.Id,
                 Owner(t, names),
                 t.Slot.ToString(CultureInfo.InvariantCulture),
-                TaskWork.GetName(t.Spec),
+                t.Spec.GetWorkName(),
                 State(t.DesiredState),
                 LastState(t, now),
                 names.Node(t.NodeId),
@@ -117,10 +117,10 @@ internal static class TaskTables
 
     // The container of a user has no service. Its task only holds its addresses.
     private static string Owner(ClusterTask task, Names names) =>
-        task.Spec?.Attachment is null ? names.Service(task.ServiceId) : AttachedContainer.Describe(task);
+        task.Spec?.Attachment is null ? names.Service(task.ServiceId) : task.DescribeAttachedContainer();
 
     private static string SlotName(ClusterTask task, Names names) =>
-        task.Spec?.Attachment is null ? $"{names.Service(task.ServiceId)}.{task.Slot}" : AttachedContainer.Describe(task);
+        task.Spec?.Attachment is null ? $"{names.Service(task.ServiceId)}.{task.Slot}" : task.DescribeAttachedContainer();
 
     // Identifies the slot of a task. A task and its replacement have the same slot, or the same node in a global service. The task of a
     // container is never replaced.

@@ -3,7 +3,7 @@ using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -26,7 +26,7 @@ internal sealed record UsageRow(string Id, string Name, string Node, int Tasks, 
     /// <returns>The rows, ordered by name.</returns>
     public static List<UsageRow> Create(string by, IEnumerable<TaskUsage> usages, IEnumerable<ClusterTask> tasks, Names names)
     {
-        Dictionary<string, string> taskNames = tasks.ToDictionary(static t => t.Id, TaskNaming.Name, StringComparer.Ordinal);
+        Dictionary<string, string> taskNames = tasks.ToDictionary(static t => t.Id, ObjectNaming.GetName, StringComparer.Ordinal);
         IEnumerable<UsageRow> rows = by switch
         {
             "service" => usages

@@ -3,7 +3,7 @@ using System.CommandLine;
 using System.Globalization;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using DataLocation = Swarm.Api.Ext.DataLocation;
 
 namespace Swarm.Samples.Swarmctl;
@@ -83,8 +83,8 @@ internal static class ForgetDataCommand
         [
             .. from task in tasks
             where task.MustRun() && task.NodeId.Length == 0 && (slot is null || task.Slot == slot)
-            from source in LocalVolumes.GetSources(task.Spec)
-            select LocalVolumes.GetName(source, task, new Node()),
+            from name in task.GetLocalVolumeNames(new Node())
+            select name,
         ];
         string where = slot is null ? "" : $" in slot {slot}";
         Cli.Require(names.Count > 0, $"no task of service {ObjectNaming.GetName(service)}{where} waits for the node with its data");

@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -149,25 +148,16 @@ internal static class VolumeCommands
             }
 
             IReadOnlyList<Volume> volumes = await run.Client.Volumes.ListAsync(cancellationToken: run.Cancellation);
-            HashSet<string> sources = GetSources(await run.Client.Services.ListAsync(cancellationToken: run.Cancellation));
-            await PruneFlags.RemoveAsync(run, volumes.Where(v => !v.PendingDelete && !IsUsed(v, sources) && flags.Matches(run, v)), id =>
+            IReadOnlyList<Service> services = await run.Client.Services.ListAsync(cancellationToken: run.Cancellation);
+            await PruneFlags.RemoveAsync(run, volumes.Where(v => !v.PendingDelete && !IsUsed(v, services) && flags.Matches(run, v)), id =>
                 run.Client.Volumes.RemoveAsync(id, cancellationToken: run.Cancellation)
             );
         });
     }
 
     // The managers only know the volumes of running tasks. A service with 0 replicas needs its volumes, too, and so does a rollback.
-    private static HashSet<string> GetSources(IEnumerable<Service> services) =>
-        services
-            .SelectMany(static s => TaskVolumes.GetRequests(s.Spec?.Task).Concat(TaskVolumes.GetRequests(s.PreviousSpec?.Task)))
-            .Select(static r => r.Source)
-            .ToHashSet(StringComparer.OrdinalIgnoreCase);
-
-    private static bool IsUsed(Volume volume, HashSet<string> sources) =>
-        volume.PublishStatus.Count > 0
-        || sources.Contains(volume.Id)
-        || sources.Contains(volume.Spec?.Annotations?.Name ?? "")
-        || (volume.Spec?.Group is { Length: > 0 } group && sources.Contains(TaskVolumes.GroupPrefix + group));
+    private static bool IsUsed(Volume volume, IEnumerable<Service> services) =>
+        volume.PublishStatus.Count > 0 || services.Any(s => volume.IsRequestedBy(s.Spec?.Task) || volume.IsRequestedBy(s.PreviousSpec?.Task));
 
     private static Command Remove(Cli cli)
     {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
@@ -23,7 +24,7 @@ internal static class VolumeFields
         fields.AddIfSet("Problem", volume.GetProblem());
         fields.Add("Availability", Wire.Name(spec.Availability));
         fields.AddIfSet("Group", spec.Group);
-        fields.AddLabels("Labels:", "  ", spec.Annotations?.Labels.Where(static l => l.Key != VolumeObjects.ProblemLabel));
+        fields.AddLabels("Labels:", "  ", volume.GetUserLabels());
         fields.Add("Driver", spec.Driver?.Name ?? "");
         fields.AddLabels("Options:", "  ", spec.Driver?.Options);
         fields.Add("Type", access.AccessTypeCase == VolumeAccessMode.AccessTypeOneofCase.Block ? "block" : "mount");

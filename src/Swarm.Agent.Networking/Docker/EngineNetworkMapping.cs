@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
 
@@ -45,7 +46,7 @@ internal static class EngineNetworkMapping
         {
             // With another address driver, the engine would select addresses without the managers. But it needs this driver to start, so
             // other networks do not use it.
-            AddressDriver = isAttachable ? driver : NetworkObjects.DefaultAddressDriver,
+            AddressDriver = isAttachable ? driver : SwarmDefaults.IpamDriver,
             Gateways = [.. (definition.Ipam?.Configs ?? []).Select(static c => NetworkObjects.ParseAddress(c.Gateway)).OfType<IPAddress>()],
             Options = new SortedDictionary<string, string>(StringComparer.Ordinal) { [DockerNetworkDriver.NetworkOption] = definition.Id },
             IsInternal = definition.Spec is { Internal: true },

@@ -6,6 +6,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Swarm.Agent.Networking.Wire;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Agent.Networking;

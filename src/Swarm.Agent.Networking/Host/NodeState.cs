@@ -3,6 +3,7 @@ using System.Net;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Networking.Ipsec;
 using Swarm.Networking.Overlays;

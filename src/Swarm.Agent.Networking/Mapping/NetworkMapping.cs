@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Networking.Dns;
 using Swarm.Networking.Internal;

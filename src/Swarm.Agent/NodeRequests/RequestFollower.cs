@@ -5,7 +5,6 @@ using Swarm.Agent.Internal;
 using Swarm.Agent.Sessions;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Agent.Requests;
 

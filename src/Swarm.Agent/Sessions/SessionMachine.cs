@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
 

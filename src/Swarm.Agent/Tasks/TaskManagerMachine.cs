@@ -3,6 +3,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Agent.Assignments;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
 

@@ -10,7 +10,6 @@ using Swarm.Aspire.Composing;
 using Swarm.Client;
 using Swarm.Compose;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Aspire.Deploying;
 

@@ -14,6 +14,12 @@ namespace Swarm.Client;
 /// </remarks>
 public class JobHistoryOperations
 {
+    /// <summary>The longest period that a report can cover, in minutes.</summary>
+    public const int MaxReportMinutes = ClaimLimits.MaxHistoryMinutes;
+
+    /// <summary>The maximum number of rows that one call can request.</summary>
+    public const int MaxPageSize = ClaimLimits.MaxBatch;
+
     private const string Unimplemented = "the leader has no history of jobs";
     private const uint DefaultLimit = 100;
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -36,4 +37,7 @@ public sealed record WorkSummary(string Id, WorkKind Kind, string Name)
 
     /// <summary>Gets the rule, the next time, the history and the problem of the schedule. Null if there is none. Do not change it.</summary>
     public ScheduleStatus? Schedule { get; init; }
+
+    /// <summary>Extracts the name from a work ID, for example <c>sendmail</c> from <c>queue/sendmail</c>.</summary>
+    public static string GetName(string id) => ClaimIds.GetName(id);
 }

@@ -37,6 +37,9 @@ public sealed class ClientFile
     /// <summary>Gets the name of the client.</summary>
     public string Name { get; }
 
+    /// <summary>Gets the client ID, which <see cref="ClientOperations.RevokeAsync"/> accepts.</summary>
+    public string ClientId => Credentials.ClientId;
+
     /// <summary>Gets the addresses of the managers, as HOST:PORT.</summary>
     public IReadOnlyList<string> Managers { get; }
 

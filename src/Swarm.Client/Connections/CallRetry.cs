@@ -2,7 +2,6 @@
 using System.Runtime.CompilerServices;
 using Grpc.Core;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 

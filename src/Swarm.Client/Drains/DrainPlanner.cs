@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Client;
@@ -103,7 +104,7 @@ internal sealed class DrainPlanner
     private void AddStop(Service service, ClusterTask task, Node node)
     {
         string name = NameText.Of(task);
-        if (!TaskNaming.HasSlotNumber(task, service))
+        if (!task.HasSlotNumber(service))
         {
             _effects.Add($"{name} stops last on {NameText.Of(node)}. It is global, so it has no replacement.");
         }

@@ -2,6 +2,7 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
@@ -66,8 +67,8 @@ internal static class EventDescriber
     {
         string service = task.ServiceAnnotations?.Name ?? "";
         string node = task.NodeId.Length == 0 ? "" : nodes.GetValueOrDefault(task.NodeId, task.NodeId);
-        string slot = TaskNaming.HasSlotNumber(task, owner) ? task.Slot.ToString(CultureInfo.InvariantCulture) : node;
-        return first with { Name = service.Length == 0 ? TaskNaming.Name(task) : $"{service}.{slot}", Service = service, Node = node };
+        string slot = task.HasSlotNumber(owner) ? task.Slot.ToString(CultureInfo.InvariantCulture) : node;
+        return first with { Name = service.Length == 0 ? ObjectNaming.GetName(task) : $"{service}.{slot}", Service = service, Node = node };
     }
 
     private static IEnumerable<(string Action, string Text)> OfSpec(object? old, object? spec) =>
@@ -115,11 +116,11 @@ internal static class EventDescriber
             );
         }
 
-        if (Canaries.AreWaiting(service) && !Canaries.AreWaiting(old))
+        if (service.HasWaitingCanaries() && !old.HasWaitingCanaries())
         {
             yield return ("canary-waits", "has started its canaries, and waits for their promotion");
         }
-        else if (Canaries.AreActive(old) && Canaries.ArePromoted(service))
+        else if (old.HasActiveCanaries() && Canaries.ArePromoted(service))
         {
             yield return ("canary-promoted", "has promoted its canaries");
         }

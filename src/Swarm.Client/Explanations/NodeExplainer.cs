@@ -2,6 +2,7 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Scheduler;
 using Swarm.Scheduler.Internal;
@@ -31,7 +32,7 @@ internal sealed class NodeExplainer
     public NodeExplainer(IEnumerable<Node> nodes, IEnumerable<ClusterTask> tasks, DateTimeOffset now)
     {
         _nodes = [.. nodes.OrderBy(NameText.Of, StringComparer.Ordinal).ThenBy(static n => n.Id, StringComparer.Ordinal)];
-        IReadOnlyDictionary<string, string> replaced = NodeHostnames.FindReplaced(_nodes);
+        IReadOnlyDictionary<string, string> replaced = _nodes.FindReplaced();
         Nodes = [.. _nodes.Where(n => !replaced.ContainsKey(n.Id))];
         var set = new NodeSet(
             new PlacementOptions

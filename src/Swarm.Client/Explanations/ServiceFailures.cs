@@ -2,6 +2,7 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
@@ -131,7 +132,7 @@ internal static class ServiceFailures
     public static IEnumerable<List<ClusterTask>> SlotsOf(Service? service, IEnumerable<ClusterTask> tasks) =>
         tasks
             .Where(static t => t.DesiredState < TaskState.Remove)
-            .GroupBy(t => (t.Slot, Node: TaskNaming.HasSlotNumber(t, service) ? "" : t.NodeId))
+            .GroupBy(t => (t.Slot, Node: t.HasSlotNumber(service) ? "" : t.NodeId))
             .OrderBy(static g => g.Key.Slot)
             .ThenBy(static g => g.Key.Node, StringComparer.Ordinal)
             .Select(static g =>

@@ -88,7 +88,7 @@ public sealed record ServiceProgress(
 
         return new ServiceProgress(service.Id, service.Spec.Annotations?.Name ?? "", desired, running, updated, phase, reason)
         {
-            PromoteAfter = desired > 0 ? Canaries.GetPromoteAfter(service.Spec) : null,
+            PromoteAfter = desired > 0 ? service.Spec.GetCanaryPromotionDelay() : null,
             IsGrowing = phase == ServicePhase.Canary && running < desired && HasNewSlots(service, tasks, desired),
         };
     }
@@ -122,9 +122,9 @@ public sealed record ServiceProgress(
                 return (ServicePhase.Converging, "rolling back, because the update failed" + ServiceFailures.OfUpdate(service, tasks));
             case State.RollbackCompleted when isAutomatic && all:
                 return (ServicePhase.RolledBack, "the update failed" + ServiceFailures.OfUpdate(service, tasks));
-            case State.Updating when Canaries.AreActive(service) && service.Spec.Replicated?.Replicas == 0:
+            case State.Updating when service.HasActiveCanaries() && service.Spec.Replicated?.Replicas == 0:
                 return (ServicePhase.Canary, "the update waits, and its canaries start when the service has replicas again");
-            case State.Updating when Canaries.AreWaiting(service):
+            case State.Updating when service.HasWaitingCanaries():
                 return (ServicePhase.Canary, OfCanaries(service));
             case State.Updating or State.RollbackStarted:
                 return (ServicePhase.Converging, FindHeldReplica(tasks) ?? ServiceFailures.OfSlots(service, tasks));
@@ -148,7 +148,7 @@ public sealed record ServiceProgress(
     }
 
     private static string OfCanaries(Service service) =>
-        Canaries.GetPromoteAfter(service.Spec) is { } time
+        service.Spec.GetCanaryPromotionDelay() is { } time
             ? $"the update continues when the canaries have run for {GoDuration.Format(time)} without a failure"
             : "the update waits until you promote the canaries";
 
@@ -161,7 +161,7 @@ public sealed record ServiceProgress(
     private static string OfWaitingUpdate(Service service)
     {
         Annotations? annotations = service.Spec.Annotations;
-        string[] others = [.. StartOrder.GetServices(annotations).Where(name => StartOrder.MustComplete(annotations, name))];
+        string[] others = [.. annotations.GetStartDependencies().Where(name => StartOrder.MustComplete(annotations, name))];
         return others.Length == 0 ? "" : $"the update starts when {string.Join(" and ", others)} has completed";
     }
 

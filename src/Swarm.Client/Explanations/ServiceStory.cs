@@ -112,7 +112,7 @@ public sealed record ServiceStory(
             && t.ServiceId == task.ServiceId
             && t.Slot == task.Slot
             && t.GetRun() == task.GetRun()
-            && (TaskNaming.HasSlotNumber(t, service) || t.NodeId == task.NodeId)
+            && (t.HasSlotNumber(service) || t.NodeId == task.NodeId)
         );
         List<ClusterTask> known = ServiceFailures.SlotsOf(service, slot).FirstOrDefault() ?? [];
         return new SlotExplainer(service, new NodeExplainer(nodes, tasks, now), new StartExplainer(services, tasks), now).Explain(

@@ -30,16 +30,16 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         IReadOnlyList<SlotAttempt> attempts = AttemptExplainer.Explain(slot, task, nodes);
         bool waitsForData = PendingReason.Has(task, PlacementReason.DataNotAvailable);
         IReadOnlyList<NodeObstacle> obstacles = task.ObservedState() == TaskState.Pending && !waitsForData ? nodes.Explain(task) : [];
-        (string Problem, string Advice)? blocked = IsReadyToStart(task) ? starts.Find(StartOrder.GetServices(task.Annotations)) : null;
+        (string Problem, string Advice)? blocked = IsReadyToStart(task) ? starts.Find(task.Annotations.GetStartDependencies()) : null;
         (SlotCondition condition, string summary) = Describe(slot, task, obstacles, blocked?.Problem);
-        int restarts = RestartBackoff.GetRestarts(task);
-        if (RestartBackoff.IsCrashLoop(task, now))
+        int restarts = task.GetRestarts();
+        if (task.IsCrashLoop(now))
         {
             condition = SlotCondition.CrashLoop;
             summary = string.Create(CultureInfo.InvariantCulture, $"was restarted {restarts} times in a row. Its newest task {summary}");
         }
 
-        if (ReplicaCrashes.ExplainHold(task) is { } hold)
+        if (task.ExplainHold() is { } hold)
         {
             return new SlotStory(NameOf(task), task.Id, condition, hold, Since: null, obstacles, attempts, Advice: "");
         }
@@ -227,7 +227,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     private string DescribeReady(List<ClusterTask> slot, ClusterTask task, string node)
     {
         string ready = $"is prepared on {node}";
-        IReadOnlyList<string> services = StartOrder.GetServices(task.Annotations);
+        IReadOnlyList<string> services = task.Annotations.GetStartDependencies();
 
         // Nobody waits for a task on a lost node.
         ClusterTask[] earlier = [.. slot.Where(t => t.Id != task.Id && nodes.Find(t.NodeId)?.HasLost(t) != true)];
@@ -244,7 +244,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
                 : $"{ready}, and starts when the previous task has stopped";
         }
 
-        double seconds = Math.Ceiling((TaskReasons.CreatedAt(task) + RestartBackoff.GetDelay(task) - now).TotalSeconds);
+        double seconds = Math.Ceiling((TaskReasons.CreatedAt(task) + task.GetRestartDelay() - now).TotalSeconds);
         return seconds > 0
             ? string.Create(CultureInfo.InvariantCulture, $"{ready}, and starts in {seconds} s, after its restart delay")
             : $"{ready}, and starts soon";
@@ -268,9 +268,9 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
     private string NameOf(ClusterTask task)
     {
-        string slot = TaskNaming.HasSlotNumber(task, service)
+        string slot = task.HasSlotNumber(service)
             ? task.Slot.ToString(CultureInfo.InvariantCulture)
             : nodes.NameOf(task.NodeId);
-        return service is null ? TaskNaming.Name(task) : $"{service.Spec.Annotations?.Name}.{slot}";
+        return service is null ? ObjectNaming.GetName(task) : $"{service.Spec.Annotations?.Name}.{slot}";
     }
 }

@@ -31,7 +31,7 @@ public static class TaskReasons
         if (
             task.DesiredState < TaskState.Running
             && !task.ObservedState().IsTerminal()
-            && StartOrder.GetServices(task.Annotations) is { Count: > 0 } others
+            && task.Annotations.GetStartDependencies() is { Count: > 0 } others
         )
         {
             return "starts after " + string.Join(", ", others);

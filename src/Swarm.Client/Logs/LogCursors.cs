@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Client;
 
@@ -23,7 +23,7 @@ internal sealed class LogCursors(LogSubscriptionOptions options, DateTimeOffset 
     private static readonly TimeSpan TailTime = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<(string TaskId, LogStream Stream), Cursor> _cursors = [];
-    private readonly int? _tail = LogTail.GetLines(options.Tail);
+    private readonly int? _tail = options.GetLastLines();
 
     // Lines before this time are not part of the tail, unless their task has already sent earlier lines.
     private DateTimeOffset _newSince = DateTimeOffset.MinValue;

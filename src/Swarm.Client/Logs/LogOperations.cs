@@ -4,7 +4,6 @@ using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Client.Internal;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -28,7 +27,7 @@ public class LogOperations
     /// </summary>
     /// <param name="selector">The ids of the services, tasks or nodes.</param>
     /// <param name="options">
-    /// The streams, follow, tail and since. <c>Tail = 100</c> selects the last 100 lines of each task, and <c>Tail = LogTail.Last(0)</c> only
+    /// The streams, follow, tail and since. <c>Tail = 100</c> selects the last 100 lines of each task, and <c>WithLastLines(0)</c> only
     /// new lines. Default: all existing lines of both streams.
     /// </param>
     /// <param name="cancellationToken">Stops reading.</param>
@@ -65,7 +64,7 @@ public class LogOperations
         options ??= new LogSubscriptionOptions();
 
         // In SwarmKit's API, a positive number skips the first lines.
-        LogSubscriptionOptions requested = options.Tail > 0 ? options.WithTail(LogTail.Last(options.Tail)) : options;
+        LogSubscriptionOptions requested = options.Tail > 0 ? options.WithLastLines(options.Tail) : options;
         LogCursors? cursors = null;
         return new CallRetry(_calls.Time).ReadAsync(Open, cancellationToken);
 

@@ -433,7 +433,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         IReadOnlyList<ClusterTask> tasks = await _tasks.ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Service>? services =
-            StartOrder.GetServices(service.Spec.Annotations).Count > 0 ? await ListAsync(cancellationToken: cancellationToken) : null;
+            service.Spec.Annotations.GetStartDependencies().Count > 0 ? await ListAsync(cancellationToken: cancellationToken) : null;
         ServiceStory story = ServiceStory.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
         if (LocalVolumes.GetSources(service.Spec.Task).Count > 0)
         {
@@ -581,7 +581,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
 
     // A name with 25 lower-case letters and digits looks like an id, and is not found here. For such a service, callers must pass the id.
     private async Task<string> FindIdAsync(string reference, CancellationToken cancellationToken) =>
-        SwarmId.IsValid(reference) ? reference : (await ResolveAsync(reference, cancellationToken)).Id;
+        ObjectNaming.IsId(reference) ? reference : (await ResolveAsync(reference, cancellationToken)).Id;
 
     private async Task<ServiceHandle> SendUpdateAsync(UpdateServiceRequest request, CancellationToken cancellationToken) =>
         new(this, (await CallAsync(Control.UpdateServiceAsync(request, cancellationToken: cancellationToken))).Service);

@@ -122,7 +122,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
             {
                 throw new SwarmException(
                     SwarmErrorCode.DeadlineExceeded,
-                    $"the service is removed, but its task {TaskNaming.Name(running)} still runs after {Seconds(waited)} s. "
+                    $"the service is removed, but its task {ObjectNaming.GetName(running)} still runs after {Seconds(waited)} s. "
                         + $"Check whether node {running.NodeId} is READY"
                 );
             }

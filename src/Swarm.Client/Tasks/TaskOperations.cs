@@ -5,7 +5,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using static Swarm.Client.Internal.ApiCalls;
 using Filters = Swarm.Api.ListTasksRequest.Types.Filters;
 
@@ -54,7 +53,7 @@ public class TaskOperations : ObjectOperations<ClusterTask, Filters>
 
         // Other services matter only if the task must start after them.
         IReadOnlyList<Service>? allServices = null;
-        if (StartOrder.GetServices(task.Annotations).Count > 0)
+        if (task.Annotations.GetStartDependencies().Count > 0)
         {
             allServices = await operations.ListAsync(cancellationToken: cancellationToken);
         }

@@ -37,7 +37,7 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
     public virtual async Task<IReadOnlyList<LocalVolume>> ListLocalAsync(CancellationToken cancellationToken = default)
     {
         ListNodesResponse response = await CallAsync(Control.ListNodesAsync(new(), cancellationToken: cancellationToken));
-        IReadOnlyDictionary<string, string> replaced = NodeHostnames.FindReplaced(response.Nodes);
+        IReadOnlyDictionary<string, string> replaced = response.Nodes.FindReplaced();
         Dictionary<string, Node> nodes = response.Nodes.ToDictionary(static n => n.Id, StringComparer.Ordinal);
         ILookup<(string Volume, string NodeId), DataLocation> used = (await ListLocationsAsync(null, cancellationToken))
             .Where(l => !nodes.TryGetValue(l.NodeId, out Node? node) || !DataLocationRecords.IsDeleted(l, node))

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Client;

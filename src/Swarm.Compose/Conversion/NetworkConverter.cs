@@ -83,7 +83,7 @@ internal static class NetworkConverter
         };
         if (network.Map("ipam") is { } ipam && (ipam.Text("driver").Length > 0 || ipam.List("config").Count > 0))
         {
-            spec.Ipam = new IPAMOptions { Driver = new Driver { Name = ipam.Text("driver", NetworkObjects.DefaultAddressDriver) } };
+            spec.Ipam = new IPAMOptions { Driver = new Driver { Name = ipam.Text("driver", SwarmDefaults.IpamDriver) } };
             foreach (ComposeMap config in ipam.List("config").Cast<ComposeMap>())
             {
                 new NetworkBuilder(spec).Subnet(config.Text("subnet"), config.Text("gateway"), config.Text("ip_range"));

@@ -47,7 +47,7 @@ internal static class ServiceCheck
         }
         catch (SwarmException e)
         {
-            throw ComposeRules.Value.Rejection(FindPlace(service, e.Reason ?? ""), SpecErrors.Explain(e));
+            throw ComposeRules.Value.Rejection(FindPlace(service, e.Reason ?? ""), e.Explain());
         }
     }
 

@@ -50,7 +50,7 @@ internal static class StackConverter
         }
         catch (SwarmException e)
         {
-            throw ComposeRules.Value.Rejection(at, SpecErrors.Explain(e));
+            throw ComposeRules.Value.Rejection(at, e.Explain());
         }
     }
 

@@ -2,6 +2,7 @@
 using System.Net;
 using Google.Protobuf.Collections;
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
@@ -29,7 +30,7 @@ internal static class NetworkDifference
         spec.DriverConfig is { Name.Length: > 0 } driver ? driver.Name : NetworkObjects.Overlay;
 
     private static string GetIpamDriver(NetworkSpec spec) =>
-        spec.Ipam?.Driver is { Name.Length: > 0 } driver ? driver.Name : NetworkObjects.DefaultAddressDriver;
+        spec.Ipam?.Driver is { Name.Length: > 0 } driver ? driver.Name : SwarmDefaults.IpamDriver;
 
     private static bool HasIpv6(NetworkSpec spec) =>
         spec.Ipv6Enabled || (spec.Ipam?.Configs ?? []).Any(static c => c.Subnet.Contains(':', StringComparison.Ordinal));

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
@@ -92,7 +91,7 @@ internal sealed class ComposeScalar(ComposePosition at, string text, bool isQuot
         }
         catch (SwarmException e)
         {
-            throw Reject($"\"{text}\" is not valid: {SpecErrors.Explain(e)}");
+            throw Reject($"\"{text}\" is not valid: {e.Explain()}");
         }
     }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
 // How long the certificates of nodes are valid.
 public static partial class SwarmDefaults

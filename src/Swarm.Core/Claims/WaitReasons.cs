@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Api.Ext;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
-/// <summary>Explains why a claim waits.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+/// <summary>Describes why a job, key or lock is waiting. Thread-safe.</summary>
 public static class WaitReasons
 {
     /// <summary>Gets the words after "waits for". Empty if there is no reason.</summary>

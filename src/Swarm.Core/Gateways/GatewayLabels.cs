@@ -2,14 +2,14 @@
 using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
 /// <summary>
 /// The labels of a service that publish it through a gateway. A service needs <see cref="Host"/> or <see cref="Path"/>. All other labels
 /// are optional. A change takes effect immediately. It replaces containers only if their nodes must open another port for the gateways.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class GatewayLabels
 {
     /// <summary>The first part of all labels. Other labels with this prefix are errors, so the gateway finds misspelled names.</summary>
@@ -93,5 +93,7 @@ public static class GatewayLabels
     }
 
     /// <summary>Gets whether an operator has allowed a gateway on a node.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsAllowedOn(Node? node) => LabelValues.Find(node?.Spec?.Annotations, NodeLabel) == "true";
 }

@@ -52,12 +52,6 @@ public static class SwarmId
         return new string(id);
     }
 
-    /// <summary>Gets whether a text has the format of an id.</summary>
-    /// <param name="text">Any text.</param>
-    /// <returns>True for 25 digits and lower-case letters.</returns>
-    public static bool IsValid(ReadOnlySpan<char> text) =>
-        text.Length == Length && !text.ContainsAnyExcept("0123456789abcdefghijklmnopqrstuvwxyz");
-
     // Writes all 27 digits, and returns the 25 digits of the id.
     private static Span<char> Write(ReadOnlySpan<byte> random, Span<char> digits)
     {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Globalization;
 using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -12,7 +11,7 @@ namespace Swarm.Core.Internal;
 public static class NetworkObjects
 {
     /// <summary>The driver of networks that span several nodes. It is the default.</summary>
-    public const string Overlay = "overlay";
+    public const string Overlay = SwarmDefaults.NetworkDriver;
 
     /// <summary>The driver of the predefined network <c>host</c>: tasks use the network of their node.</summary>
     public const string Host = "host";
@@ -38,12 +37,6 @@ public static class NetworkObjects
     /// <summary>The highest VXLAN number. The number has 24 bits, and 0 is not valid.</summary>
     public const uint MaxVxlanId = (1 << 24) - 1;
 
-    /// <summary>
-    /// The address driver of networks whose addresses the managers select. Managers accept no other driver. The address driver of a Docker
-    /// Engine itself has the same name.
-    /// </summary>
-    public const string DefaultAddressDriver = "default";
-
     /// <summary>The driver option with the MTU in bytes.</summary>
     public const string MtuOption = "com.docker.network.driver.mtu";
 
@@ -52,39 +45,6 @@ public static class NetworkObjects
 
     /// <summary>The driver option for direct server return. Docker only checks whether it exists.</summary>
     public const string DirectReturnOption = "dsr";
-
-    /// <summary>Gets the name of the driver.</summary>
-    /// <param name="network">The network.</param>
-    /// <returns>The driver that was allocated, the requested driver, or <see cref="Overlay"/>.</returns>
-    public static string GetDriver(this Network network)
-    {
-        ArgumentNullException.ThrowIfNull(network);
-        if (network.DriverState is { Name.Length: > 0 } allocated)
-        {
-            return allocated.Name;
-        }
-
-        if (network.Spec?.DriverConfig is { Name.Length: > 0 } requested)
-        {
-            return requested.Name;
-        }
-
-        return Overlay;
-    }
-
-    /// <summary>Gets whether this is the network for published ports.</summary>
-    /// <param name="network">The network.</param>
-    /// <returns>True also for an old network that has only the label of Docker 17.04 and earlier.</returns>
-    public static bool IsIngress(this Network network)
-    {
-        ArgumentNullException.ThrowIfNull(network);
-        return network.Spec is { Ingress: true }
-            || (
-                network.Spec?.Annotations is { } annotations
-                && annotations.Name == Ingress
-                && annotations.Labels.ContainsKey("com.docker.swarm.internal")
-            );
-    }
 
     /// <summary>Gets whether the network exists on each node separately, so that managers allocate no addresses for it.</summary>
     /// <param name="network">The network.</param>
@@ -100,17 +60,6 @@ public static class NetworkObjects
         && port.PublishedPort == other.PublishedPort
         && port.Protocol == other.Protocol
         && (port.PublishMode == PortConfig.Types.PublishMode.Ingress || other.PublishMode == PortConfig.Types.PublishMode.Ingress);
-
-    /// <summary>Gets the VXLAN number.</summary>
-    /// <param name="network">The network.</param>
-    /// <returns>1 to 16,777,215. 0 if the network is not allocated, or has no number.</returns>
-    public static uint GetVxlanId(this Network network)
-    {
-        ArgumentNullException.ThrowIfNull(network);
-        string text =
-            network.DriverState is { } state && state.Options.TryGetValue(VxlanIdsOption, out string? list) ? list.Split(',')[0] : "";
-        return uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint id) ? id : 0;
-    }
 
     /// <summary>Gets the address ranges that were allocated.</summary>
     /// <param name="network">The network.</param>

@@ -15,16 +15,12 @@ namespace Swarm.Core.Internal;
 public static class DrainDeadline
 {
     private const string Label = "swarm.ext.v1.drain-deadline";
-    private const string StartLabel = "swarm.ext.v1.drain-started";
+    internal const string StartLabel = "swarm.ext.v1.drain-started";
 
     private static readonly TimeSpan Max = TimeSpan.FromDays(30);
 
     /// <summary>Gets the deadline of a drain without a request: one hour, as in Nomad.</summary>
     public static TimeSpan Default { get; } = TimeSpan.FromHours(1);
-
-    /// <summary>Gets whether a node is drained, and its running tasks still wait for their replacements.</summary>
-    public static bool IsDraining(this Node node) =>
-        node.Spec?.Availability == NodeSpec.Types.Availability.Drain && LabelValues.Find(node.Spec.Annotations, StartLabel) is not null;
 
     /// <summary>Gets the start of a drain. Null if the spec has none.</summary>
     public static DateTimeOffset? FindStart(NodeSpec? spec) =>

@@ -37,43 +37,6 @@ public static class NodeHostnames
                 + $"\"swarmctl node update {node.Id} --label-add {ConfirmedLabel}={node.Description.Hostname}\""
             : "";
 
-    /// <summary>
-    /// Finds the nodes whose machine has probably joined again, for example after it left the cluster or lost its disk: they are DOWN, and
-    /// their host name belongs to a later node.
-    /// </summary>
-    /// <param name="nodes">All nodes of the cluster.</param>
-    /// <returns>The ids of these nodes, each with a text for people: what happened, then what to do.</returns>
-    public static IReadOnlyDictionary<string, string> FindReplaced(IEnumerable<Node> nodes)
-    {
-        ArgumentNullException.ThrowIfNull(nodes);
-        var replaced = new Dictionary<string, string>(StringComparer.Ordinal);
-        IEnumerable<IGrouping<string, Node>> nodesByHostname = nodes.GroupBy(
-            static n => n.Description?.Hostname ?? "",
-            StringComparer.OrdinalIgnoreCase
-        );
-        foreach (IGrouping<string, Node> machine in nodesByHostname)
-        {
-            Node newest = machine.MaxBy(static n =>
-                (n.Meta?.CreatedAt.ToTime() ?? default, n.Status?.State != NodeStatus.Types.State.Down)
-            )!;
-            if (newest.GetConfirmedHostname().Length == 0 || newest.Status?.State == NodeStatus.Types.State.Down)
-            {
-                continue;
-            }
-
-            foreach (Node former in machine.Where(n => n.Id != newest.Id && n.Status?.State == NodeStatus.Types.State.Down))
-            {
-                string demote = former.Spec?.DesiredRole == NodeRole.Manager ? $"\"swarmctl node demote {former.Id}\", then " : "";
-                replaced.Add(
-                    former.Id,
-                    $"node {newest.Id} has joined later with the same host name. If it is the same machine, run {demote}\"swarmctl node rm {former.Id}\""
-                );
-            }
-        }
-
-        return replaced;
-    }
-
     private static string GetOwner(Node node)
     {
         string name = node.Description?.Hostname ?? "";

@@ -21,20 +21,6 @@ public static class NodeProblems
     public const string EngineFullLabel = "swarm.ext.v1.engine-full";
 
     /// <summary>Gets what does not work on a node.</summary>
-    /// <param name="node">The node.</param>
-    /// <returns>The reason as a text for people. Empty if there is no problem.</returns>
-    public static string GetProblem(this Node node)
-    {
-        ArgumentNullException.ThrowIfNull(node);
-        if (OtherCluster.Find(node.Spec?.Annotations) is { } other)
-        {
-            return other.Problem;
-        }
-
-        return node.Description.GetProblem() is { Length: > 0 } problem ? problem : node.GetHostnameProblem();
-    }
-
-    /// <summary>Gets what does not work on a node.</summary>
     /// <param name="description">The description of the node, or null.</param>
     /// <returns>The reason as a text for people. Empty if the node has reported no problem.</returns>
     public static string GetProblem(this NodeDescription? description)

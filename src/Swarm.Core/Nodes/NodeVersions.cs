@@ -15,13 +15,4 @@ public static class NodeVersions
     /// <summary>The version of this package, for example <c>1.2.0</c>.</summary>
     public static string Current { get; } =
         typeof(NodeVersions).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "";
-
-    /// <summary>Gets the version of the software of a node.</summary>
-    /// <param name="node">The node.</param>
-    /// <returns>The version. Empty for Docker Engines and SwarmKit nodes, and until the node has described itself.</returns>
-    public static string GetVersion(this Node node)
-    {
-        ArgumentNullException.ThrowIfNull(node);
-        return node.Description?.Engine?.Labels.TryGetValue(Label, out string? version) == true ? version : "";
-    }
 }

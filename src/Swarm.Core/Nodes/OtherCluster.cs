@@ -40,7 +40,7 @@ public sealed record OtherCluster(string Id, long Priority, string Address, bool
     public static OtherCluster? Find(Annotations? annotations) =>
         LabelValues.Find(annotations, Label)?.Split(' ') is [var result, var id, var priority, var address]
         && result is WinsWord or LosesWord
-        && SwarmId.IsValid(id)
+        && ObjectNaming.IsId(id)
             ? new OtherCluster(id, ParsePriority(priority), ForeignText.Clean(address), result == WinsWord)
             : null;
 

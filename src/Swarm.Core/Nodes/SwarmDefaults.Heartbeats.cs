@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
 // How often nodes report, and when they count as down.
 public static partial class SwarmDefaults

@@ -12,10 +12,10 @@ namespace Swarm.Core.Internal;
 public static class Canaries
 {
     /// <summary>The label with the number of canaries. 0 means none.</summary>
-    public const string Label = "swarm.update.canary";
+    internal const string Label = "swarm.update.canary";
 
     /// <summary>The label with the time without failures after which the update continues. <c>0s</c> means never.</summary>
-    public const string PromoteAfterLabel = "swarm.update.promote-after";
+    internal const string PromoteAfterLabel = "swarm.update.promote-after";
 
     private const int MaxCount = 1_000_000;
 
@@ -25,25 +25,12 @@ public static class Canaries
     public static int GetCount(ServiceSpec? spec) =>
         LabelValues.Find(spec?.Annotations, Label) is { } text ? LabelValues.ParseNumber(text, MaxCount) ?? 0 : 0;
 
-    /// <summary>Gets the time after which the leader promotes the canaries. Null if only a user promotes them.</summary>
-    public static TimeSpan? GetPromoteAfter(ServiceSpec? spec) =>
-        LabelValues.ParseDuration(LabelValues.Find(spec?.Annotations, PromoteAfterLabel)) is { Ticks: > 0 } time ? time : null;
-
-    /// <summary>Gets whether the update of a service may replace only its canaries.</summary>
-    public static bool AreActive(Service service) =>
-        service.UpdateStatus?.State == State.Updating
-        && service.UpdateStatus.GetReason() is StatusReason.CanariesStart or StatusReason.CanariesWait;
-
-    /// <summary>Gets whether all canaries of a service run, and wait for their promotion.</summary>
-    public static bool AreWaiting(Service service) =>
-        service.UpdateStatus?.State == State.Updating && service.UpdateStatus.GetReason() == StatusReason.CanariesWait;
-
     /// <summary>Gets whether the update of a service continues after its canaries.</summary>
     public static bool ArePromoted(Service service) => service.UpdateStatus.GetReason() == StatusReason.CanariesPromoted;
 
     /// <summary>Gets whether the spec of a service is not proven: its canaries are active, or its update with canaries has failed.</summary>
     public static bool AreActiveOrFailed(Service service) =>
-        AreActive(service) || (service.UpdateStatus?.State == State.Paused && GetCount(service.Spec) > 0);
+        service.HasActiveCanaries() || (service.UpdateStatus?.State == State.Paused && GetCount(service.Spec) > 0);
 
     /// <summary>Gets whether the tasks of one spec can stay for another spec, on any node. Such a change needs no canaries.</summary>
     public static bool HasSameTasks(this ServiceSpec spec, ServiceSpec other) =>
@@ -59,7 +46,7 @@ public static class Canaries
     public static void Check(ServiceSpec spec, Service? stored)
     {
         string name = spec.Annotations.Name;
-        if (stored is not null && AreActive(stored) && !spec.HasSameTasks(stored.Spec) && stored.PreviousSpec?.HasSameTasks(spec) != true)
+        if (stored is not null && stored.HasActiveCanaries() && !spec.HasSameTasks(stored.Spec) && stored.PreviousSpec?.HasSameTasks(spec) != true)
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,

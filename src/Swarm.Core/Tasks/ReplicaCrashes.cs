@@ -58,21 +58,9 @@ public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublin
     public static string? FindHostToAvoid(ClusterTask task) =>
         Of(task) is { NeedsIsolation: true, LastHost: { Length: > 0 } host } ? host : null;
 
-    /// <summary>Explains why a task is held, as the rest of a sentence about it. Null if it is not held.</summary>
-    public static string? ExplainHold(ClusterTask task) =>
-        (task.DesiredState == TaskState.Ready ? Of(task) : null) switch
-        {
-            { Phase: SuspectPhase.Quarantined } crashes =>
-                $"is quarantined for {(int)crashes.Quarantine.TotalMinutes} minutes, because {crashes.Count} processes crashed while running it. "
-                    + $"Deploy a fix, or run 'swarmctl service update --force {task.ServiceAnnotations?.Name}'",
-            { Phase: SuspectPhase.Waiting } =>
-                "may have crashed its last host, and is held back while another crash would break quorum or implicate other work",
-            _ => null,
-        };
-
     /// <summary>Names a held task and explains why it is held. Null if it is not held.</summary>
     public static string? Describe(ClusterTask task) =>
-        ExplainHold(task) is { } hold ? $"the replica {TaskNaming.Name(task)} {hold}" : null;
+        task.ExplainHold() is { } hold ? $"the replica {ObjectNaming.GetName(task)} {hold}" : null;
 
     /// <summary>Returns a copy of a task with this record.</summary>
     public ClusterTask AddTo(ClusterTask task)

@@ -26,7 +26,7 @@ public static class RestartBackoff
     /// <summary>
     /// The label of a service with the maximum delay: a number of seconds from 1 to 86400. Without it, the delay does not grow.
     /// </summary>
-    public const string MaxDelayLabel = "swarm.ext.v1.restart-max-delay";
+    internal const string MaxDelayLabel = "swarm.ext.v1.restart-max-delay";
 
     /// <summary>The label of a task with the number of restarts in a row before it. The first task of a slot does not have it.</summary>
     public const string RestartsLabel = "swarm.ext.v1.restarts";
@@ -37,67 +37,15 @@ public static class RestartBackoff
     /// <summary>The time that a task must run to end the row of restarts: 10 minutes.</summary>
     public static readonly TimeSpan HealthyTime = TimeSpan.FromMinutes(10);
 
-    /// <summary>The longest maximum delay: 1 day.</summary>
-    public static readonly TimeSpan LongestMaxDelay = TimeSpan.FromDays(1);
-
     // Most failures show within this time. The row of restarts continues until HealthyTime, so the delay stays long if the task fails later.
-    private static readonly TimeSpan RecoveredTime = TimeSpan.FromMinutes(1);
+    internal static readonly TimeSpan RecoveredTime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ShortestMaxDelay = TimeSpan.FromSeconds(1);
-
-    /// <summary>Gets the number of restarts in a row that led to a task.</summary>
-    /// <param name="task">The task.</param>
-    /// <returns>The number. 0 for the first task of a slot, and for a task that replaced a healthy task.</returns>
-    public static int GetRestarts(ClusterTask task)
-    {
-        ArgumentNullException.ThrowIfNull(task);
-        return LabelValues.Find(task.Annotations, RestartsLabel) is { } text ? LabelValues.ParseNumber(text, int.MaxValue) ?? 0 : 0;
-    }
-
-    /// <summary>
-    /// Gets whether a task is in a crash loop: its slot was restarted several times in a row, and the task has not run for one minute yet.
-    /// </summary>
-    /// <param name="task">The task.</param>
-    /// <param name="now">The current time.</param>
-    /// <returns>False also for a task that must not run.</returns>
-    public static bool IsCrashLoop(ClusterTask task, DateTimeOffset now)
-    {
-        if (task.DesiredState == TaskState.Ready && ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined })
-        {
-            return true;
-        }
-
-        if (GetRestarts(task) < CrashLoopRestarts || task.DesiredState > TaskState.Complete || task.ObservedState() == TaskState.Complete)
-        {
-            return false;
-        }
-
-        return task.ObservedState() != TaskState.Running || (now - (task.Status?.Timestamp.ToTime() ?? now)).Duration() < RecoveredTime;
-    }
-
-    /// <summary>Gets the time from the creation of a replacement task to its start.</summary>
-    /// <param name="task">The replacement task.</param>
-    /// <returns>The delay; zero or more.</returns>
-    public static TimeSpan GetDelay(ClusterTask task)
-    {
-        ArgumentNullException.ThrowIfNull(task);
-        TimeSpan first = (task.Spec?.Restart?.Delay).OrDefault(SwarmDefaults.RestartDelay);
-        first = first < TimeSpan.Zero ? TimeSpan.Zero : first;
-        int restarts = GetRestarts(task);
-        if (restarts < 2 || first == TimeSpan.Zero || GetMaxDelay(task.ServiceAnnotations) is not { } max || max <= first)
-        {
-            return first;
-        }
-
-        long grown = ExponentialBackoff.GetDelay(first, max, restarts).Ticks;
-        double spread = 0.75 + (0.25 * new SeededRandom(Hash(task.Id)).NextDouble());
-        return TimeSpan.FromTicks(Math.Max(first.Ticks, (long)(grown * spread)));
-    }
 
     /// <summary>Gets the maximum delay of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <returns>The delay. Null if the delay does not grow, or if the label has an invalid value.</returns>
     internal static TimeSpan? GetMaxDelay(Annotations? annotations) =>
-        LabelValues.Find(annotations, MaxDelayLabel) is { } text ? LabelValues.ParseSeconds(text, ShortestMaxDelay, LongestMaxDelay) : null;
+        LabelValues.Find(annotations, MaxDelayLabel) is { } text ? LabelValues.ParseSeconds(text, ShortestMaxDelay, SwarmDefaults.MaxRestartBackoff) : null;
 
     /// <summary>Validates the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
@@ -113,7 +61,7 @@ public static class RestartBackoff
         TimeSpan? max = GetMaxDelay(annotations);
         LabelValues.Require(
             max is not null,
-            $"the label {MaxDelayLabel} is \"{text}\": use a number of seconds from 1 to {Format(LongestMaxDelay)}, without a unit"
+            $"the label {MaxDelayLabel} is \"{text}\": use a number of seconds from 1 to {Format(SwarmDefaults.MaxRestartBackoff)}, without a unit"
         );
         TimeSpan first = (policy?.Delay).OrDefault(SwarmDefaults.RestartDelay);
         LabelValues.Require(
@@ -124,13 +72,13 @@ public static class RestartBackoff
     }
 
     /// <summary>Creates the value of the label <see cref="MaxDelayLabel"/>.</summary>
-    /// <param name="maxDelay">The maximum delay, from 1 second to <see cref="LongestMaxDelay"/>.</param>
+    /// <param name="maxDelay">The maximum delay, from 1 second to <see cref="SwarmDefaults.MaxRestartBackoff"/>.</param>
     /// <returns>The number of seconds.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The delay is out of range.</exception>
     internal static string Format(TimeSpan maxDelay)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(maxDelay, ShortestMaxDelay);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(maxDelay, LongestMaxDelay);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(maxDelay, SwarmDefaults.MaxRestartBackoff);
         return LabelValues.FormatSeconds(maxDelay);
     }
 
@@ -140,7 +88,7 @@ public static class RestartBackoff
     public static string Format(int restarts) => restarts.ToString(CultureInfo.InvariantCulture);
 
     // FNV-1a. The hash codes of .NET are different in each process.
-    private static ulong Hash(string id)
+    internal static ulong Hash(string id)
     {
         ulong hash = 14_695_981_039_346_656_037;
         foreach (char c in id)

@@ -28,15 +28,9 @@ public static class StartOrder
     /// <summary>The maximum number of names.</summary>
     internal const int MaxServices = 20;
 
-    /// <summary>Gets the services that must be ready first.</summary>
-    /// <param name="annotations">The annotations of a service or task, or null.</param>
-    /// <returns>The names, without empty names and without <see cref="CompletionSuffix"/>. Empty if there is no label.</returns>
-    public static IReadOnlyList<string> GetServices(Annotations? annotations) =>
-        LabelValues.Find(annotations, Label) is { } text ? [.. Split(text).Select(GetName)] : [];
-
     /// <summary>Gets whether another service must have completed, not only started.</summary>
     /// <param name="annotations">The annotations of a service, or null.</param>
-    /// <param name="service">A name from <see cref="GetServices"/>.</param>
+    /// <param name="service">A name from <see cref="SwarmObjectExtensions.GetStartDependencies"/>.</param>
     /// <returns>True if the label has the name with <see cref="CompletionSuffix"/>.</returns>
     public static bool MustComplete(Annotations? annotations, string service) =>
         LabelValues.Find(annotations, Label) is { } text
@@ -68,8 +62,8 @@ public static class StartOrder
     /// <returns>The names, separated by commas.</returns>
     public static string Format(IEnumerable<string> services) => string.Join(',', services);
 
-    private static string GetName(string entry) =>
+    internal static string GetName(string entry) =>
         entry.EndsWith(CompletionSuffix, StringComparison.Ordinal) ? entry[..^CompletionSuffix.Length] : entry;
 
-    private static string[] Split(string text) => text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+    internal static string[] Split(string text) => text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 }

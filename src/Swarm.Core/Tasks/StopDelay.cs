@@ -19,9 +19,6 @@ public static class StopDelay
     /// <summary>The name of the label. Its value is a number of seconds from 0 to 300, for example <c>2</c> or <c>0.5</c>.</summary>
     public const string Label = "swarm.ext.v1.stop-delay";
 
-    /// <summary>The maximum: 5 minutes.</summary>
-    public static readonly TimeSpan Max = TimeSpan.FromMinutes(5);
-
     /// <summary>Gets the delay of a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The delay. Zero if the service does not have the label, or if its value is invalid.</returns>
@@ -37,23 +34,23 @@ public static class StopDelay
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the label {Label} is \"{text}\": use a number of seconds from 0 to {Format(Max)}, without a unit"
+                $"the label {Label} is \"{text}\": use a number of seconds from 0 to {Format(SwarmDefaults.MaxStopDelay)}, without a unit"
             );
         }
     }
 
     /// <summary>Creates the value of the label.</summary>
-    /// <param name="delay">The delay, from zero to <see cref="Max"/>.</param>
+    /// <param name="delay">The delay, from zero to <see cref="SwarmDefaults.MaxStopDelay"/>.</param>
     /// <returns>The number of seconds.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The delay is out of range.</exception>
     public static string Format(TimeSpan delay)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, Max);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, SwarmDefaults.MaxStopDelay);
         return LabelValues.FormatSeconds(delay);
     }
 
     private static string? Find(Annotations? annotations) => LabelValues.Find(annotations, Label);
 
-    private static TimeSpan? TryParse(string text) => LabelValues.ParseSeconds(text, TimeSpan.Zero, Max);
+    private static TimeSpan? TryParse(string text) => LabelValues.ParseSeconds(text, TimeSpan.Zero, SwarmDefaults.MaxStopDelay);
 }

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
 /// <summary>
 /// Parses and runs a part of Go's template language: {{if}}, {{else if}}, {{range}}, {{else}} and {{end}}, calls, pipes, parentheses,
 /// comments, and trimming with {{- and -}}. A derived class provides the values and the functions. Not thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+[Experimental("SWARM001")]
 public abstract partial class GoTemplate
 {
     private const int MaxDepth = 16;

@@ -14,10 +14,6 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PayloadTemplate
 {
-    /// <summary>The name of the supported template language in <see cref="SecretSpec.Templating"/> and
-    /// <see cref="ConfigSpec.Templating"/>.</summary>
-    public const string Language = "golang";
-
     private readonly TaskTemplate _template;
 
     /// <summary>Creates a template context for a task.</summary>

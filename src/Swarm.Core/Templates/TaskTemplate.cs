@@ -142,7 +142,7 @@ public sealed class TaskTemplate : GoTemplate
                     ".Node.Platform.Architecture" => _node?.Platform?.Architecture ?? "",
                     ".Node.Platform.OS" => _node?.Platform?.Os ?? "",
                     ".Task.ID" => _task?.Id ?? "",
-                    ".Task.Name" => _task is null ? "" : TaskNaming.Name(_task),
+                    ".Task.Name" => _task is null ? "" : ObjectNaming.GetName(_task),
                     ".Task.Slot" when _task is null => "",
                     ".Task.Slot" => _task.Slot != 0 || _task.HasFirstSlot()
                         ? _task.Slot.ToString(CultureInfo.InvariantCulture)

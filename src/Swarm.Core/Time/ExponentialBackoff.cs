@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
+namespace Swarm.Core;
 
-namespace Swarm.Core.Internal;
-
-/// <summary>
-/// The delay between two attempts of something that fails, for example of a connection. It doubles with each failure, up to a maximum. Not
-/// thread-safe.
-/// </summary>
+/// <summary>Computes retry delays that double after each failure, up to a maximum, without jitter. Instances are not thread-safe.</summary>
 /// <remarks>
 /// An attempt that lasts as long as the maximum counts as a success, so the delay starts again. A connection that opens and ends immediately
 /// does not, because otherwise the attempts would follow each other without a limit.
@@ -14,7 +9,6 @@ namespace Swarm.Core.Internal;
 /// <param name="time">Measures the duration of the attempts.</param>
 /// <param name="first">The delay after the first failure. Must be greater than zero.</param>
 /// <param name="max">The longest delay.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ExponentialBackoff(TimeProvider time, TimeSpan first, TimeSpan max)
 {
     private TimeSpan _last;

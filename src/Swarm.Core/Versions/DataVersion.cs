@@ -3,22 +3,25 @@ using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
-/// <summary>A version of a secret or config. Each version is an object of its own, because the data of an object never changes.</summary>
+/// <summary>Identifies one version of a secret or config. Data is immutable, so each version is a separate object. Thread-safe.</summary>
 /// <remarks>
 /// The first version is an ordinary secret or config, for example <c>password</c>. The next versions have the names <c>password.v2</c>,
 /// <c>password.v3</c> and so on, and two labels. SwarmKit's API has no fields for versions. Managers that do not know the labels keep them.
 /// </remarks>
 /// <param name="Name">The name of the first version. All versions share it.</param>
 /// <param name="Number">The number of the version, from 1.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct DataVersion(string Name, int Number)
 {
     /// <summary>The label with the name of the first version.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string NameLabel = "swarm.ext.v1.version-of";
 
     /// <summary>The label with the number of the version: 2 or higher.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public const string NumberLabel = "swarm.ext.v1.version";
 
     private const string Separator = ".v";
@@ -60,6 +63,8 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <typeparam name="T">Secret or config.</typeparam>
     /// <param name="versions">The versions of one secret or config, in any order. At least one.</param>
     /// <returns>The next version.</returns>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static DataVersion GetNext<T>(IEnumerable<T> versions)
         where T : class, IStoreObject
     {
@@ -93,11 +98,15 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <summary>Gets the prefix of the names of all versions except the first.</summary>
     /// <param name="name">The name of the first version.</param>
     /// <returns>The prefix.</returns>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static string GetNamePrefix(string name) => name + Separator;
 
     /// <summary>Checks whether the labels of a version match the name of its object.</summary>
     /// <param name="annotations">The annotations of a secret or config, or null.</param>
     /// <returns>True also for an object without the labels.</returns>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsValid(Annotations? annotations) =>
         annotations is null
         || (!annotations.Labels.ContainsKey(NameLabel) && !annotations.Labels.ContainsKey(NumberLabel))
@@ -105,6 +114,8 @@ public readonly record struct DataVersion(string Name, int Number)
 
     /// <summary>Sets the name and the labels of the object that contains this version.</summary>
     /// <param name="annotations">The annotations of a new secret or config. They change in place.</param>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public void ApplyTo(Annotations annotations)
     {
         ArgumentNullException.ThrowIfNull(annotations);
@@ -117,6 +128,52 @@ public readonly record struct DataVersion(string Name, int Number)
             annotations.Labels[NumberLabel] = Number.ToString(CultureInfo.InvariantCulture);
         }
     }
+
+    /// <summary>
+    /// Gets the secrets or configs whose latest version a service follows, given its annotations. The names are those of the first
+    /// versions, in ordinal order.
+    /// </summary>
+    public static IReadOnlyList<string> GetFollowed(Annotations? annotations, ResourceType type)
+    {
+        if (annotations is null || annotations.Labels.Count == 0)
+        {
+            return [];
+        }
+
+        string prefix = LatestVersions.GetPrefix(type);
+        var names = new List<string>();
+        foreach ((string label, string value) in annotations.Labels)
+        {
+            if (value == LatestVersions.Value && label.Length > prefix.Length && label.StartsWith(prefix, StringComparison.Ordinal))
+            {
+                names.Add(label[prefix.Length..]);
+            }
+        }
+
+        names.Sort(StringComparer.Ordinal);
+        return names;
+    }
+
+    /// <summary>Replaces the list that <see cref="GetFollowed"/> returns, modifying the service's annotations in place.</summary>
+    public static void SetFollowed(Annotations annotations, ResourceType type, IEnumerable<string> names)
+    {
+        ArgumentNullException.ThrowIfNull(annotations);
+        ArgumentNullException.ThrowIfNull(names);
+        foreach (string name in GetFollowed(annotations, type))
+        {
+            annotations.Labels.Remove(GetFollowLabel(type, name));
+        }
+
+        foreach (string name in names)
+        {
+            annotations.Labels[GetFollowLabel(type, name)] = LatestVersions.Value;
+        }
+    }
+
+    /// <summary>Gets the service label that follows a secret or config.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string GetFollowLabel(ResourceType type, string name) => LatestVersions.GetPrefix(type) + name;
 
     // The clocks of two managers can differ, but the positions in the log cannot: an object whose last write is older than the creation of
     // another object was created earlier. The position of the creation is known only if the other object never changed.

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Api;
+using Swarm.Core.Internal;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
 /// <summary>
 /// The labels of a service that follows the latest version of secrets and configs. After a new version was created, the managers update the
 /// service. Without a label, the service keeps its version. Thread-safe.
 /// </summary>
 /// <remarks>SwarmKit's API has no field for this setting. Managers that do not know the labels keep them.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LatestVersions
+internal static class LatestVersions
 {
     /// <summary>The start of the label for a secret. The name of its first version follows. The value is <see cref="Value"/>.</summary>
     internal const string SecretPrefix = "swarm.ext.v1.secret.";
@@ -20,37 +19,6 @@ public static class LatestVersions
 
     /// <summary>The value of the labels.</summary>
     public const string Value = "latest";
-
-    /// <summary>Gets the secrets or configs whose latest version a service follows.</summary>
-    /// <param name="annotations">The annotations of the service, or null.</param>
-    /// <param name="type">Secrets or configs.</param>
-    /// <returns>The names of the first versions, in ordinal order.</returns>
-    public static IReadOnlyList<string> Get(Annotations? annotations, ResourceType type)
-    {
-        if (annotations is null || annotations.Labels.Count == 0)
-        {
-            return [];
-        }
-
-        string prefix = GetPrefix(type);
-        var names = new List<string>();
-        foreach ((string label, string value) in annotations.Labels)
-        {
-            if (value == Value && label.Length > prefix.Length && label.StartsWith(prefix, StringComparison.Ordinal))
-            {
-                names.Add(label[prefix.Length..]);
-            }
-        }
-
-        names.Sort(StringComparer.Ordinal);
-        return names;
-    }
-
-    /// <summary>Gets the label for a secret or config.</summary>
-    /// <param name="type">Secret or config.</param>
-    /// <param name="name">The name of its first version.</param>
-    /// <returns>The name of the label.</returns>
-    public static string GetLabel(ResourceType type, string name) => GetPrefix(type) + name;
 
     /// <summary>Gets whether a label of a service belongs to this setting.</summary>
     /// <param name="label">The name of the label.</param>
@@ -82,5 +50,5 @@ public static class LatestVersions
         }
     }
 
-    private static string GetPrefix(ResourceType type) => type == ResourceType.Config ? ConfigPrefix : SecretPrefix;
+    internal static string GetPrefix(ResourceType type) => type == ResourceType.Config ? ConfigPrefix : SecretPrefix;
 }

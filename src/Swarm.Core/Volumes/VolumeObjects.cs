@@ -13,25 +13,7 @@ public static class VolumeObjects
     /// The label with the reason why a volume could not be created or deleted yet. SwarmKit's API has no field for it, and its managers keep
     /// the label.
     /// </summary>
-    public const string ProblemLabel = "swarm.ext.v1.problem";
-
-    /// <summary>Gets whether the plugin has created a volume.</summary>
-    /// <param name="volume">The volume.</param>
-    /// <returns>True if tasks can use it.</returns>
-    public static bool IsCreated(this Volume volume)
-    {
-        ArgumentNullException.ThrowIfNull(volume);
-        return volume.VolumeInfo is { VolumeId.Length: > 0 };
-    }
-
-    /// <summary>Gets the reason why a volume could not be created or deleted yet.</summary>
-    /// <param name="volume">The volume.</param>
-    /// <returns>The reason as a text for people. Empty if there is no problem.</returns>
-    public static string GetProblem(this Volume volume)
-    {
-        ArgumentNullException.ThrowIfNull(volume);
-        return volume.Spec?.Annotations?.Labels.TryGetValue(ProblemLabel, out string? problem) == true ? problem : "";
-    }
+    internal const string ProblemLabel = "swarm.ext.v1.problem";
 
     /// <summary>Sets the reason why a volume could not be created or deleted yet.</summary>
     /// <param name="volume">The volume. It does not change.</param>
@@ -46,7 +28,7 @@ public static class VolumeObjects
 
         VolumeSpec spec = volume.Spec ?? new VolumeSpec();
         Annotations annotations = spec.Annotations ?? new Annotations();
-        var labels = annotations.Labels.Where(static l => l.Key != ProblemLabel).ToList();
+        var labels = volume.GetUserLabels().ToList();
         if (problem.Length > 0)
         {
             labels.Add(new(ProblemLabel, problem));

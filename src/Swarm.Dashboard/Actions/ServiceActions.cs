@@ -117,7 +117,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
     /// <exception cref="SwarmException">The service has no canaries.</exception>
     public PlannedAction Promote()
     {
-        if (!Canaries.AreActive(service))
+        if (!service.HasActiveCanaries())
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{_name} has no canaries to promote");
         }
@@ -135,7 +135,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
             UpdateEffects.Add(_name, service.Spec.Update, old, effects, warnings: []);
         }
 
-        if (!Canaries.AreWaiting(service))
+        if (!service.HasWaitingCanaries())
         {
             warnings.Add("The canaries have not yet shown that they run.");
         }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Action = Swarm.Api.UpdateConfig.Types.FailureAction;
 
 namespace Swarm.Dashboard.Actions;

@@ -3,7 +3,6 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Dashboard.Http;
 
@@ -47,7 +46,7 @@ internal sealed class ApiHandler(ILogger logger, Func<HttpContext, Task<bool>> i
         switch (e)
         {
             case SwarmException error:
-                return (ApiResponse.GetStatus(error.Code), SpecErrors.Explain(error));
+                return (ApiResponse.GetStatus(error.Code), error.Explain());
             case BadHttpRequestException error:
                 return (error.StatusCode, error.Message);
             case JsonException { Path: { Length: > 2 } path, InnerException: not JsonException }:

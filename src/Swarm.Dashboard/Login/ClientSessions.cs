@@ -3,7 +3,6 @@ using System.Security.Claims;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Dashboard.Login;
 

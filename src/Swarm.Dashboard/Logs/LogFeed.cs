@@ -7,7 +7,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Live;
 using Swarm.Dashboard.Rows;
@@ -34,7 +33,7 @@ internal sealed class LogFeed(SwarmClient client, LogSelector selector, int tail
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
 
-        var options = new LogSubscriptionOptions { Follow = true, Tail = LogTail.Last(tail) };
+        LogSubscriptionOptions options = new LogSubscriptionOptions { Follow = true }.WithLastLines(tail);
         IAsyncEnumerator<LogMessage> messages = client.Logs.ReadAsync(selector, options, end.Token).GetAsyncEnumerator(end.Token);
         Task<LogLine?> next = ReadNextAsync(messages, end.Token);
         try
@@ -173,7 +172,7 @@ internal sealed class LogNames(SwarmClient client)
             string service = task.ServiceAnnotations?.Name ?? "";
             if (service.Length == 0)
             {
-                return TaskNaming.Name(task);
+                return ObjectNaming.GetName(task);
             }
 
             if (task.Slot == 0)

@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Rows;
@@ -145,7 +145,7 @@ internal sealed class ClusterRows : IClusterCopy
 
         _haveNodesChanged = false;
         IReadOnlyDictionary<string, string> before = _replaced;
-        _replaced = NodeHostnames.FindReplaced(_nodes.Values);
+        _replaced = _nodes.Values.FindReplaced();
         SetNodeRows(before.Keys.Union(_replaced.Keys, StringComparer.Ordinal));
     }
 

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Google.Protobuf;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Dashboard.Rows;

@@ -4,7 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Client.Internal;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Scheduler;
@@ -22,7 +22,7 @@ internal static class ServiceRows
             service.Id,
             progress.Name,
             ModeOf(service.Spec),
-            TaskWork.GetName(service.Spec?.Task),
+            (service.Spec?.Task).GetWorkName(),
             Texts.Of(progress.Phase)
         )
         {

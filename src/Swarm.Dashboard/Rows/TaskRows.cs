@@ -43,7 +43,7 @@ internal static class TaskRows
             Slot = task.Slot,
             IsStopping = task.DesiredState > TaskState.Complete && !task.ObservedState().IsTerminal(),
             Since = task.Status?.Timestamp.ToTime(),
-            Restarts = RestartBackoff.GetRestarts(task),
+            Restarts = task.GetRestarts(),
             Reason = Texts.OrNull(ReasonOf(task, slot)),
         };
 
@@ -55,11 +55,11 @@ internal static class TaskRows
             return (task.Slot, task.Id);
         }
 
-        return (task.Slot, TaskNaming.HasSlotNumber(task, service) ? "" : task.NodeId);
+        return (task.Slot, task.HasSlotNumber(service) ? "" : task.NodeId);
     }
 
     private static bool IsCanary(ClusterTask task, Service? service) =>
-        service is not null && Canaries.AreActive(service) && SpecForm.HasSameWork(task.Spec, service.Spec.Task);
+        service is not null && service.HasActiveCanaries() && SpecForm.HasSameWork(task.Spec, service.Spec.Task);
 
     private static bool IsCurrent(ClusterTask task) => task.DesiredState <= TaskState.Complete || !task.ObservedState().IsTerminal();
 

@@ -2,7 +2,7 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.EngineApi.Json;
 using Swarm.Store;
 

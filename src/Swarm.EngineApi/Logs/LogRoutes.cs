@@ -7,6 +7,7 @@ using Google.Protobuf.WellKnownTypes;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
@@ -99,7 +100,7 @@ internal sealed record LogQuery(LogSubscriptionOptions Options, bool HasTimestam
     /// <exception cref="EngineApiException">An option is not valid. Docker returns status 500 for these errors.</exception>
     public static LogQuery Read(EngineRequest request)
     {
-        var options = new LogSubscriptionOptions { Follow = request.Flag("follow"), Tail = ReadTail(request.Query("tail")) };
+        LogSubscriptionOptions options = new LogSubscriptionOptions { Follow = request.Flag("follow") }.WithLastLines(ReadTail(request.Query("tail")));
         if (request.Flag("stdout"))
         {
             options.Streams.Add(LogStream.Stdout);
@@ -127,7 +128,7 @@ internal sealed record LogQuery(LogSubscriptionOptions Options, bool HasTimestam
     {
         if (text is "" or "all")
         {
-            return 0;
+            return -1;
         }
 
         if (!int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int lines))
@@ -135,7 +136,7 @@ internal sealed record LogQuery(LogSubscriptionOptions Options, bool HasTimestam
             throw EngineApiException.ServerError("tail value must be a positive integer or \"all\"");
         }
 
-        return lines >= 0 ? LogTail.Last(lines) : throw EngineApiException.ServerError("negative tail values not supported");
+        return lines >= 0 ? lines : throw EngineApiException.ServerError("negative tail values not supported");
     }
 }
 

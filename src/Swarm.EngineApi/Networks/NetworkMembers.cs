@@ -2,6 +2,7 @@
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.EngineApi.Objects;
 using Swarm.Manager;
@@ -55,7 +56,7 @@ internal static class NetworkMembers
             {
                 yield return new DockerNetworkTask
                 {
-                    Name = TaskNaming.Name(task),
+                    Name = ObjectNaming.GetName(task),
                     EndpointIp = WithoutLength(attachment.Addresses.FirstOrDefault("")),
                     Info = new Dictionary<string, string>(StringComparer.Ordinal)
                     {

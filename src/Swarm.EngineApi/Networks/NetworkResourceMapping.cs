@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
 
@@ -55,7 +55,7 @@ internal static class NetworkResourceMapping
             {
                 Driver = new Driver
                 {
-                    Name = ipam.Driver.Length > 0 ? ipam.Driver : NetworkObjects.DefaultAddressDriver,
+                    Name = ipam.Driver.Length > 0 ? ipam.Driver : SwarmDefaults.IpamDriver,
                     Options = { ipam.Options ?? [] },
                 },
                 Configs = { (ipam.Config ?? []).Select(ToConfig) },

@@ -4,7 +4,7 @@ using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Objects;
 using Swarm.Store;

@@ -96,7 +96,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
             return TaskReasons.Of(failed);
         }
 
-        if (service.UpdateStatus.State == UpdateState.Updating && !Canaries.AreWaiting(service))
+        if (service.UpdateStatus.State == UpdateState.Updating && !service.HasWaitingCanaries())
         {
             return ServiceProgress.Of(service, tasks).Reason;
         }

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Networks;

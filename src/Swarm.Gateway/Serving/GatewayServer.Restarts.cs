@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Gateway.Proxying;
 

@@ -2,6 +2,7 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Gateway.Publishing;
 using Yarp.ReverseProxy.Forwarder;

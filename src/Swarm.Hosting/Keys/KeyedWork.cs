@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 

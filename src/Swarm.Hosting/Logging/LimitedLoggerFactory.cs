@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting;

@@ -8,7 +8,6 @@ using System.Text.Json.Serialization.Metadata;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Manager;
 
 namespace Swarm.Hosting.Secrets;
@@ -205,7 +204,7 @@ internal sealed record SecretPluginRequest
             ServiceName = task.ServiceAnnotations?.Name,
             ServiceLabels = task.ServiceAnnotations?.Labels,
             TaskId = task.Id,
-            TaskName = TaskNaming.Name(task),
+            TaskName = ObjectNaming.GetName(task),
             TaskImage = task.Spec?.Container?.Image,
             NodeId = task.NodeId,
             ServiceEndpointSpec = task.Endpoint?.Spec is { } endpoint ? SecretPluginEndpoint.Of(endpoint) : null,

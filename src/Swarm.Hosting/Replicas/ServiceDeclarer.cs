@@ -267,7 +267,7 @@ internal sealed class ServiceDeclarer(
     }
 
     private static SwarmException Explain(ServiceDeclaration declaration, SwarmException error) =>
-        new(error.Code, $"cannot create the declared service '{declaration.Name}': {Swarm.Core.Internal.SpecErrors.Explain(error)}", error)
+        new(error.Code, $"cannot create the declared service '{declaration.Name}': {error.Explain()}", error)
         {
             Reason = error.Reason,
             Arguments = error.Arguments,

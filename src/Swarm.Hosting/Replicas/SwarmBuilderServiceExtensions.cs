@@ -212,7 +212,7 @@ public static class SwarmBuilderServiceExtensions
         }
         catch (SwarmException e)
         {
-            throw new SwarmException(e.Code, $"the service '{name}' of {method} is not valid: {SpecErrors.Explain(e)}", e)
+            throw new SwarmException(e.Code, $"the service '{name}' of {method} is not valid: {e.Explain()}", e)
             {
                 Reason = e.Reason,
                 Arguments = e.Arguments,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 using SpecRule = Swarm.Core.SpecRule;
@@ -73,13 +74,13 @@ internal static class ServiceReferences
         string own = spec.Annotations.Name;
         var known = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         var paths = new Queue<(string Name, string Path)>();
-        Add(StartOrder.GetServices(spec.Annotations), own);
+        Add(spec.Annotations.GetStartDependencies(), own);
         while (paths.TryDequeue(out (string Name, string Path) next))
         {
             violations.Require(ControlRules.StartOrderCycle, !next.Name.Equals(own, StringComparison.OrdinalIgnoreCase), own, next.Path);
             if (known.Add(next.Name) && state.GetByName<Service>(next.Name) is { } service)
             {
-                Add(StartOrder.GetServices(service.Spec?.Annotations), next.Path);
+                Add((service.Spec?.Annotations).GetStartDependencies(), next.Path);
             }
         }
 
@@ -136,7 +137,7 @@ internal static class ServiceReferences
     // Otherwise a wrong name would have no effect, and the user would wait for updates.
     private static void CheckFollowed(ServiceSpec service, ResourceType type, IEnumerable<Annotations?> used, SpecViolations violations)
     {
-        IReadOnlyList<string> followed = LatestVersions.Get(service.Annotations, type);
+        IReadOnlyList<string> followed = DataVersion.GetFollowed(service.Annotations, type);
         if (followed.Count == 0)
         {
             return;
@@ -145,7 +146,7 @@ internal static class ServiceReferences
         HashSet<string> names = new(used.Select(static a => DataVersion.Of(a).Name), StringComparer.OrdinalIgnoreCase);
         foreach (string unused in followed.Where(name => !names.Contains(name)))
         {
-            violations.Add(ControlRules.FollowedVersion, type.ToString().ToLowerInvariant(), unused, LatestVersions.GetLabel(type, unused));
+            violations.Add(ControlRules.FollowedVersion, type.ToString().ToLowerInvariant(), unused, DataVersion.GetFollowLabel(type, unused));
         }
     }
 

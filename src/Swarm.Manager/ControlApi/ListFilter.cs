@@ -2,6 +2,7 @@
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Store;
@@ -44,8 +45,8 @@ internal static class ListFilter
     public static IEnumerable<ClusterTask> Tasks(IStoreReader state, ListTasksRequest.Types.Filters f) =>
         TaskCandidates(state, f)
             .Where(t =>
-                Is(TaskNaming.Name(t), f.Names)
-                && StartsWith(TaskNaming.Name(t), f.NamePrefixes)
+                Is(ObjectNaming.GetName(t), f.Names)
+                && StartsWith(ObjectNaming.GetName(t), f.NamePrefixes)
                 && StartsWith(t.Id, f.IdPrefixes)
                 && HasLabels(t.ServiceAnnotations?.Labels, f.Labels)
                 && Is(t.ServiceId, f.ServiceIds)

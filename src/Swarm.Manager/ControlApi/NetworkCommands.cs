@@ -2,6 +2,7 @@
 using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
@@ -130,8 +131,8 @@ internal static class NetworkCommands
 
     private static string Describe(ClusterTask task, IStoreReader state) =>
         task.Spec?.Attachment is null
-            ? TaskNaming.Name(task)
-            : $"{AttachedContainer.Describe(task)} on node {(state.Get<Node>(task.NodeId) is { } node ? NameOf(node) : task.NodeId)}";
+            ? ObjectNaming.GetName(task)
+            : $"{task.DescribeAttachedContainer()} on node {(state.Get<Node>(task.NodeId) is { } node ? NameOf(node) : task.NodeId)}";
 
     private static string NameOf(Node node)
     {

@@ -37,7 +37,7 @@ internal sealed class RevisionService(StoreWriter writer, ServiceAdmission admis
             _ when Canaries.GetCount(service.Spec) > 0 => "no update waits",
             _ => $"start an update with \"swarmctl service update {name} --update-canary 1\" and your change",
         };
-        Promotable.Require(Canaries.AreActive(service), name, reason);
+        Promotable.Require(service.HasActiveCanaries(), name, reason);
         tx.Update(service.WithUpdateStatus(service.UpdateStatus!.WithMessage(StatusText.Create(StatusReason.CanariesPromoted))));
     }
 

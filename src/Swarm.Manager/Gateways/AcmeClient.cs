@@ -10,7 +10,6 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 

@@ -3,6 +3,7 @@ using System.Net;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 using Source = Swarm.Api.Ext.HostStatus.Types.Source;

@@ -149,7 +149,7 @@ internal sealed class DataLocationController : IController
             return true;
         }
 
-        if (head.Get<Service>(task.ServiceId) is not { } service || !TaskNaming.HasSlotNumber(task, service))
+        if (head.Get<Service>(task.ServiceId) is not { } service || !task.HasSlotNumber(service))
         {
             return true;
         }

@@ -95,7 +95,7 @@ internal static class NetworkItems
         var item = new NetworkTask
         {
             Id = task.Id,
-            Name = hasService ? TaskNaming.Name(task) : task.Annotations?.Name ?? "",
+            Name = hasService ? ObjectNaming.GetName(task) : task.Annotations?.Name ?? "",
             ServiceId = task.ServiceId,
             NodeId = task.NodeId,
             State = GetState(task, node, isStopping),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
@@ -51,7 +52,7 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
         if (taken < desired)
         {
             ClusterTask? old = OldSpecs.ForNewSlot(entry.Service, head);
-            int missingCanaries = Canaries.AreActive(entry.Service)
+            int missingCanaries = entry.Service.HasActiveCanaries()
                 ? Canaries.GetCount(entry.Service.Spec) - entry.Update.Canaries.Count
                 : 0;
             slot = entry.FirstFreeSlot();

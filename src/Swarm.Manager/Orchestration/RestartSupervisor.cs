@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
@@ -63,8 +64,8 @@ internal static class RestartSupervisor
         DateTimeOffset made = time.GetStart(waiting.CreatedAt());
 
         // A new task that waited for another service replaces no task. So it has no restart delay.
-        bool isFirst = before is null && RestartBackoff.GetRestarts(waiting) == 0 && StartOrderGate.HasWaited(waiting);
-        DateTimeOffset due = made.After(isFirst ? TimeSpan.Zero : StartDelay(before, RestartBackoff.GetDelay(waiting), updated, head));
+        bool isFirst = before is null && waiting.GetRestarts() == 0 && StartOrderGate.HasWaited(waiting);
+        DateTimeOffset due = made.After(isFirst ? TimeSpan.Zero : StartDelay(before, waiting.GetRestartDelay(), updated, head));
         if (due > time.Now)
         {
             return due;
@@ -102,8 +103,8 @@ internal static class RestartSupervisor
             return 0;
         }
 
-        int before = RestartBackoff.GetRestarts(ended);
-        TimeSpan waited = before == 0 ? TimeSpan.Zero : RestartBackoff.GetDelay(ended);
+        int before = ended.GetRestarts();
+        TimeSpan waited = before == 0 ? TimeSpan.Zero : ended.GetRestartDelay();
         bool wasHealthy = ended.StatusAt() - ended.CreatedAt() - waited >= RestartBackoff.HealthyTime;
         return wasHealthy ? 1 : before + 1;
     }
@@ -178,7 +179,7 @@ internal static class RestartSupervisor
                 continue;
             }
 
-            TimeSpan gap = next.StatusAt() - earlier.StatusAt() - RestartBackoff.GetDelay(next);
+            TimeSpan gap = next.StatusAt() - earlier.StatusAt() - next.GetRestartDelay();
             passed += gap > TimeSpan.Zero ? gap : TimeSpan.Zero;
             if (window > TimeSpan.Zero && passed > window)
             {

@@ -46,7 +46,7 @@ internal static class StartOrderGate
     private static string? FindBlocking(Service service, IStoreReader state, bool isUpdate)
     {
         Annotations? annotations = service.Spec?.Annotations;
-        foreach (string name in StartOrder.GetServices(annotations))
+        foreach (string name in annotations.GetStartDependencies())
         {
             bool mustComplete = StartOrder.MustComplete(annotations, name);
             if ((mustComplete || !isUpdate) && (state.GetByName<Service>(name) is not { } other || !IsReady(other, mustComplete, state)))

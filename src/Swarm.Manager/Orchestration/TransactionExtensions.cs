@@ -107,7 +107,7 @@ internal static class TransactionExtensions
 
         if (waits)
         {
-            annotations.Labels[StartOrder.Label] = StartOrder.Format(StartOrder.GetServices(service.Spec.Annotations));
+            annotations.Labels[StartOrder.Label] = StartOrder.Format(service.Spec.Annotations.GetStartDependencies());
         }
 
         return annotations;

@@ -2,6 +2,7 @@
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
@@ -107,7 +108,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         }
 
         Node? node = state.Get<Node>(task.NodeId);
-        string taskName = TaskNaming.Name(task);
+        string taskName = ObjectNaming.GetName(task);
         string nodeName = NameOf(node);
         if (hasEnded)
         {

@@ -198,13 +198,13 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         )
         {
             // Canaries can wait for days. They and one old task are enough then.
-            int needed = Canaries.AreWaiting(entry.Service) ? Canaries.GetCount(entry.Service.Spec) + 1 : current;
+            int needed = entry.Service.HasWaitingCanaries() ? Canaries.GetCount(entry.Service.Spec) + 1 : current;
             entry.Autoscaler.Keep(Math.Min(current, needed), now);
         }
 
         // A slow start must be able to end, also if its client has left. But tasks that fail can start again forever.
         bool isStarting =
-            running.Length == 0 && tasks.Any(static t => RestartBackoff.GetRestarts(t) == 0 && !t.ObservedState().IsTerminal());
+            running.Length == 0 && tasks.Any(static t => t.GetRestarts() == 0 && !t.ObservedState().IsTerminal());
 
         // A service that is still closed has waited too long for a node.
         bool isInUse =

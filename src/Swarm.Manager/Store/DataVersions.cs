@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -26,7 +26,7 @@ internal static class DataVersions
             return [];
         }
 
-        return [.. Types.SelectMany(type => LatestVersions.Get(annotations, type).Select(name => GetKey(type, name)))];
+        return [.. Types.SelectMany(type => DataVersion.GetFollowed(annotations, type).Select(name => GetKey(type, name)))];
     }
 
     /// <summary>Finds the latest version of a secret or config.</summary>

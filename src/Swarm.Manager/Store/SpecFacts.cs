@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
@@ -15,5 +16,5 @@ internal static class SpecFacts
 
     /// <summary>Gets whether the update of a service also monitors the tasks that replace no older task.</summary>
     public static bool TestsAllNewTasks(this Service service) =>
-        Canaries.AreActive(service) || service.UpdateStatus.GetReason() == StatusReason.UpdateFromZero;
+        service.HasActiveCanaries() || service.UpdateStatus.GetReason() == StatusReason.UpdateFromZero;
 }

@@ -5,6 +5,7 @@ using Docker.DotNet.Models;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Secrets;
 using Swarm.Runtime.Internal;
@@ -46,7 +47,7 @@ internal static partial class ContainerPlanner
         var template = new TaskTemplate(task, context.Node);
         var create = new CreateContainerParameters
         {
-            Name = TaskNaming.Name(task),
+            Name = ObjectNaming.GetName(task),
             Image = image.Familiar,
             Labels = ContainerLabels.Of(task, spec, context.NodeId, context.Driver),
             Env = Environment(task, spec, context),

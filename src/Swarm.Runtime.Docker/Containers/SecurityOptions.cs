@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
 
 namespace Swarm.Runtime.Docker.Containers;
 
@@ -58,7 +57,7 @@ internal static class SecurityOptions
         {
             options.Add("apparmor=unconfined");
         }
-        else if (spec.Labels.TryGetValue(ContainerSecurity.AppArmorLabel, out string? profile) && profile.Length > 0)
+        else if (spec.Labels.TryGetValue(ContainerBuilder.AppArmorLabel, out string? profile) && profile.Length > 0)
         {
             options.Add("apparmor=" + profile);
         }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Runtime.Docker.Containers;
 
@@ -49,7 +49,7 @@ internal static class ContainerLabels
 
         labels[Task] = "";
         labels[TaskId] = task.Id;
-        labels[TaskName] = TaskNaming.Name(task);
+        labels[TaskName] = ObjectNaming.GetName(task);
         labels[NodeId] = task.NodeId;
         labels[ServiceId] = task.ServiceId;
         labels[ServiceName] = task.ServiceAnnotations?.Name ?? "";

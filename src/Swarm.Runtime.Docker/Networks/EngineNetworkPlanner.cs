@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using Docker.DotNet.Models;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Internal;
@@ -151,7 +152,7 @@ internal static class EngineNetworkPlanner
 
                 // The engine's own address driver rejects unknown options.
                 Options =
-                    network.AddressDriver == NetworkObjects.DefaultAddressDriver
+                    network.AddressDriver == SwarmDefaults.IpamDriver
                         ? null
                         : network.Options.ToDictionary(StringComparer.Ordinal),
                 Config =

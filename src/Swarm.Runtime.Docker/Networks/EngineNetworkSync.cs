@@ -3,7 +3,6 @@ using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Attachments;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Internal;

@@ -2,6 +2,7 @@
 #nullable disable warnings // The client's models have no nullable annotations, but almost all fields can be null.
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
 using Network = Swarm.Api.Objects.Network;
@@ -58,7 +59,7 @@ internal static class LocalNetworks
         create.Options = (spec.DriverConfig?.Options ?? []).ToDictionary(StringComparer.Ordinal);
         create.IPAM = new IPAM
         {
-            Driver = NetworkObjects.DefaultAddressDriver,
+            Driver = SwarmDefaults.IpamDriver,
             Config =
             [
                 .. (spec.Ipam?.Configs ?? []).Select(static c => new IPAMConfig

@@ -34,7 +34,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <summary>The id of the container. Null until the container was created or found.</summary>
     public string? Id { get; private set; }
 
-    public string Name { get; } = TaskNaming.Name(task);
+    public string Name { get; } = ObjectNaming.GetName(task);
 
     /// <summary>Completes when <see cref="Id"/> is known.</summary>
     public Task Found => _found.Task;

@@ -4,7 +4,7 @@ using System.Text;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Unix;
 using Swarm.Unix.Internal;
 

@@ -2,6 +2,7 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
 
@@ -34,7 +35,7 @@ internal static class TaskEnvironment
         variables["USER"] = variables["LOGNAME"] = plan.User?.Name ?? Environment.UserName;
         variables["SWARM_SERVICE_ID"] = task.ServiceId;
         variables["SWARM_SERVICE_NAME"] = task.ServiceAnnotations?.Name ?? "";
-        variables["SWARM_TASK_NAME"] = TaskNaming.Name(task);
+        variables["SWARM_TASK_NAME"] = ObjectNaming.GetName(task);
         variables["SWARM_TASK_SLOT"] = task.Slot.ToString(CultureInfo.InvariantCulture);
         variables["SWARM_NODE_ID"] = task.NodeId;
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using Swarm.Core;
 
 namespace Swarm.Runtime;
 
@@ -7,7 +8,7 @@ namespace Swarm.Runtime;
 public sealed class InProcessExecutorOptions
 {
     /// <summary>The maximum time for work to end after a stop request. Default: 10 s. Must not be negative.</summary>
-    public TimeSpan StopGracePeriod { get; set; } = Core.Internal.SwarmDefaults.StopGracePeriod;
+    public TimeSpan StopGracePeriod { get; set; } = SwarmDefaults.StopGracePeriod;
 
     /// <summary>The maximum number of stored output lines for each task. Default: 1,000. Range: 1 to 1,000,000.</summary>
     public int MaxLogLines { get; set; } = 1000;

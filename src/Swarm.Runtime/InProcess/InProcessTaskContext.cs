@@ -38,7 +38,7 @@ public class InProcessTaskContext
     public virtual ClusterTask Task { get; }
 
     /// <summary>The name of the task. It contains the service, the slot or node, and the task id.</summary>
-    public virtual string TaskName => TaskNaming.Name(Task);
+    public virtual string TaskName => ObjectNaming.GetName(Task);
 
     /// <summary>The number of the task's slot, from 1 to the number of replicas. 0 for a global service.</summary>
     public virtual ulong Slot => Task.Slot;

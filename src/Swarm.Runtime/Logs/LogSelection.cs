@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using Swarm.Api;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Runtime.Internal;
 
@@ -20,7 +20,7 @@ public static class LogSelection
     /// <summary>Gets the number of stored lines to return.</summary>
     /// <param name="options">The subscription.</param>
     /// <returns>The number of last lines. 0 returns only new lines, null returns all lines.</returns>
-    public static int? Tail(LogSubscriptionOptions options) => LogTail.GetLines(options.Tail);
+    public static int? Tail(LogSubscriptionOptions options) => options.GetLastLines();
 
     /// <summary>Gets the number of stored lines to skip at the start.</summary>
     /// <param name="options">The subscription.</param>

@@ -2,7 +2,7 @@
 using System.ComponentModel;
 using System.Net;
 using Swarm.Api;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Runtime.Internal;
 
@@ -21,7 +21,7 @@ public sealed record ContainerNetwork(string Id, string Name, string Driver, IRe
     public const string DriverPrefix = "swarm-";
 
     /// <summary>The name of the address driver in the engine. Default: <c>default</c>.</summary>
-    public string AddressDriver { get; init; } = NetworkObjects.DefaultAddressDriver;
+    public string AddressDriver { get; init; } = SwarmDefaults.IpamDriver;
 
     /// <summary>The gateways, at most one for each range. Default: none.</summary>
     public IReadOnlyList<IPAddress> Gateways { get; init; } = [];

@@ -3,6 +3,7 @@ using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Runtime.Internal;
@@ -61,10 +62,10 @@ public sealed class TemplatedDependencies(
 
     private ByteString Expand(ByteString data, Driver templating, string what)
     {
-        if (templating.Name != PayloadTemplate.Language)
+        if (templating.Name != SwarmDefaults.TemplateDriver)
         {
             throw new TaskControllerException(
-                $"{what}: templates of kind '{templating.Name}' are not supported. Use kind {PayloadTemplate.Language}."
+                $"{what}: templates of kind '{templating.Name}' are not supported. Use kind {SwarmDefaults.TemplateDriver}."
             );
         }
 

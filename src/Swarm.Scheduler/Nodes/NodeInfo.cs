@@ -2,6 +2,7 @@
 using System.Numerics;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
@@ -37,7 +38,7 @@ public sealed class NodeInfo
     /// <summary>Gets whether the node accepts new tasks: it exists, and it is READY and ACTIVE.</summary>
     public bool IsReady { get; private set; }
 
-    /// <summary>Gets the number of active tasks on the node (<see cref="TaskStates.IsActive"/>).</summary>
+    /// <summary>Gets the number of active tasks on the node (<see cref="SwarmObjectExtensions.IsActive"/>).</summary>
     /// <remarks>On a manager, a running task does not count while its replacement starts.</remarks>
     public int ActiveTasks { get; private set; }
 

@@ -17,7 +17,7 @@ public static class PendingReason
     /// <summary>
     /// The name of the label. Its value is one or several reasons with commas, the most frequent first: <c>REASON=NODES</c>.
     /// </summary>
-    public const string Label = SwarmDefaults.WaitingLabel;
+    public const string Label = "swarm.ext.v1.waiting";
 
     /// <summary>The value if the cluster has no nodes.</summary>
     public const string NoNodes = "no-nodes";

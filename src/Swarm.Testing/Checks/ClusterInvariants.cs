@@ -69,7 +69,7 @@ public static class ClusterInvariants
             .FirstOrDefault(t => t.DesiredState > TaskState.Complete && !t.ObservedState().IsTerminal() && !ignored.Contains(t.NodeId));
         if (stopping is not null)
         {
-            return $"task {TaskNaming.Name(stopping)} should stop but is {stopping.ObservedState()}";
+            return $"task {ObjectNaming.GetName(stopping)} should stop but is {stopping.ObservedState()}";
         }
 
         RunningTask[] real =

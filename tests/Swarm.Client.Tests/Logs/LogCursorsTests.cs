@@ -2,7 +2,7 @@
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Client.Tests;
 
@@ -20,7 +20,7 @@ public sealed class LogCursorsTests
     [InlineData(1, "A1x B3y", "A1x B2x B3y C6x", "C6x")] // a new task
     public void Accept_AfterResume_DropsOnlyEarlierLines(int tail, string before, string after, string expected)
     {
-        var cursors = new LogCursors(new() { Tail = tail == 0 ? 0 : LogTail.Last(tail) }, Start);
+        var cursors = new LogCursors(new LogSubscriptionOptions().WithLastLines(tail == 0 ? -1 : tail), Start);
         Assert.Equal(before, Filter(before, cursors.Accept));
 
         cursors.Resume();
@@ -31,7 +31,7 @@ public sealed class LogCursorsTests
     [Fact]
     public void ResumeTail_TaskWithoutLines_GetsItsTail()
     {
-        var cursors = new LogCursors(new() { Tail = LogTail.Last(2) }, Start);
+        var cursors = new LogCursors(new LogSubscriptionOptions().WithLastLines(2), Start);
         Filter("A2x", cursors.Accept);
 
         Assert.Equal("B1x", Filter("A2x A3x B1x B6x", cursors.ResumeTail()));

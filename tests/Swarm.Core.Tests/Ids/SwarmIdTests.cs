@@ -32,7 +32,7 @@ public sealed class SwarmIdTests
             {
                 string id = SwarmId.Format(bytes);
                 Assert.Equal(SwarmId.Length, id.Length);
-                Assert.True(SwarmId.IsValid(id));
+                Assert.True(ObjectNaming.IsId(id));
             });
 
     [Theory]
@@ -60,7 +60,7 @@ public sealed class SwarmIdTests
     [InlineData("Tqr7m0asrpeqxzhkxm08ikz6z", false)]
     [InlineData("tqr7m0asrpeqxzhkxm08ik-6z", false)]
     [InlineData("", false)]
-    public void IsValid_KnowsTheForm(string text, bool valid) => Assert.Equal(valid, SwarmId.IsValid(text));
+    public void IsValid_KnowsTheForm(string text, bool valid) => Assert.Equal(valid, ObjectNaming.IsId(text));
 
     [Fact]
     public void SystemSource_DoesNotRepeat() =>

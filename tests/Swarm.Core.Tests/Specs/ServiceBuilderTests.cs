@@ -76,7 +76,7 @@ public sealed class ServiceBuilderTests
             ("30 3 * * *", CronOverlap.Wait, 7),
             (schedule.Expression, schedule.Overlap, BatchJobRuns.GetHistory(job.Annotations))
         );
-        Assert.Equal(["database", "cache"], StartOrder.GetServices(job.Annotations));
+        Assert.Equal(["database", "cache"], job.Annotations.GetStartDependencies());
 
         ServiceSpec web = ServiceBuilder.Replicated("web").Image("nginx").RestartWithBackoff(TimeSpan.FromMinutes(5));
         Assert.Equal(TimeSpan.FromMinutes(5), RestartBackoff.GetMaxDelay(web.Annotations));

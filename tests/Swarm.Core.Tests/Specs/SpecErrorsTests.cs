@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Reflection;
-using Swarm.Core.Internal;
 
 namespace Swarm.Core.Tests;
 
@@ -22,7 +21,7 @@ public sealed class SpecErrorsTests
         Assert.All(rules, static rule =>
             Assert.DoesNotContain(
                 "Spec:",
-                SpecErrors.Explain(rule.Rejection("first", "second", "third", "fourth")),
+                rule.Rejection("first", "second", "third", "fourth").Explain(),
                 StringComparison.Ordinal
             )
         );
@@ -40,7 +39,7 @@ public sealed class SpecErrorsTests
 
         Assert.Equal(
             "service web: \"Nginx\" is not an image: use a name in lower case, such as nginx:alpine or registry.example/team/app:1.0",
-            SpecErrors.Explain(error)
+            error.Explain()
         );
     }
 
@@ -51,7 +50,7 @@ public sealed class SpecErrorsTests
 
         SwarmException error = Assert.Throws<SwarmException>(() => service.Build());
 
-        Assert.Equal("the service publishes port 8080/tcp twice: use another published port", SpecErrors.Explain(error));
+        Assert.Equal("the service publishes port 8080/tcp twice: use another published port", error.Explain());
     }
 
     [Fact]
@@ -59,7 +58,7 @@ public sealed class SpecErrorsTests
     {
         var withoutArguments = new SwarmException(SwarmErrorCode.InvalidArgument, "bad image") { Reason = SpecRules.ImageForm.Id };
 
-        Assert.Equal("bad image", SpecErrors.Explain(withoutArguments));
-        Assert.Equal("no service", SpecErrors.Explain(new SwarmException(SwarmErrorCode.NotFound, "no service")));
+        Assert.Equal("bad image", withoutArguments.Explain());
+        Assert.Equal("no service", (new SwarmException(SwarmErrorCode.NotFound, "no service")).Explain());
     }
 }

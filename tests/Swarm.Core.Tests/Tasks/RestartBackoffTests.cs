@@ -19,19 +19,19 @@ public sealed class RestartBackoffTests
     {
         for (int i = 0; i < 100; i++)
         {
-            Assert.InRange(RestartBackoff.GetDelay(Create(restarts, "100", $"task-{i}")).TotalSeconds, shortest, longest);
+            Assert.InRange(Create(restarts, "100", $"task-{i}").GetRestartDelay().TotalSeconds, shortest, longest);
         }
     }
 
     [Fact]
     public void GetDelay_ManyTasks_SpreadsThemAndIsAlwaysTheSameForOne()
     {
-        TimeSpan[] delays = [.. Enumerable.Range(0, 100).Select(static i => RestartBackoff.GetDelay(Create(9, "100", $"task-{i}")))];
+        TimeSpan[] delays = [.. Enumerable.Range(0, 100).Select(static i => Create(9, "100", $"task-{i}").GetRestartDelay())];
 
         Assert.True(delays.Distinct().Count() > 90);
         Assert.Contains(delays, static d => d < TimeSpan.FromSeconds(80));
         Assert.Contains(delays, static d => d > TimeSpan.FromSeconds(95));
-        Assert.Equal(delays, Enumerable.Range(0, 100).Select(static i => RestartBackoff.GetDelay(Create(9, "100", $"task-{i}"))));
+        Assert.Equal(delays, Enumerable.Range(0, 100).Select(static i => Create(9, "100", $"task-{i}").GetRestartDelay()));
     }
 
     [Theory]
@@ -39,7 +39,7 @@ public sealed class RestartBackoffTests
     [InlineData("soon")]
     [InlineData("0")]
     public void GetDelay_NoValidMaximum_DoesNotGrow(string? max) =>
-        Assert.Equal(TimeSpan.FromSeconds(5), RestartBackoff.GetDelay(Create(9, max, "task")));
+        Assert.Equal(TimeSpan.FromSeconds(5), Create(9, max, "task").GetRestartDelay());
 
     [Theory]
     [InlineData("300", 5, true)]
@@ -68,7 +68,7 @@ public sealed class RestartBackoffTests
         task.DesiredState = TaskState.Running;
         task.Status = new ClusterTaskStatus { State = state, Timestamp = new Timestamp() };
 
-        Assert.Equal(expected, RestartBackoff.IsCrashLoop(task, DateTimeOffset.UnixEpoch.AddSeconds(seconds)));
+        Assert.Equal(expected, task.IsCrashLoop(DateTimeOffset.UnixEpoch.AddSeconds(seconds)));
     }
 
     private static ClusterTask Create(int restarts, string? max, string id) =>

@@ -13,8 +13,8 @@ public sealed class StartOrderTests
     {
         StartOrder.Validate(Labelled(text));
 
-        Assert.Equal(names, StartOrder.GetServices(Labelled(text)));
-        Assert.Equal(names, StartOrder.GetServices(Labelled(StartOrder.Format(names))));
+        Assert.Equal(names, Labelled(text).GetStartDependencies());
+        Assert.Equal(names, Labelled(StartOrder.Format(names)).GetStartDependencies());
     }
 
     [Fact]
@@ -23,7 +23,7 @@ public sealed class StartOrderTests
         Annotations web = Labelled("database,migration:completed");
         StartOrder.Validate(web);
 
-        Assert.Equal(["database", "migration"], StartOrder.GetServices(web));
+        Assert.Equal(["database", "migration"], web.GetStartDependencies());
         Assert.Equal((false, true), (StartOrder.MustComplete(web, "database"), StartOrder.MustComplete(web, "migration")));
     }
 
@@ -40,8 +40,8 @@ public sealed class StartOrderTests
     [Fact]
     public void GetServices_NoLabel_IsEmpty()
     {
-        Assert.Empty(StartOrder.GetServices(null));
-        Assert.Empty(StartOrder.GetServices(new Annotations()));
+        Assert.Empty(SwarmObjectExtensions.GetStartDependencies(null));
+        Assert.Empty((new Annotations()).GetStartDependencies());
     }
 
     private static Annotations Labelled(string text) => new() { Name = "web", Labels = { [StartOrder.Label] = text } };

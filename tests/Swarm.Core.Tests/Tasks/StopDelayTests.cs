@@ -43,7 +43,7 @@ public sealed class StopDelayTests
 
     [Fact]
     public void Format_TooLong_IsRejected() =>
-        Assert.Throws<ArgumentOutOfRangeException>(() => StopDelay.Format(StopDelay.Max + TimeSpan.FromSeconds(1)));
+        Assert.Throws<ArgumentOutOfRangeException>(() => StopDelay.Format(SwarmDefaults.MaxStopDelay + TimeSpan.FromSeconds(1)));
 
     private static Annotations Labelled(string text) => new() { Labels = { [StopDelay.Label] = text } };
 }

@@ -70,11 +70,11 @@ public sealed class TaskTests
             ServiceAnnotations = new Annotations { Name = "web" },
         };
 
-        Assert.Equal("web.node1.id1", TaskNaming.Name(task));
+        Assert.Equal("web.node1.id1", ObjectNaming.GetName(task));
         task.Slot = 3;
-        Assert.Equal("web.3.id1", TaskNaming.Name(task));
+        Assert.Equal("web.3.id1", ObjectNaming.GetName(task));
         task.Annotations = new Annotations { Name = "mine" };
-        Assert.Equal("mine", TaskNaming.Name(task));
+        Assert.Equal("mine", ObjectNaming.GetName(task));
     }
 
     [Theory]
@@ -90,8 +90,8 @@ public sealed class TaskTests
             Status = new ClusterTaskStatus { Container = new ContainerStatus { ContainerId = reported } },
         };
 
-        Assert.Equal(expected, AttachedContainer.Describe(task));
-        Assert.Equal("", AttachedContainer.GetShortId(new ClusterTask { Status = task.Status }));
+        Assert.Equal(expected, task.DescribeAttachedContainer());
+        Assert.Equal("", (new ClusterTask { Status = task.Status }).GetAttachedContainerId());
     }
 
     [Theory]

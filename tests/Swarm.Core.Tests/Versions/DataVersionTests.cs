@@ -2,7 +2,6 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
 
 namespace Swarm.Core.Tests;
 
@@ -81,17 +80,17 @@ public sealed class DataVersionTests
         {
             Labels =
             {
-                [LatestVersions.GetLabel(ResourceType.Secret, "b")] = "latest",
-                [LatestVersions.GetLabel(ResourceType.Secret, "a")] = "latest",
-                [LatestVersions.GetLabel(ResourceType.Config, "c")] = "latest",
-                [LatestVersions.GetLabel(ResourceType.Secret, "pinned")] = "2",
+                [DataVersion.GetFollowLabel(ResourceType.Secret, "b")] = "latest",
+                [DataVersion.GetFollowLabel(ResourceType.Secret, "a")] = "latest",
+                [DataVersion.GetFollowLabel(ResourceType.Config, "c")] = "latest",
+                [DataVersion.GetFollowLabel(ResourceType.Secret, "pinned")] = "2",
                 ["other"] = "latest",
             },
         };
 
-        Assert.Equal(["a", "b"], LatestVersions.Get(annotations, ResourceType.Secret));
-        Assert.Equal(["c"], LatestVersions.Get(annotations, ResourceType.Config));
-        Assert.Empty(LatestVersions.Get(null, ResourceType.Secret));
+        Assert.Equal(["a", "b"], DataVersion.GetFollowed(annotations, ResourceType.Secret));
+        Assert.Equal(["c"], DataVersion.GetFollowed(annotations, ResourceType.Config));
+        Assert.Empty(DataVersion.GetFollowed(null, ResourceType.Secret));
         Assert.Throws<SwarmException>(() => LatestVersions.Validate(annotations));
     }
 

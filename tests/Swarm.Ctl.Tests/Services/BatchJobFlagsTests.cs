@@ -25,7 +25,7 @@ public sealed class BatchJobFlagsTests
             (schedule.Expression, schedule.TimeZoneName, schedule.Overlap, schedule.Deadline)
         );
         Assert.Equal(3, BatchJobRuns.GetHistory(job.Annotations));
-        Assert.Equal(["database", "cache"], StartOrder.GetServices(job.Annotations));
+        Assert.Equal(["database", "cache"], job.Annotations.GetStartDependencies());
         Assert.Equal(TimeSpan.FromMinutes(5), RestartBackoff.GetMaxDelay(job.Annotations));
     }
 

@@ -3,7 +3,6 @@ using System.CommandLine;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Ctl.Tests;

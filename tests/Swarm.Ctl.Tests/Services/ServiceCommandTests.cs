@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Client.Internal;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Ctl.Tests;
@@ -80,7 +80,7 @@ public sealed class ServiceCommandTests
 
         string id = (await manager.CtlAsync(["service", "create", "--name", "web", .. words.Split(' ')])).Succeeded().Output.Trim();
 
-        ProcessSpec process = TaskWork.GetProcess(manager.Writer.Committed.Get<Service>(id)!.Spec.Task)!;
+        ProcessSpec process = manager.Writer.Committed.Get<Service>(id)!.Spec.Task.GetProcess()!;
         Assert.Equal("sleep", process.Command);
         Assert.Equal(["1000", "--name"], process.Args);
     }

@@ -3,7 +3,6 @@ using System.CommandLine;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Samples.Swarmctl;
@@ -62,7 +61,7 @@ public sealed class ServiceSpecMapperTests
                 StopGracePeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(90)),
                 RunningWhenListening = true,
             },
-            TaskWork.GetProcess(spec.Task)
+            spec.Task.GetProcess()
         );
     }
 
@@ -71,7 +70,7 @@ public sealed class ServiceSpecMapperTests
     {
         ServiceSpec spec = Create("--name web --runtime process --command /bin/sh --command=-c --args true");
 
-        Assert.Equal(["-c", "true"], TaskWork.GetProcess(spec.Task)!.Args);
+        Assert.Equal(["-c", "true"], spec.Task.GetProcess()!.Args);
     }
 
     [Fact]
@@ -210,7 +209,7 @@ public sealed class ServiceSpecMapperTests
                 Args = { "b", "c" },
                 User = "u",
             },
-            TaskWork.GetProcess(spec.Task)
+            spec.Task.GetProcess()
         );
         Update(spec, "--command /bin/y");
         Assert.Equal(
@@ -220,7 +219,7 @@ public sealed class ServiceSpecMapperTests
                 Args = { "b", "c" },
                 User = "u",
             },
-            TaskWork.GetProcess(spec.Task)
+            spec.Task.GetProcess()
         );
         Update(spec, "--command /bin/z --command=-d");
         Assert.Equal(
@@ -230,7 +229,7 @@ public sealed class ServiceSpecMapperTests
                 Args = { "-d" },
                 User = "u",
             },
-            TaskWork.GetProcess(spec.Task)
+            spec.Task.GetProcess()
         );
         Assert.Throws<SwarmException>(() => Update(spec, "--image nginx"));
     }
@@ -482,7 +481,7 @@ public sealed class ServiceSpecMapperTests
     [InlineData("localhost:5000/app:1@sha256:0123", "localhost:5000/app:1")]
     [InlineData("busybox", "busybox")]
     public void Work_Image_IsShownWithoutDigestIfItHasATag(string image, string shown) =>
-        Assert.Equal(shown, TaskWork.GetName(new TaskSpec { Container = new ContainerSpec { Image = image } }));
+        Assert.Equal(shown, (new TaskSpec { Container = new ContainerSpec { Image = image } }).GetWorkName());
 
     [Fact]
     public void Update_PlacementPreferences_ChangesSingleLevels()

@@ -3,7 +3,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Client.Internal;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
@@ -129,11 +129,11 @@ public sealed class RowTests
     {
         var generic = new GenericRuntimeSpec { Kind = "process", Payload = Any.Pack(new ProcessSpec { Command = "/bin/web" }) };
 
-        Assert.Equal("/bin/web", TaskWork.GetName(new TaskSpec { Generic = generic }));
-        Assert.Equal("inproc", TaskWork.GetName(new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "inproc" } }));
+        Assert.Equal("/bin/web", (new TaskSpec { Generic = generic }).GetWorkName());
+        Assert.Equal("inproc", (new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "inproc" } }).GetWorkName());
         var work = new GenericRuntimeSpec { Kind = "inproc", Payload = Any.Pack(new InProcessSpec { Name = "mailer" }) };
-        Assert.Equal("mailer", TaskWork.GetName(new TaskSpec { Generic = work }));
-        Assert.Equal("", TaskWork.GetName(null));
+        Assert.Equal("mailer", (new TaskSpec { Generic = work }).GetWorkName());
+        Assert.Equal("", SwarmObjectExtensions.GetWorkName(null));
     }
 
     [Fact]

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Agent.Internal;
 using Swarm.Agent.Networking;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.EndToEnd.Testing;
 using Swarm.Hosting;

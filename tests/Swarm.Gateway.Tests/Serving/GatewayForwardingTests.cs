@@ -5,7 +5,7 @@ using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Gateway.Tests.Support;
 using Swarm.ServiceDiscovery;
 

@@ -4,7 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Http.Features;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Gateway.Tests.Support;
 
 namespace Swarm.Gateway.Tests.Serving;

@@ -10,7 +10,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;

@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Hosting.Tests.Claims;
 

@@ -47,7 +47,7 @@ public sealed class CertificateWritesTests
         Assert.Equal(NodeSpec.Types.Membership.Accepted, node.Spec.Membership);
         Assert.Equal(NodeSpec.Types.Availability.Drain, node.Spec.Availability);
         Assert.Equal(NodeStatus.Types.State.Unknown, node.Status.State);
-        Assert.True(SwarmId.IsValid(node.Id));
+        Assert.True(ObjectNaming.IsId(node.Id));
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed class CertificateWritesTests
 
         Assert.Equal(first.Id, again.Id);
         Assert.Single(_state.View.All<Node>());
-        Assert.True(SwarmId.IsValid(first.Id));
+        Assert.True(ObjectNaming.IsId(first.Id));
     }
 
     [Fact]

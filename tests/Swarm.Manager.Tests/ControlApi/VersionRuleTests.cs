@@ -179,7 +179,7 @@ public sealed class VersionRuleTests
     private static ServiceSpec Following(Secret secret, string name)
     {
         ServiceSpec spec = Specs.Service();
-        spec.Annotations.Labels[LatestVersions.GetLabel(ResourceType.Secret, name)] = LatestVersions.Value;
+        spec.Annotations.Labels[DataVersion.GetFollowLabel(ResourceType.Secret, name)] = LatestVersions.Value;
         spec.Task.Container.Secrets.Add(
             new SecretReference
             {

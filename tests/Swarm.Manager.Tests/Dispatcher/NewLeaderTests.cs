@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Testing;
 using static Swarm.Api.NodeStatus.Types;
@@ -51,7 +52,7 @@ public sealed class NewLeaderTests
 
         _h.OpenSession("n1", session);
 
-        Assert.True(SwarmId.IsValid(_h.Sessions[0].Message.SessionId));
+        Assert.True(ObjectNaming.IsId(_h.Sessions[0].Message.SessionId));
     }
 
     [Fact]

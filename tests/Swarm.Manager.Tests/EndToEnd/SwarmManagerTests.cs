@@ -4,7 +4,7 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Store.Internal;
 using static Swarm.Api.NodeStatus.Types;

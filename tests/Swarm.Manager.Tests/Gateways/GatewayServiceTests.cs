@@ -4,6 +4,7 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Clients;
 using Swarm.Manager.Tests.EndToEnd;

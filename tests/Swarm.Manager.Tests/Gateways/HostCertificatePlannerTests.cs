@@ -4,8 +4,8 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.Gateways;
 

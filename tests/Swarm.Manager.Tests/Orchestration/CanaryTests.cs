@@ -301,7 +301,7 @@ public sealed class CanaryTests : IAsyncDisposable
             Command = static world => world.Edit(Web, static s => s.Task.Container.Image = "new"),
             Seconds = 20,
         }.RunAsync(
-            static (world, where) => Assert.True(Canaries.AreWaiting(world.Service(Web)) && Images(world) == "new new old old", where)
+            static (world, where) => Assert.True(world.Service(Web).HasWaitingCanaries() && Images(world) == "new new old old", where)
         );
 
     private static void Start(World world, int canaries = 1, int promoteAfter = 0, FailureAction onFailure = FailureAction.Pause)
@@ -329,7 +329,7 @@ public sealed class CanaryTests : IAsyncDisposable
     private void AssertWaits(string images)
     {
         AssertEnds(State.Updating, images);
-        Assert.True(Canaries.AreWaiting(_world.Service(Web)));
+        Assert.True(_world.Service(Web).HasWaitingCanaries());
     }
 
     private void AssertEnds(State state, string images)

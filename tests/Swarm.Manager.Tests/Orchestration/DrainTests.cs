@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
 using static Swarm.Manager.Tests.Orchestration.Support.TestSpecs;

@@ -2,7 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Manager.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Scheduler;

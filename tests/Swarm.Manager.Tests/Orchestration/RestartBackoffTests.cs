@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
@@ -22,7 +23,7 @@ public sealed class RestartBackoffTests : IAsyncDisposable
         int[] longest = [5, 10, 20, 40, 60, 60, 60];
         for (int i = 0; i < shortest.Length; i++)
         {
-            bool isCrashLoop = RestartBackoff.IsCrashLoop(_world.MustRunIn(id, 1), _world.Time.GetUtcNow());
+            bool isCrashLoop = _world.MustRunIn(id, 1).IsCrashLoop(_world.Time.GetUtcNow());
             Assert.Equal(i >= RestartBackoff.CrashLoopRestarts, isCrashLoop);
             Assert.InRange(FailAndMeasure(id), shortest[i], longest[i]);
         }
@@ -36,9 +37,9 @@ public sealed class RestartBackoffTests : IAsyncDisposable
         FailAndMeasure(id);
         FailAndMeasure(id);
         _world.Advance(RestartBackoff.HealthyTime.TotalSeconds);
-        Assert.False(RestartBackoff.IsCrashLoop(_world.MustRunIn(id, 1), _world.Time.GetUtcNow()));
+        Assert.False(_world.MustRunIn(id, 1).IsCrashLoop(_world.Time.GetUtcNow()));
         Assert.Equal(5, FailAndMeasure(id));
-        Assert.Equal(1, RestartBackoff.GetRestarts(_world.MustRunIn(id, 1)));
+        Assert.Equal(1, _world.MustRunIn(id, 1).GetRestarts());
     }
 
     [Fact]
@@ -58,7 +59,7 @@ public sealed class RestartBackoffTests : IAsyncDisposable
         _world.Report(_world.MustRunIn(id, 1).Id, TaskState.Failed);
 
         ClusterTask task = _world.MustRunIn(id, 1);
-        Assert.Equal((1UL, 0), (task.Spec.ForceUpdate, RestartBackoff.GetRestarts(task)));
+        Assert.Equal((1UL, 0), (task.Spec.ForceUpdate, task.GetRestarts()));
     }
 
     [Fact]
@@ -71,7 +72,7 @@ public sealed class RestartBackoffTests : IAsyncDisposable
         }
 
         // The history of the slot has only 5 tasks, but the number of restarts is exact.
-        Assert.Equal(8, RestartBackoff.GetRestarts(_world.MustRunIn(id, 1)));
+        Assert.Equal(8, _world.MustRunIn(id, 1).GetRestarts());
     }
 
     [Fact]
@@ -82,7 +83,7 @@ public sealed class RestartBackoffTests : IAsyncDisposable
         FailAndMeasure(id);
         _world.SetAvailability(_world.MustRunIn(id, 1).NodeId, NodeSpec.Types.Availability.Drain);
         _world.Advance(2);
-        Assert.Equal(0, RestartBackoff.GetRestarts(Assert.Single(_world.Running(id))));
+        Assert.Equal(0, Assert.Single(_world.Running(id)).GetRestarts());
     }
 
     [Fact]
@@ -96,7 +97,7 @@ public sealed class RestartBackoffTests : IAsyncDisposable
 
         _world.Report(_world.MustRunIn(id, 1).Id, TaskState.Failed);
         ClusterTask waiting = _world.MustRunIn(id, 1);
-        double delay = RestartBackoff.GetDelay(waiting).TotalSeconds;
+        double delay = waiting.GetRestartDelay().TotalSeconds;
         Assert.InRange(delay, 60, 80);
         _world.Advance(delay - 10);
         _world.StartNewTerm();

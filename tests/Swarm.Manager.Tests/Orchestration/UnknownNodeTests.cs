@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
@@ -140,7 +141,7 @@ public sealed class UnknownNodeTests : IAsyncDisposable
 
         ClusterTask next = Assert.Single(_world.Running(id));
         Assert.NotEqual(task, next.Id);
-        Assert.Equal(0, RestartBackoff.GetRestarts(next));
+        Assert.Equal(0, next.GetRestarts());
     }
 
     [Fact]

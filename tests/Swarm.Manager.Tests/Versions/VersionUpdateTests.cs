@@ -265,7 +265,7 @@ public sealed class VersionUpdateTests : IAsyncDisposable
                 change?.Invoke(spec);
                 if (follows)
                 {
-                    spec.Annotations.Labels[LatestVersions.GetLabel(ResourceType.Secret, "password")] = LatestVersions.Value;
+                    spec.Annotations.Labels[DataVersion.GetFollowLabel(ResourceType.Secret, "password")] = LatestVersions.Value;
                 }
             }));
         world.RunAgents();
@@ -275,7 +275,7 @@ public sealed class VersionUpdateTests : IAsyncDisposable
     private static ServiceSpec Follow(ServiceSpec spec)
     {
         ServiceSpec changed = spec.Clone();
-        changed.Annotations.Labels[LatestVersions.GetLabel(ResourceType.Secret, "password")] = LatestVersions.Value;
+        changed.Annotations.Labels[DataVersion.GetFollowLabel(ResourceType.Secret, "password")] = LatestVersions.Value;
         return changed;
     }
 

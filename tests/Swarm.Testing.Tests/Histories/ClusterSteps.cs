@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Testing.Tests.Histories;
 

@@ -179,7 +179,7 @@ internal static class ContainerSteps
     }
 
     private static bool Promote(HistoryCluster history) =>
-        history.Pick(history.Services(Canaries.AreActive)) is { } service
+        history.Pick(history.Services(SwarmObjectExtensions.HasActiveCanaries)) is { } service
         && history.TryCall(
             () => history.Client.Services.PromoteAsync(service.Id),
             SwarmErrorCode.FailedPrecondition,

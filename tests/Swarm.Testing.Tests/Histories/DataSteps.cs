@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Testing.Tests.Histories;
 
@@ -42,7 +41,7 @@ internal static class DataSteps
 
     private static bool UsesOldVersion(HistoryCluster history, Service service, HashSet<string> latest)
     {
-        IReadOnlyList<string> followed = LatestVersions.Get(service.Spec.Annotations, ResourceType.Secret);
+        IReadOnlyList<string> followed = DataVersion.GetFollowed(service.Spec.Annotations, ResourceType.Secret);
         return GetUsed(history, service).Any(s => followed.Contains(NameOf(s)) && !latest.Contains(s.Id));
     }
 
@@ -127,7 +126,7 @@ internal static class DataSteps
 
         history.TryCall(() => history.Client.Services.EditAsync(service.Id, spec =>
                 {
-                    spec.Annotations.Labels[LatestVersions.GetLabel(ResourceType.Secret, name)] = LatestVersions.Value;
+                    spec.Annotations.Labels[DataVersion.GetFollowLabel(ResourceType.Secret, name)] = LatestVersions.Value;
                     spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = secret.Id, ResourceType = ResourceType.Secret });
                 }), SwarmErrorCode.OutOfSequence, SwarmErrorCode.InvalidArgument);
         return true;

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Order = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 
 namespace Swarm.Testing.Tests.Histories;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
@@ -137,7 +138,7 @@ internal sealed class PlannedWorkRules(HistoryCluster history, StoreWriter write
 
     private void CheckCanaries(ClusterTask created, StoreView state)
     {
-        if (state.Get<Service>(created.ServiceId) is not { Spec.Task.Container: not null } service || !Canaries.AreActive(service))
+        if (state.Get<Service>(created.ServiceId) is not { Spec.Task.Container: not null } service || !service.HasActiveCanaries())
         {
             return;
         }

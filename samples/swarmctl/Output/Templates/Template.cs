@@ -3,7 +3,6 @@ using System.Collections;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using System.Globalization;
 using Swarm.Api;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -25,16 +24,5 @@ internal sealed class CanaryFlags
     /// <summary>Changes the labels of a service as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
     /// <param name="spec">The spec of the service.</param>
-    public void Apply(ParseResult result, ServiceSpec spec)
-    {
-        if (result.GetValue(_count) is { } count)
-        {
-            spec.Annotations.Labels[Canaries.Label] = count.ToString(CultureInfo.InvariantCulture);
-        }
-
-        if (result.GetValue(_promoteAfter) is { } time)
-        {
-            spec.Annotations.Labels[Canaries.PromoteAfterLabel] = GoDuration.Format(time);
-        }
-    }
+    public void Apply(ParseResult result, ServiceSpec spec) => new ServiceBuilder(spec).ChangeCanary(result.GetValue(_count), result.GetValue(_promoteAfter));
 }

@@ -3,7 +3,6 @@ using System.CommandLine;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -80,12 +79,12 @@ internal sealed class ContainerFlags
     /// <param name="builder">The builder that changes this container.</param>
     public void Apply(ParseResult result, ContainerSpec container, ContainerBuilder builder)
     {
-        bool hasProfile = container.Labels.TryGetValue(ContainerSecurity.AppArmorLabel, out string? profile);
+        bool hasProfile = container.Labels.TryGetValue(ContainerBuilder.AppArmorLabel, out string? profile);
         Label.Apply(result, container.Labels);
         if (hasProfile)
         {
             // A user who replaces the labels does not mean the security profile.
-            container.Labels[ContainerSecurity.AppArmorLabel] = profile!;
+            container.Labels[ContainerBuilder.AppArmorLabel] = profile!;
         }
 
         _sysctl.Apply(result, container.Sysctls);
@@ -101,7 +100,7 @@ internal sealed class ContainerFlags
         if (result.IsSet(_security))
         {
             container.Privileges = null;
-            container.Labels.Remove(ContainerSecurity.AppArmorLabel);
+            container.Labels.Remove(ContainerBuilder.AppArmorLabel);
         }
 
         foreach (string text in result.GetValue(_security) ?? [])

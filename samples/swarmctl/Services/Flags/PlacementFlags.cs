@@ -39,16 +39,16 @@ internal sealed class PlacementFlags
     private readonly Option<string?> _strategy = Flag.OneOf(
         "--placement-strategy",
         "spread (default): use all nodes evenly; binpack: fill a node before the next",
-        PlacementLabels.Spread,
-        PlacementLabels.BinPack
+        "spread",
+        "binpack"
     );
 
     private readonly Option<string?> _rebalance = Flag.OneOf(
         "--rebalance",
         "Whether 'service rebalance' may move running tasks: auto (default): if they use no files of their nodes; never; always",
         "auto",
-        RebalanceLabels.Never,
-        RebalanceLabels.Always
+        "never",
+        "always"
     );
 
     /// <summary>Gets the flags for constraints.</summary>
@@ -110,12 +110,12 @@ internal sealed class PlacementFlags
     {
         if (result.GetValue(_strategy) is { } strategy)
         {
-            service.Label(PlacementLabels.Strategy, strategy);
+            service.BinPack(strategy == "binpack");
         }
 
         if (result.GetValue(_rebalance) is { } rebalance)
         {
-            service.Rebalance(rebalance == "auto" ? null : rebalance == RebalanceLabels.Always);
+            service.Rebalance(rebalance == "auto" ? null : rebalance == "always");
         }
     }
 }

@@ -83,7 +83,7 @@ internal sealed class PublishFlags
         }
 
         // The network of a process has no other ports than the network of its node.
-        bool isProcess = spec.Task.Generic is { Kind: RuntimeNames.Process };
+        bool isProcess = spec.Task.IsProcess();
         Cli.Require(
             !isProcess || spec.Endpoint?.Ports.Any(static p => p.PublishMode == PublishMode.Host) != true,
             "a process opens its own ports on its node: mode=host works only for containers"

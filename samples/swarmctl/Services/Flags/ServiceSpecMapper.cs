@@ -40,7 +40,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         new ServiceBuilder(spec).Mode(result.GetValue(flags.Mode), flags.Scaling.GetFirstNumber(result));
         if (process)
         {
-            spec.Task.Generic = new GenericRuntimeSpec { Kind = RuntimeNames.Process };
+            new ServiceBuilder(spec).Process(static _ => { }); // Apply fills in the settings.
         }
         else
         {
@@ -64,7 +64,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         flags.Placement.ApplyLabels(result, builder);
         if (result.GetValue(flags.StopDelay) is { } delay)
         {
-            Cli.Require(delay >= TimeSpan.Zero && delay <= StopDelay.Max, "--stop-delay must be from 0s to 5m");
+            Cli.Require(delay >= TimeSpan.Zero && delay <= SwarmDefaults.MaxStopDelay, "--stop-delay must be from 0s to 5m");
             builder.StopDelay(delay);
         }
 

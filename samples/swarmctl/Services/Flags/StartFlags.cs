@@ -2,7 +2,6 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -31,25 +30,15 @@ internal sealed class StartFlags
     {
         if (result.IsSet(_startAfter))
         {
-            string[] services = result.GetValue(_startAfter) ?? [];
-            spec.Annotations.Labels.Remove(StartOrder.Label);
-            if (services.Length > 0)
-            {
-                new ServiceBuilder(spec).StartAfter(services);
-            }
+            new ServiceBuilder(spec).StartAfter(result.GetValue(_startAfter) ?? []);
         }
 
-        if (result.GetValue(_maxDelay) is not { } max)
+        if (result.GetValue(_maxDelay) is { } max)
         {
-            return;
-        }
-
-        spec.Annotations.Labels.Remove(RestartBackoff.MaxDelayLabel);
-        if (max != TimeSpan.Zero)
-        {
-            bool valid = max >= TimeSpan.FromSeconds(1) && max <= RestartBackoff.LongestMaxDelay;
-            Cli.Require(valid, "--restart-max-delay must be 0s, or from 1s to 24h");
-            new ServiceBuilder(spec).RestartWithBackoff(max);
+            bool isOff = max == TimeSpan.Zero;
+            bool isInRange = max >= TimeSpan.FromSeconds(1) && max <= SwarmDefaults.MaxRestartBackoff;
+            Cli.Require(isOff || isInRange, "--restart-max-delay must be 0s, or from 1s to 24h");
+            new ServiceBuilder(spec).RestartWithBackoff(isOff ? null : max);
         }
     }
 }

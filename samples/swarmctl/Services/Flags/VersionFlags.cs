@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Api;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -36,18 +36,10 @@ internal sealed class VersionFlags
 
     private static void Apply(ParseResult result, Annotations annotations, ResourceType type, Option<string[]> flag, string[] removed)
     {
-        string[] followed = [.. LatestVersions.Get(annotations, type)];
+        string[] followed = [.. DataVersion.GetFollowed(annotations, type)];
         string[] desired = result.IsSet(flag)
             ? result.GetValue(flag)!
             : [.. followed.Where(name => !removed.Any(r => DataVersion.HasNameOf(r, name)))];
-        foreach (string name in followed)
-        {
-            annotations.Labels.Remove(LatestVersions.GetLabel(type, name));
-        }
-
-        foreach (string name in desired)
-        {
-            annotations.Labels[LatestVersions.GetLabel(type, name)] = LatestVersions.Value;
-        }
+        DataVersion.SetFollowed(annotations, type, desired);
     }
 }

@@ -28,7 +28,7 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
 
         Option? unsupported = flags.ContainerOnly.Append(flags.Image).FirstOrDefault(result.IsSet);
         Cli.Require(unsupported is null, $"{unsupported?.Name} works only for containers, but this service does not run containers");
-        if (spec.Generic is { Kind: RuntimeNames.Process })
+        if (spec.IsProcess())
         {
             new ServiceBuilder(service).Process(builder => builder.Change(Process));
         }

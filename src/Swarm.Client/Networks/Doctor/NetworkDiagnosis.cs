@@ -3,6 +3,7 @@ using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client.Internal;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Client;

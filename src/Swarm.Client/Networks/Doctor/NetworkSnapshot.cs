@@ -2,6 +2,7 @@
 using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Client;

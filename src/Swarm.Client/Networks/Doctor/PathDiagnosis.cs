@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Client;
@@ -114,7 +115,7 @@ internal static class PathDiagnosis
             }
 
             ClusterTask receiver = missing[0].Task!;
-            string task = receiver.Spec?.Attachment is null ? $"task {TaskNaming.Name(receiver)}" : AttachedContainer.Describe(receiver);
+            string task = receiver.Spec?.Attachment is null ? $"task {ObjectNaming.GetName(receiver)}" : receiver.DescribeAttachedContainer();
             string node = NameText.Of(missing[0].To);
             string[] from = [.. missing.Select(static s => NameText.Of(s.From)).Distinct().Order(StringComparer.Ordinal)];
             yield return missing.Length == sent.Count()

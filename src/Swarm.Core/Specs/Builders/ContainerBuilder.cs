@@ -20,6 +20,12 @@ public sealed class ContainerBuilder
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string ShellTest = "CMD-SHELL";
 
+    /// <summary>
+    /// The container label in which <see cref="Security"/> stores a custom AppArmor profile name. The profile must exist on the nodes.
+    /// Docker's own agents ignore the label and use the default profile.
+    /// </summary>
+    public const string AppArmorLabel = "swarm.ext.v1.apparmor";
+
     private readonly ContainerSpec _spec;
 
     /// <remarks>Only for other Swarm packages.</remarks>

@@ -26,6 +26,9 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
+    /// <summary>Sets whether new tasks fill one node before using the next. By default, they are spread across nodes.</summary>
+    public ServiceBuilder BinPack(bool enabled = true) => Label(PlacementLabels.Strategy, enabled ? PlacementLabels.BinPack : PlacementLabels.Spread);
+
     /// <summary>Limits the number of tasks on one node.</summary>
     /// <param name="max">The maximum number. 0 means no limit. Must not be negative.</param>
     /// <returns>This builder.</returns>

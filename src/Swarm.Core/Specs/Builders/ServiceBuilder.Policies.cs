@@ -51,18 +51,18 @@ public sealed partial class ServiceBuilder
     /// Doubles the restart delay with each restart, up to a maximum. After a task has run for 10 minutes, the delay starts from the
     /// beginning.
     /// </summary>
-    /// <param name="maxDelay">The maximum delay, from 1 second to 1 day. It must not be shorter than the restart delay.</param>
+    /// <param name="maxDelay">From 1 second to 1 day, and no shorter than the restart delay. Null turns backoff off.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The delay is out of range.</exception>
-    public ServiceBuilder RestartWithBackoff(TimeSpan maxDelay) => Label(RestartBackoff.MaxDelayLabel, RestartBackoff.Format(maxDelay));
+    public ServiceBuilder RestartWithBackoff(TimeSpan? maxDelay) => SetOrRemoveLabel(RestartBackoff.MaxDelayLabel, maxDelay is { } max ? RestartBackoff.Format(max) : null);
 
     /// <summary>
     /// Starts the tasks only after other services are ready: one of their tasks is running and healthy. A batch job is ready when it has
     /// completed. While the tasks wait, their images are already prepared.
     /// </summary>
-    /// <param name="services">The names of the services. They can be created later.</param>
+    /// <param name="services">The names of the services. They can be created later. An empty list removes the dependencies.</param>
     /// <returns>This builder.</returns>
-    public ServiceBuilder StartAfter(params string[] services) => Label(StartOrder.Label, StartOrder.Format(services));
+    public ServiceBuilder StartAfter(params string[] services) => SetOrRemoveLabel(StartOrder.Label, services is [] ? null : StartOrder.Format(services));
 
     /// <summary>Sets how an update replaces the tasks.</summary>
     /// <param name="parallelism">The number of tasks to replace at the same time. 0 means all. Null keeps the current value.</param>
@@ -202,8 +202,20 @@ public sealed partial class ServiceBuilder
     public ServiceBuilder Canary(int count, TimeSpan? promoteAfter = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
-        Label(Canaries.Label, count.ToString(CultureInfo.InvariantCulture));
-        _spec.Annotations.Labels.Remove(Canaries.PromoteAfterLabel);
+        return SetOrRemoveLabel(Canaries.PromoteAfterLabel, null).ChangeCanary((ulong)count, promoteAfter);
+    }
+
+    /// <summary>
+    /// Changes individual settings of <see cref="Canary"/>. Null keeps the current value, and a <paramref name="promoteAfter"/> of zero
+    /// makes promotion manual.
+    /// </summary>
+    public ServiceBuilder ChangeCanary(ulong? count = null, TimeSpan? promoteAfter = null)
+    {
+        if (count is { } number)
+        {
+            Label(Canaries.Label, number.ToString(CultureInfo.InvariantCulture));
+        }
+
         return promoteAfter is { } time ? Label(Canaries.PromoteAfterLabel, GoDuration.Format(time)) : this;
     }
 
@@ -236,7 +248,13 @@ public sealed partial class ServiceBuilder
     private ServiceBuilder Follow(ResourceType type, string name, bool follow)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        (_spec.Annotations ??= new Annotations()).Labels.Remove(LatestVersions.GetLabel(type, name));
-        return follow ? Label(LatestVersions.GetLabel(type, name), LatestVersions.Value) : this;
+        (_spec.Annotations ??= new Annotations()).Labels.Remove(DataVersion.GetFollowLabel(type, name));
+        return follow ? Label(DataVersion.GetFollowLabel(type, name), LatestVersions.Value) : this;
+    }
+
+    private ServiceBuilder SetOrRemoveLabel(string name, string? value)
+    {
+        _spec.Annotations?.Labels.Remove(name);
+        return value is null ? this : Label(name, value);
     }
 }

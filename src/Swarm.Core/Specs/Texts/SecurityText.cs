@@ -67,7 +67,7 @@ public static class SecurityText
         {
             options.Add("apparmor=unconfined");
         }
-        else if (spec.Labels.TryGetValue(ContainerSecurity.AppArmorLabel, out string? profile))
+        else if (spec.Labels.TryGetValue(ContainerBuilder.AppArmorLabel, out string? profile))
         {
             options.Add("apparmor=" + profile);
         }
@@ -118,10 +118,10 @@ public static class SecurityText
         {
             Mode = value == "unconfined" ? AppArmorMode.Disabled : AppArmorMode.Default,
         };
-        spec.Labels.Remove(ContainerSecurity.AppArmorLabel);
+        spec.Labels.Remove(ContainerBuilder.AppArmorLabel);
         if (value is not ("unconfined" or "docker-default"))
         {
-            spec.Labels[ContainerSecurity.AppArmorLabel] = value;
+            spec.Labels[ContainerBuilder.AppArmorLabel] = value;
         }
 
         return value.Length > 0;

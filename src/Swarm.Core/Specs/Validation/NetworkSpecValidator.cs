@@ -31,9 +31,9 @@ internal static class NetworkSpecValidator
         );
         Driver(spec);
         CommonValidator.Driver(spec.Ipam?.Driver);
-        string addressDriver = spec.Ipam?.Driver?.Name ?? NetworkObjects.DefaultAddressDriver;
+        string addressDriver = spec.Ipam?.Driver?.Name ?? SwarmDefaults.IpamDriver;
         SpecRules.NetworkAddressDriver.Require(
-            string.Equals(addressDriver, NetworkObjects.DefaultAddressDriver, StringComparison.OrdinalIgnoreCase),
+            string.Equals(addressDriver, SwarmDefaults.IpamDriver, StringComparison.OrdinalIgnoreCase),
             addressDriver
         );
         Subnets(spec);

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Frozen;
-using System.ComponentModel;
 using System.Globalization;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
 /// <summary>
 /// Explains errors of specs in plain words. The messages of some <see cref="SpecRules"/> must be equal to SwarmKit's messages, because
 /// other clients compare them. These messages contain the names of internal types, and do not say what to do. Thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SpecErrors
+internal static class SpecErrors
 {
     private static readonly FrozenDictionary<string, (SpecRule Rule, string Text)> Texts = new (SpecRule Rule, string Text)[]
     {

@@ -42,7 +42,7 @@ public static class SpecValidator
         {
             SpecRules.SecretDriverData.Require(spec.Data.IsEmpty, driver.Name);
             SpecRules.TemplatingLanguage.Require(
-                spec.Templating is null || spec.Templating.Name == PayloadTemplate.Language,
+                spec.Templating is null || spec.Templating.Name == SwarmDefaults.TemplateDriver,
                 "secret",
                 spec.Templating?.Name
             );

@@ -63,7 +63,7 @@ internal static class TemplateValidator
             return;
         }
 
-        SpecRules.TemplatingLanguage.Require(templating.Name == PayloadTemplate.Language, kind, templating.Name);
+        SpecRules.TemplatingLanguage.Require(templating.Name == SwarmDefaults.TemplateDriver, kind, templating.Name);
         Check(() => PayloadTemplate.Validate(data), $"the {kind}");
     }
 
@@ -74,12 +74,12 @@ internal static class TemplateValidator
     {
         Variables(spec, PayloadTemplate.ForVariables(Sample(spec), node: null, id => secrets[id], id => configs[id]));
         var template = new PayloadTemplate(Sample(spec), Environment(spec.Task), node: null, id => secrets[id], id => configs[id]);
-        foreach (Secret secret in secrets.Values.Where(static secret => secret.Spec.Templating?.Name == PayloadTemplate.Language))
+        foreach (Secret secret in secrets.Values.Where(static secret => secret.Spec.Templating?.Name == SwarmDefaults.TemplateDriver))
         {
             Check(() => template.Expand(secret.Spec.Data), $"secret {secret.Spec.Annotations?.Name}");
         }
 
-        foreach (Config config in configs.Values.Where(static config => config.Spec.Templating?.Name == PayloadTemplate.Language))
+        foreach (Config config in configs.Values.Where(static config => config.Spec.Templating?.Name == SwarmDefaults.TemplateDriver))
         {
             Check(() => template.Expand(config.Spec.Data), $"config {config.Spec.Annotations?.Name}");
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
@@ -34,7 +35,7 @@ internal sealed class OtherClusterMachine
         PeerReply[] others =
         [
             .. replies
-                .Where(r => r.State is { Rank: not null } state && state.ClusterId != cluster.Id && SwarmId.IsValid(state.ClusterId))
+                .Where(r => r.State is { Rank: not null } state && state.ClusterId != cluster.Id && ObjectNaming.IsId(state.ClusterId))
                 .OrderByDescending(static r => r.State!.Rank.Version)
                 .DistinctBy(static r => r.State!.ClusterId),
         ];

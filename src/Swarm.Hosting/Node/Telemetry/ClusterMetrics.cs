@@ -2,6 +2,7 @@
 using System.Diagnostics.Metrics;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Scheduler;
@@ -213,7 +214,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
     private long CountCrashing(StoreView state)
     {
         DateTimeOffset now = time.GetUtcNow();
-        return state.All<ClusterTask>().LongCount(t => RestartBackoff.IsCrashLoop(t, now));
+        return state.All<ClusterTask>().LongCount(t => t.IsCrashLoop(now));
     }
 
     // A null value is not measured.

@@ -112,7 +112,7 @@ internal static class ClusterProblems
             yield return new ClusterProblem("tasks-pending", "", service);
         }
 
-        if (RestartBackoff.IsCrashLoop(task, now))
+        if (task.IsCrashLoop(now))
         {
             yield return new ClusterProblem("tasks-crashing", "", service);
         }

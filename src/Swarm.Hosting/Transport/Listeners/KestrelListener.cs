@@ -11,7 +11,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 

@@ -5,7 +5,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 

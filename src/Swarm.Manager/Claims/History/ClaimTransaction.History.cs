@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
 

@@ -3,7 +3,6 @@ using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
@@ -29,7 +28,7 @@ public sealed class SecondClusterWarning(StoreWriter writer, TimeProvider time, 
         StoreView state = writer.Committed;
         if (
             caller.OrganizationalUnit == SwarmRoleNames.Manager
-            && SwarmId.IsValid(caller.Organization)
+            && ObjectNaming.IsId(caller.Organization)
             && state.Count<Node>() == 1
             && state.Get<Cluster>(caller.Organization) is null
             && TryStartInterval()

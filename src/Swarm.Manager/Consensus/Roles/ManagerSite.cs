@@ -2,7 +2,7 @@
 using System.ComponentModel;
 using System.Net;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Manager.Internal;
 

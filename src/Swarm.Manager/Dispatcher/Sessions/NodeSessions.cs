@@ -63,7 +63,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         bool isUnknown = !_byNode.ContainsKey(node.Id);
         NodeSession session = GetOrAdd(node.Id);
         bool mayBeFromOtherManager = _managers.Count > 1 && !session.IsConnected && session.Id != sessionId;
-        bool mayContinue = SwarmId.IsValid(sessionId) && node.Status?.State != NodeStatus.Types.State.Down;
+        bool mayContinue = ObjectNaming.IsId(sessionId) && node.Status?.State != NodeStatus.Types.State.Down;
         if ((isUnknown || mayBeFromOtherManager) && mayContinue)
         {
             session.Id = sessionId;

@@ -2,6 +2,7 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 using AddressFamily = Swarm.Api.IPAMConfig.Types.AddressFamily;
@@ -32,7 +33,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         }
 
         IPAMOptions? requested = mustMove ? network.Spec?.Ipam : network.Ipam ?? network.Spec?.Ipam;
-        if (requested?.Driver?.Name is { Length: > 0 } driver and not NetworkObjects.DefaultAddressDriver)
+        if (requested?.Driver?.Name is { Length: > 0 } driver and not SwarmDefaults.IpamDriver)
         {
             return Wait(network, entry, $"address driver {driver} is not supported. Create the network without an address driver");
         }
@@ -53,7 +54,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         }
 
         options[NetworkObjects.VxlanIdsOption] = string.Join(',', vxlanIds.Select(static v => v.ToString(CultureInfo.InvariantCulture)));
-        var addressDriver = new Driver { Name = NetworkObjects.DefaultAddressDriver, Options = { requested?.Driver?.Options ?? [] } };
+        var addressDriver = new Driver { Name = SwarmDefaults.IpamDriver, Options = { requested?.Driver?.Options ?? [] } };
         AllocationStep step = Write(
             network,
             new IPAMOptions { Driver = addressDriver, Configs = { configs } },

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -45,7 +44,7 @@ internal static class ExecRules
             ? task
             : throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"task {TaskNaming.Name(task)} is not running. Its state is {task.ObservedState().ToString().ToUpperInvariant()}"
+                $"task {ObjectNaming.GetName(task)} is not running. Its state is {task.ObservedState().ToString().ToUpperInvariant()}"
             );
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
@@ -100,7 +101,7 @@ internal static class DrainedSlot
             return time.Now;
         }
 
-        TimeSpan delay = RestartBackoff.GetDelay(successor);
+        TimeSpan delay = successor.GetRestartDelay();
         return time.GetStart(successor.StatusAt()).After(delay > MinRetryDelay ? delay : MinRetryDelay);
     }
 }

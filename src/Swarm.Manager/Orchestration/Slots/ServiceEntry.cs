@@ -2,7 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Manager;
 
@@ -45,7 +45,7 @@ internal sealed class ServiceEntry(Service service)
     public bool Refresh(Service now)
     {
         // The promotion stops the tasks of a global service whose nodes do not meet the new constraints.
-        bool isPromoted = now.Spec?.Global is not null && Canaries.AreActive(Service) && !Canaries.AreActive(now);
+        bool isPromoted = now.Spec?.Global is not null && Service.HasActiveCanaries() && !now.HasActiveCanaries();
         Service = now;
         if (
             _isBuilt

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
@@ -35,7 +36,7 @@ internal readonly record struct UpdateRules(
             config?.FailureAction ?? UpdateConfig.Types.FailureAction.Pause,
             config?.MaxFailureRatio ?? 0,
             config?.Order == UpdateConfig.Types.UpdateOrder.StartFirst,
-            Canaries.AreActive(service) ? Canaries.GetCount(service.Spec) : 0
+            service.HasActiveCanaries() ? Canaries.GetCount(service.Spec) : 0
         );
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Scheduler;
@@ -50,7 +51,7 @@ internal sealed class UpdateSupervisor(
         progress.SetDirty(key, isDirty);
         progress.InFlight.Remove(key);
         progress.Canaries.Remove(key);
-        if (main is not null && !isDirty && Canaries.AreActive(entry.Service))
+        if (main is not null && !isDirty && entry.Service.HasActiveCanaries())
         {
             bool works = main.ObservedState() == TaskState.Running || CompletedAsExpected(main);
             progress.Canaries[key] = works ? time.GetStart(main.StatusAt()) : null;
@@ -81,7 +82,7 @@ internal sealed class UpdateSupervisor(
             return Fail(service, rules, failure);
         }
 
-        if (Canaries.AreActive(service) && (progress.Canaries.Count >= rules.CanaryCount || progress.Dirty.Count == 0))
+        if (service.HasActiveCanaries() && (progress.Canaries.Count >= rules.CanaryCount || progress.Dirty.Count == 0))
         {
             return WatchCanaries(service, progress, rules, now);
         }
@@ -105,14 +106,14 @@ internal sealed class UpdateSupervisor(
     {
         DateTimeOffset? since = progress.Canaries.ContainsValue(null) ? null : progress.Canaries.Values.Max();
         DateTimeOffset? monitored = since?.After(rules.Monitor);
-        DateTimeOffset? promotion = Canaries.GetPromoteAfter(service.Spec) is { } time ? since?.After(time) : null;
+        DateTimeOffset? promotion = service.Spec.GetCanaryPromotionDelay() is { } time ? since?.After(time) : null;
         bool areReady = monitored <= now;
         if (rules.CanaryCount == 0 || (areReady && promotion <= now))
         {
             return Write(service, State.Updating, StatusText.Create(StatusReason.CanariesPromoted));
         }
 
-        if (areReady != Canaries.AreWaiting(service))
+        if (areReady != service.HasWaitingCanaries())
         {
             return Write(service, State.Updating, StatusText.Create(areReady ? StatusReason.CanariesWait : StatusReason.CanariesStart));
         }

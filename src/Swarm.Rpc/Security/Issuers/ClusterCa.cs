@@ -4,7 +4,6 @@ using System.Security.Cryptography;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc;

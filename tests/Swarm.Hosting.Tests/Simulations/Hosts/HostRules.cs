@@ -210,7 +210,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         ];
         if (services.Length < 3 || services.Any(s => tasks.Count(t => t.ServiceId == s.Id) != (int)s.Spec.Replicated.Replicas))
         {
-            return $"the services lack tasks: {string.Join("; ", state.All<ClusterTask>().Where(t => !t.ObservedState().IsTerminal() && !tasks.Contains(t)).Select(static t => $"{TaskNaming.Name(t)} must be {t.DesiredState}, is {t.Status}"))}";
+            return $"the services lack tasks: {string.Join("; ", state.All<ClusterTask>().Where(t => !t.ObservedState().IsTerminal() && !tasks.Contains(t)).Select(static t => $"{ObjectNaming.GetName(t)} must be {t.DesiredState}, is {t.Status}"))}";
         }
 
         if (

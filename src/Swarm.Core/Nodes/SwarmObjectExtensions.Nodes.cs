@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core.Internal;
+
+namespace Swarm.Core;
+
+public static partial class SwarmObjectExtensions
+{
+    /// <summary>
+    /// Gets a node's software version. It is empty for Docker Engines, SwarmKit nodes, and nodes that have not reported yet.
+    /// </summary>
+    public static string GetVersion(this Node node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        return node.Description?.Engine?.Labels.TryGetValue(NodeVersions.Label, out string? version) == true ? version : "";
+    }
+
+    /// <summary>Describes what is wrong with a node, such as a full disk. Returns an empty string if no problem is known.</summary>
+    public static string GetProblem(this Node node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        if (OtherCluster.Find(node.Spec?.Annotations) is { } other)
+        {
+            return other.Problem;
+        }
+
+        return node.Description.GetProblem() is { Length: > 0 } problem ? problem : node.GetHostnameProblem();
+    }
+
+    /// <summary>Gets whether a drain is in progress, with the node's tasks still waiting for their replacements.</summary>
+    public static bool IsDraining(this Node node) =>
+        node.Spec?.Availability == NodeSpec.Types.Availability.Drain && LabelValues.Find(node.Spec.Annotations, DrainDeadline.StartLabel) is not null;
+
+    /// <summary>
+    /// Finds stale entries in the full list of nodes: those that are down and whose host name now belongs to a newer node.
+    /// </summary>
+    /// <returns>Advice for the operator, keyed by the ID of the stale node.</returns>
+    public static IReadOnlyDictionary<string, string> FindReplaced(this IEnumerable<Node> nodes)
+    {
+        ArgumentNullException.ThrowIfNull(nodes);
+        var replaced = new Dictionary<string, string>(StringComparer.Ordinal);
+        IEnumerable<IGrouping<string, Node>> nodesByHostname = nodes.GroupBy(
+            static n => n.Description?.Hostname ?? "",
+            StringComparer.OrdinalIgnoreCase
+        );
+        foreach (IGrouping<string, Node> machine in nodesByHostname)
+        {
+            Node newest = machine.MaxBy(static n =>
+                (n.Meta?.CreatedAt.ToTime() ?? default, n.Status?.State != NodeStatus.Types.State.Down)
+            )!;
+            if (newest.GetConfirmedHostname().Length == 0 || newest.Status?.State == NodeStatus.Types.State.Down)
+            {
+                continue;
+            }
+
+            foreach (Node former in machine.Where(n => n.Id != newest.Id && n.Status?.State == NodeStatus.Types.State.Down))
+            {
+                string demote = former.Spec?.DesiredRole == NodeRole.Manager ? $"\"swarmctl node demote {former.Id}\", then " : "";
+                replaced.Add(
+                    former.Id,
+                    $"node {newest.Id} has joined later with the same host name. If it is the same machine, run {demote}\"swarmctl node rm {former.Id}\""
+                );
+            }
+        }
+
+        return replaced;
+    }
+}

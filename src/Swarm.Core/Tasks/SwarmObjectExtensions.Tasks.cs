@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Internal;
+using Swarm.Api.Objects;
+using Swarm.Core.Internal;
+
+namespace Swarm.Core;
+
+public static partial class SwarmObjectExtensions
+{
+    /// <summary>Gets the last reported state of a task, or <see cref="TaskState.New"/> if it has no status.</summary>
+    public static TaskState ObservedState(this ClusterTask task) => task.Status?.State ?? TaskState.New;
+
+    /// <summary>Gets whether a state is final, which is true of every state after <see cref="TaskState.Running"/>.</summary>
+    public static bool IsTerminal(this TaskState state) => state > TaskState.Running;
+
+    /// <summary>Gets whether a task still occupies its reserved resources and ports. A task that is stopping does.</summary>
+    public static bool HoldsResources(this ClusterTask task) => !task.ObservedState().IsTerminal();
+
+    /// <summary>Gets whether a task is meant to run, now or later, and has not reached a terminal state.</summary>
+    public static bool MustRun(this ClusterTask task) => task.DesiredState <= TaskState.Complete && !task.ObservedState().IsTerminal();
+
+    /// <summary>
+    /// Gets whether a task counts as a replica of its service: <see cref="MustRun"/> is true, and the task is not merely running until its
+    /// replacement is ready.
+    /// </summary>
+    public static bool IsActive(this ClusterTask task) => task.MustRun() && !task.IsBeingReplaced();
+
+    /// <summary>
+    /// Gets whether a task's <c>Slot</c> is meaningful. Slots start at 0 in replicated batch jobs and at 1 in replicated services; global
+    /// services have none. Pass null for <paramref name="service"/> if it is unknown.
+    /// </summary>
+    public static bool HasSlotNumber(this ClusterTask task, Service? service)
+    {
+        ArgumentNullException.ThrowIfNull(task);
+        return task.Slot != 0 || service?.Spec?.ModeCase == ServiceSpec.ModeOneofCase.ReplicatedJob;
+    }
+
+    /// <summary>Gets the number of consecutive restarts that led to a task. It is 0 for a slot's first task.</summary>
+    public static int GetRestarts(this ClusterTask task)
+    {
+        ArgumentNullException.ThrowIfNull(task);
+        return LabelValues.Find(task.Annotations, RestartBackoff.RestartsLabel) is { } text ? LabelValues.ParseNumber(text, int.MaxValue) ?? 0 : 0;
+    }
+
+    /// <summary>
+    /// Gets whether a task is crash-looping: it is quarantined, or it follows at least three consecutive restarts and has not yet run for a
+    /// minute at <paramref name="now"/>.
+    /// </summary>
+    public static bool IsCrashLoop(this ClusterTask task, DateTimeOffset now)
+    {
+        if (task.DesiredState == TaskState.Ready && ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined })
+        {
+            return true;
+        }
+
+        if (GetRestarts(task) < RestartBackoff.CrashLoopRestarts || task.DesiredState > TaskState.Complete || task.ObservedState() == TaskState.Complete)
+        {
+            return false;
+        }
+
+        return task.ObservedState() != TaskState.Running || (now - (task.Status?.Timestamp.ToTime() ?? now)).Duration() < RestartBackoff.RecoveredTime;
+    }
+
+    /// <summary>
+    /// Gets how long a replacement task waits between its creation and its start, including backoff and jitter. Never negative.
+    /// </summary>
+    public static TimeSpan GetRestartDelay(this ClusterTask task)
+    {
+        ArgumentNullException.ThrowIfNull(task);
+        TimeSpan first = (task.Spec?.Restart?.Delay).OrDefault(SwarmDefaults.RestartDelay);
+        first = first < TimeSpan.Zero ? TimeSpan.Zero : first;
+        int restarts = GetRestarts(task);
+        if (restarts < 2 || first == TimeSpan.Zero || RestartBackoff.GetMaxDelay(task.ServiceAnnotations) is not { } max || max <= first)
+        {
+            return first;
+        }
+
+        long grown = ExponentialBackoff.GetDelay(first, max, restarts).Ticks;
+        double spread = 0.75 + (0.25 * new SeededRandom(RestartBackoff.Hash(task.Id)).NextDouble());
+        return TimeSpan.FromTicks(Math.Max(first.Ticks, (long)(grown * spread)));
+    }
+
+    /// <summary>
+    /// Explains why a task suspected of crashing its host is held back, as a phrase to follow the task's name. Returns null if it is not
+    /// held.
+    /// </summary>
+    public static string? ExplainHold(this ClusterTask task) =>
+        (task.DesiredState == TaskState.Ready ? ReplicaCrashes.Of(task) : null) switch
+        {
+            { Phase: SuspectPhase.Quarantined } crashes =>
+                $"is quarantined for {(int)crashes.Quarantine.TotalMinutes} minutes, because {crashes.Count} processes crashed while running it. "
+                    + $"Deploy a fix, or run 'swarmctl service update --force {task.ServiceAnnotations?.Name}'",
+            { Phase: SuspectPhase.Waiting } =>
+                "may have crashed its last host, and is held back while another crash would break quorum or implicate other work",
+            _ => null,
+        };
+
+    /// <summary>
+    /// Gets the names of the services that must be ready before a service or task starts. See <see cref="ServiceBuilder.StartAfter"/>.
+    /// </summary>
+    public static IReadOnlyList<string> GetStartDependencies(this Annotations? annotations) =>
+        LabelValues.Find(annotations, StartOrder.Label) is { } text ? [.. StartOrder.Split(text).Select(StartOrder.GetName)] : [];
+
+    /// <summary>
+    /// Gets a short name for what a task runs: its image, executable, in-process work name or runtime. As in Docker, an image digest is
+    /// included only if the image has no tag. Returns an empty string for a null spec.
+    /// </summary>
+    public static string GetWorkName(this TaskSpec? spec) =>
+        spec?.RuntimeCase switch
+        {
+            TaskSpec.RuntimeOneofCase.Container => WithoutDigest(spec.Container.Image),
+            TaskSpec.RuntimeOneofCase.Generic => GetProcess(spec)?.Command
+                ?? Unpack<InProcessSpec>(spec.Generic.Payload)?.Name
+                ?? spec.Generic.Kind,
+            TaskSpec.RuntimeOneofCase.Attachment => "attachment",
+            _ => "",
+        };
+
+    /// <summary>Gets whether a task runs as an operating system process.</summary>
+    public static bool IsProcess(this TaskSpec? spec) => spec?.Generic is { Kind: RuntimeNames.Process };
+
+    /// <summary>Gets a copy of a task's process settings, or null if it is not a process or its payload is unreadable.</summary>
+    public static ProcessSpec? GetProcess(this TaskSpec? spec) => Unpack<ProcessSpec>(spec?.Generic?.Payload);
+
+    private static string WithoutDigest(string image)
+    {
+        int at = image.IndexOf('@', StringComparison.Ordinal);
+        return at > 0 && image.LastIndexOf(':', at) > image.LastIndexOf('/', at) ? image[..at] : image;
+    }
+
+    private static T? Unpack<T>(Any? payload)
+        where T : class, IMessage, new()
+    {
+        try
+        {
+            return payload?.TryRead(out T? message) == true ? message : null;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            // Another program has written the payload. Only its runtime can read it.
+            return null;
+        }
+    }
+}
