@@ -186,7 +186,7 @@ internal static class ClusterFlags
     {
         try
         {
-            return ExternalCaText.Parse(text, File.ReadAllText);
+            return SpecText.ParseExternalCa(text, File.ReadAllText);
         }
         catch (Exception e) when (e is SwarmException or IOException or UnauthorizedAccessException)
         {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using Swarm.Client.Internal;
+using Swarm.Core;
 
 namespace Swarmd;
 
@@ -34,7 +34,7 @@ internal static class CommandLineProblems
     private static string DescribeUnknown(string token, string[] known)
     {
         string name = token.Split('=', ' ')[0];
-        return EditDistance.FindSimilar(name, known, MaxDistance) is { } similar
+        return SpecText.FindSimilar(name, known, MaxDistance) is { } similar
             ? $"unknown option '{name}'. Perhaps you mean {similar}."
             : $"unknown option '{name}'. 'swarmd --help' lists all options.";
     }

@@ -3,7 +3,6 @@ using System.CommandLine;
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Gateway;
 using Swarm.Unix.Internal;
 
@@ -108,7 +107,7 @@ internal static class GatewayFlags
         options.StopTimeout = ReadTime(parsed, StopTimeout) ?? DefaultStopTimeout;
         foreach (string range in parsed.GetValue(TrustedProxies)?.Split(',', StringSplitOptions.TrimEntries) ?? [])
         {
-            options.TrustedProxies.Add(IpRanges.Parse(range, TrustedProxies.Name).ToString());
+            options.TrustedProxies.Add(SpecText.ParseAddressRange(range, TrustedProxies.Name).ToString());
         }
     }
 

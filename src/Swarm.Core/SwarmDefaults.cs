@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+
 namespace Swarm.Core;
 
 /// <summary>Cluster defaults and limits. Settings that also exist in SwarmKit have the same values.</summary>
@@ -39,4 +41,10 @@ public static partial class SwarmDefaults
 
     /// <summary>The longest delay that <see cref="ServiceBuilder.RestartWithBackoff"/> accepts: 1 day.</summary>
     public static readonly TimeSpan MaxRestartBackoff = TimeSpan.FromDays(1);
+
+    /// <summary>The default permissions of a secret or config file in a container: 0444, readable by all users.</summary>
+    public const uint SecretFileMode = 0x124;
+
+    /// <summary>Creates the default file settings for a secret or config: owned by root, with <see cref="SecretFileMode"/>.</summary>
+    public static FileTarget CreateFileTarget(string name) => new() { Name = name, Uid = "0", Gid = "0", Mode = SecretFileMode };
 }

@@ -5,7 +5,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Rpc;
 
 namespace Swarm.Samples.Swarmctl;
@@ -57,7 +57,7 @@ internal static class ClusterCaCommand
                     ByteString newKey = Read(run.Get(key));
                     ExternalCA[] authorities =
                     [
-                        .. (run.Get(external) ?? []).Select(static text => ExternalCaText.Parse(text, File.ReadAllText)),
+                        .. (run.Get(external) ?? []).Select(static text => SpecText.ParseExternalCa(text, File.ReadAllText)),
                     ];
                     cluster = await run.Client.Clusters.UpdateAsync(
                         cluster.Id,

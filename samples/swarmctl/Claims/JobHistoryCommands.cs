@@ -5,7 +5,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Cause = Swarm.Api.Ext.ListJobCausesResponse.Types.Cause;
 using JobList = Swarm.Api.Ext.ListJobsRequest.Types.List;
 

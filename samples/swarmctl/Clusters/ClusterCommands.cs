@@ -5,7 +5,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Samples.Swarmctl;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Swarm.Client.Internal;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -52,7 +52,7 @@ internal static class CommandSuggestion
         // One mistake in a short word, and more in a long word.
         int max = Math.Max(words[0].Length / 3, 1);
         IEnumerable<string> names = command.Subcommands.Where(static c => !c.Hidden).SelectMany(static c => c.Aliases.Prepend(c.Name));
-        string? similar = EditDistance.FindSimilar(words[0], names, max);
+        string? similar = SpecText.FindSimilar(words[0], names, max);
         return similar is null ? null : $"{path} {similar}";
     }
 }

@@ -2,7 +2,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using ProtoDuration = Google.Protobuf.WellKnownTypes.Duration;
 
 namespace Swarm.Samples.Swarmctl;
@@ -16,8 +15,8 @@ internal static class Flag
     // The library does not know flags, so its messages do not contain this advice.
     private static readonly Dictionary<string, string> _advice = new(StringComparer.Ordinal)
     {
-        [TextRules.MountForm.Id] = "; repeat the flag for another mount",
-        [TextRules.PortRepeated.Id] = "; repeat the flag for another port",
+        [FlagRules.MountForm.Id] = "; repeat the flag for another mount",
+        [SpecText.RepeatedPortField.Id] = "; repeat the flag for another port",
     };
 
     /// <summary>Creates a flag for a text.</summary>

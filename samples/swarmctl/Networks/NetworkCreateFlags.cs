@@ -4,7 +4,6 @@ using System.Net;
 using System.Net.Sockets;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -37,7 +36,7 @@ internal sealed class NetworkCreateFlags
         "--gateway",
         "Gateways, at most one for each subnet",
         "address",
-        static text => text.Split(',').Select(NetworkText.ParseAddress)
+        static text => text.Split(',').Select(SpecText.ParseAddress)
     );
 
     private readonly Option<KeyValuePair<string, string>[]> _reserved = Flag.Many(
@@ -161,7 +160,7 @@ internal sealed class NetworkCreateFlags
     }
 
     private static Option<IPNetwork[]> Ranges(string name, string description) =>
-        Flag.Many(name, description, "range", static text => text.Split(',').Select(NetworkText.ParseSubnet));
+        Flag.Many(name, description, "range", static text => text.Split(',').Select(SpecText.ParseSubnet));
 
     private static KeyValuePair<string, string> ParseReserved(string text)
     {

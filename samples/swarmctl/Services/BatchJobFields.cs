@@ -4,8 +4,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
-using GoDuration = Swarm.Core.Internal.GoDuration;
 
 namespace Swarm.Samples.Swarmctl;
 

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 

@@ -3,7 +3,6 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -94,7 +93,7 @@ internal static class WorkFields
         fields.AddIfSet(indent + "Dir", container.Dir);
         fields.AddIfSet(indent + "User", container.User);
         fields.AddIfSet(indent + "Groups", List(container.Groups));
-        fields.AddIfSet(indent + "Security", List(SecurityText.Format(container)));
+        fields.AddIfSet(indent + "Security", List(SpecText.FormatSecurityOptions(container)));
         fields.AddIfSet(indent + "Read Only", container.ReadOnly ? "yes" : "");
         fields.AddIfSet(indent + "Max Processes", Number(container.PidsLimit));
         fields.AddIfSet(indent + "OOM Score", Number(container.OomScoreAdj));
@@ -118,7 +117,7 @@ internal static class WorkFields
     // The owner and the mode are shown only if they differ from their defaults. The text can be used as the value of --secret.
     private static string File(string name, FileTarget? file)
     {
-        bool isDefault = file is null or { Uid: "0", Gid: "0", Mode: FileReference.DefaultMode };
+        bool isDefault = file is null or { Uid: "0", Gid: "0", Mode: SwarmDefaults.SecretFileMode };
         return isDefault
             ? $"{name}:{file?.Name}"
             : $"source={name},target={file!.Name},uid={file.Uid},gid={file.Gid},mode=0{Convert.ToString(file.Mode & 0x1FF, 8)}";

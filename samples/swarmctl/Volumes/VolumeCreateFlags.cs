@@ -2,7 +2,6 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 using Scope = Swarm.Api.VolumeAccessMode.Types.Scope;
 using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;

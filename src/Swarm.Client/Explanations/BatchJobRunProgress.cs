@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using GoDuration = Swarm.Core.Internal.GoDuration;
 
 namespace Swarm.Client;
 

@@ -7,7 +7,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -196,7 +195,7 @@ internal static class SpecReferences
     private static string Describe(string name, FileTarget? file)
     {
         string target = file is null || file.Name == GetFirstName(name) ? "" : ":" + file.Name;
-        bool isDefault = file is null or { Uid: "0", Gid: "0", Mode: FileReference.DefaultMode };
+        bool isDefault = file is null or { Uid: "0", Gid: "0", Mode: SwarmDefaults.SecretFileMode };
         return isDefault ? target : $"{target} (uid {file!.Uid}, gid {file.Gid}, mode 0{Convert.ToString(file.Mode & 0x1FF, 8)})";
     }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Isolation = Swarm.Api.ContainerSpec.Types.Isolation;
 
 namespace Swarm.Compose;
@@ -39,7 +38,7 @@ internal static class ContainerConverter
             Isolation = service.Word("isolation", Isolation.Default),
 
             // The address can also be "host-gateway", so it is not checked.
-            Hosts = { service.Texts("extra_hosts").Select(TaskText.ToHostLine) },
+            Hosts = { service.Texts("extra_hosts").Select(SpecText.ToHostLine) },
             DnsConfig = ConvertDns(service),
             OomScoreAdj = service.Parse("oom_score_adj", ComposeText.ParseSigned, 0L),
 
@@ -56,8 +55,8 @@ internal static class ContainerConverter
         names.AddLabels(spec.Labels, service.Map("labels"));
         StackNames.AddAll(spec.Sysctls, service.Map("sysctls"));
         spec.Mounts.AddRange(service.List("volumes").Cast<ComposeMap>().Select(m => MountConverter.Convert(m, names, scope)));
-        spec.Secrets.AddRange(SecretAndConfigConverter.GetReferences(service, "secret", names).Select(static s => s.ToSecret()));
-        spec.Configs.AddRange(SecretAndConfigConverter.GetReferences(service, "config", names).Select(static c => c.ToConfig()));
+        spec.Secrets.AddRange(SecretAndConfigConverter.GetReferences(service, "secret", names).Select(static s => new SecretReference { SecretName = s.Name, File = s.File }));
+        spec.Configs.AddRange(SecretAndConfigConverter.GetReferences(service, "config", names).Select(static c => new ConfigReference { ConfigName = c.Name, File = c.File }));
         SetLimits(service, builder);
         SetSecurity(service, spec, names, scope);
     }
@@ -132,7 +131,7 @@ internal static class ContainerConverter
             string text = ((ComposeScalar)option).Text;
             bool isFile = text.StartsWith(Profile, StringComparison.Ordinal) && ComposeScope.IsAbsolute(text[Profile.Length..]);
             StackConverter.Check(option.At, () =>
-                SecurityText.Apply(spec, isFile ? Profile + scope.ReadText(text[Profile.Length..]) : text)
+                new ContainerBuilder(spec).Security(isFile ? Profile + scope.ReadText(text[Profile.Length..]) : text)
             );
         }
 
@@ -147,7 +146,7 @@ internal static class ContainerConverter
             }
 
             string text = $"credentialspec={source.Key}://{place}";
-            StackConverter.Check(source.At, () => SecurityText.Apply(spec, text));
+            StackConverter.Check(source.At, () => new ContainerBuilder(spec).Security(text));
         }
     }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Compose;
@@ -85,7 +84,7 @@ internal static class DeployConverter
         new()
         {
             Constraints = { placement.Texts("constraints") },
-            Preferences = { placement.List("preferences").Cast<ComposeMap>().Select(static p => TaskText.ToPreference(p.Text("spread"))) },
+            Preferences = { placement.List("preferences").Cast<ComposeMap>().Select(static p => SpecText.ToPreference(p.Text("spread"))) },
             MaxReplicas = placement.Parse("max_replicas_per_node", ComposeText.ParseNumber, 0UL),
         };
 
@@ -104,7 +103,7 @@ internal static class DeployConverter
         foreach (ComposeMap item in section.List("generic_resources").Cast<ComposeMap>())
         {
             ComposeMap count = item.Map("discrete_resource_spec") ?? throw item.Reject("the key discrete_resource_spec is missing");
-            resources.Generic.Add(TaskText.ToResource(count.Text("kind"), count.Parse("value", ComposeText.ParseSigned, 0L)));
+            resources.Generic.Add(SpecText.ToResource(count.Text("kind"), count.Parse("value", ComposeText.ParseSigned, 0L)));
         }
 
         return resources;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using MountType = Swarm.Api.Mount.Types.Type;
 using Propagation = Swarm.Api.Mount.Types.BindOptions.Types.Propagation;
@@ -105,7 +106,7 @@ internal static class MountConverter
             Propagation = options.Word("propagation", Propagation.Rprivate),
             Createmountpoint = options.Flag("create_host_path"),
         };
-        MountText.SetRecursion(bind, options.Text("recursive"));
+        SpecText.SetRecursion(bind, options.Text("recursive"));
         return bind;
     }
 

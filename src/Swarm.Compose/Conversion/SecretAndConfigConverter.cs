@@ -61,22 +61,20 @@ internal static class SecretAndConfigConverter
     /// <param name="names">The names of the stack.</param>
     /// <returns>The names in the cluster, and the files in the container.</returns>
     /// <exception cref="SwarmException">The file does not define the object, or a value is not valid.</exception>
-    public static IEnumerable<FileReference> GetReferences(ComposeMap service, string kind, StackNames names) =>
+    public static IEnumerable<(string Name, FileTarget File)> GetReferences(ComposeMap service, string kind, StackNames names) =>
         service
             .List(kind + "s")
             .Cast<ComposeMap>()
-            .Select(r => ConvertReference(r, names.GetName(r.At, kind, r.Text("source"))))
+            .Select(r => (Name: names.GetName(r.At, kind, r.Text("source")), File: ConvertTarget(r)))
             .OrderBy(static r => r.Name, StringComparer.Ordinal);
 
-    private static FileReference ConvertReference(ComposeMap reference, string name)
+    private static FileTarget ConvertTarget(ComposeMap reference)
     {
-        var file = new FileReference(name, reference.Text("target", reference.Text("source")));
-        return file with
-        {
-            Uid = reference.Text("uid", file.Uid),
-            Gid = reference.Text("gid", file.Gid),
-            Mode = reference.Parse("mode", static text => ComposeText.ParseMode(text, ComposeText.MaxPermissions), file.Mode),
-        };
+        FileTarget file = SwarmDefaults.CreateFileTarget(reference.Text("target", reference.Text("source")));
+        file.Uid = reference.Text("uid", file.Uid);
+        file.Gid = reference.Text("gid", file.Gid);
+        file.Mode = reference.Parse("mode", static text => ComposeText.ParseMode(text, ComposeText.MaxPermissions), file.Mode);
+        return file;
     }
 
     private static Driver? GetTemplating(ComposeMap data) =>

@@ -2,7 +2,6 @@
 using System.Net;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
@@ -77,12 +76,12 @@ internal static class ServiceConverter
         var config = new PortConfig
         {
             Name = port.Text("name"),
-            TargetPort = port.Parse("target", PortText.ReadNumber, 0U),
-            PublishedPort = port.Parse("published", PortText.ReadNumber, 0U),
-            Protocol = port.Parse("protocol", PortText.ReadProtocol, PortConfig.Types.Protocol.Tcp),
-            PublishMode = port.Parse("mode", PortText.ReadMode, PortConfig.Types.PublishMode.Ingress),
+            TargetPort = port.Parse("target", SpecText.ParsePortNumber, 0U),
+            PublishedPort = port.Parse("published", SpecText.ParsePortNumber, 0U),
+            Protocol = port.Parse("protocol", SpecText.ParseProtocol, PortConfig.Types.Protocol.Tcp),
+            PublishMode = port.Parse("mode", SpecText.ParsePublishMode, PortConfig.Types.PublishMode.Ingress),
         };
-        IPAddress? address = port.Parse<IPAddress?>("host_ip", NetworkText.ParseAddress, null);
+        IPAddress? address = port.Parse<IPAddress?>("host_ip", SpecText.ParseAddress, null);
 
         // Compose has no keys for the other options, so users set the label themselves.
         PublishOptions options = PublishOptions.Get(service, config);

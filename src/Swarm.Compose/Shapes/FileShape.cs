@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Compose;
 
@@ -33,9 +33,9 @@ internal static class FileShape
                         Shapes.Keys(
                             new()
                             {
-                                ["subnet"] = Shapes.Value(NetworkText.ParseSubnet),
-                                ["ip_range"] = Shapes.Value(NetworkText.ParseSubnet),
-                                ["gateway"] = Shapes.Value(NetworkText.ParseAddress),
+                                ["subnet"] = Shapes.Value(SpecText.ParseSubnet),
+                                ["ip_range"] = Shapes.Value(SpecText.ParseSubnet),
+                                ["gateway"] = Shapes.Value(SpecText.ParseAddress),
                                 ["aux_addresses"] = Shapes.Labels,
                             }
                         )

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
@@ -21,7 +20,7 @@ internal static class PortShape
             ["published"] = ReadPublished,
             ["protocol"] = Shapes.OneOf("tcp", "udp", "sctp"),
             ["mode"] = Shapes.OneOf("ingress", "host"),
-            ["host_ip"] = Shapes.Value(NetworkText.ParseAddress),
+            ["host_ip"] = Shapes.Value(SpecText.ParseAddress),
             ["name"] = Shapes.Text,
             ["app_protocol"] = Shapes.Ignored("a port forwards all data"),
         }
@@ -72,7 +71,7 @@ internal static class PortShape
                 SwarmErrorCode.InvalidArgument,
                 "use PUBLISHED:TARGET, such as 8080:80, or a mapping with target and published"
             )
-            : PublishText.Parse(text);
+            : SpecText.ParsePublishedPorts(text);
 
     private static ComposeMap Write(ComposePosition at, PortPublication port)
     {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Client.Internal;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
@@ -259,7 +257,7 @@ internal static class UnknownKeys
     public static SwarmException Reject(IReadOnlyList<ComposeEntry> unknown, IEnumerable<string> known)
     {
         string key = unknown[0].Key;
-        string? similar = EditDistance.FindSimilar(key, known, MaxDifference);
+        string? similar = SpecText.FindSimilar(key, known, MaxDifference);
         string advice = similar is null ? "" : $": use {similar}";
         string others = string.Join(", ", unknown.Skip(1).Select(static e => $"{e.Key} in line {e.At.Line}"));
         return ComposeRules.UnknownKey.Rejection(unknown[0].At, advice + (others.Length > 0 ? $". More unknown keys: {others}" : ""));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.EngineApi.Http;
 
 namespace Swarm.EngineApi.Json;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
-using Swarm.Core.Internal;
+using Swarm.Core;
 using static Swarm.Hosting.ConfigurationValues;
 
 namespace Swarm.Hosting;

@@ -2,7 +2,6 @@
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 

@@ -43,7 +43,7 @@ internal static class NodeConfiguration
         ["NewCluster:DataPathPort"] = static (options, key) => options.NewCluster.DataPathPort = ReadNumber(key),
         ["NewCluster:ExternalAuthorities"] = static (options, key) =>
             options.NewCluster.ExternalAuthorities = [
-                .. ReadEntries(key).Select(static text => ExternalCaText.Parse(text, File.ReadAllText)),
+                .. ReadEntries(key).Select(static text => SpecText.ParseExternalCa(text, File.ReadAllText)),
             ],
 
         ["NewCluster:SubnetSize"] = static (options, key) => options.NewCluster.SubnetSize = ReadNumber(key),

@@ -2,7 +2,6 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
@@ -73,6 +72,6 @@ internal static class NodeResourceText
         }
 
         Format.Require(count >= 0, text);
-        return TaskText.ToResource(kind, count);
+        return SpecText.ToResource(kind, count);
     }
 }

@@ -7,7 +7,6 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Store;
-using GoDuration = Swarm.Core.Internal.GoDuration;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Hosting;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
 using State = Swarm.Api.Ext.Claim.Types.State;

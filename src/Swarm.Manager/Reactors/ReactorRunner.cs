@@ -2,7 +2,6 @@
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;

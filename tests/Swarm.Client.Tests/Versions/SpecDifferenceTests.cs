@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Client.Tests.Versions;
 
@@ -128,7 +128,7 @@ public sealed class SpecDifferenceTests
                 Name = name.Split('.')[0],
                 Uid = "0",
                 Gid = "0",
-                Mode = FileReference.DefaultMode,
+                Mode = SwarmDefaults.SecretFileMode,
             },
         };
 }

@@ -100,28 +100,4 @@ public sealed class NetworkTests
         Assert.Empty(first.Annotations.Labels);
         Assert.False(first.Internal);
     }
-
-    [Theory]
-    [InlineData("back", "back[]")]
-    [InlineData("back,front", "back[] front[]")]
-    [InlineData("back,alias=db,alias=store,front", "back[db store] front[]")]
-    [InlineData("name=back,alias=db", "back[db]")]
-    public void Parse_Networks_HaveTheirAliases(string text, string networks) =>
-        Assert.Equal(networks, string.Join(' ', NetworkText.Parse(text).Select(static n => $"{n.Target}[{string.Join(' ', n.Aliases)}]")));
-
-    [Fact]
-    public void Parse_DriverOption_BelongsToItsNetwork() =>
-        Assert.Equal(
-            new NetworkAttachmentConfig { Target = "back", DriverAttachmentOpts = { ["priority"] = "1" } },
-            Assert.Single(NetworkText.Parse("back,driver-opt=priority=1"))
-        );
-
-    [Theory]
-    [InlineData("")]
-    [InlineData("back,")]
-    [InlineData("alias=db")]
-    [InlineData("back,alias=")]
-    [InlineData("back,colour=red")]
-    public void Parse_OtherText_IsRejected(string text) =>
-        Assert.Equal(TextRules.NetworkForm.Id, Assert.Throws<SwarmException>(() => NetworkText.Parse(text)).Reason);
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Swarm.Api;
-using Swarm.Core.Internal;
 using Protocol = Swarm.Api.PortConfig.Types.Protocol;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Reflection;
-using Swarm.Core.Internal;
 
 namespace Swarm.Core.Tests;
 
@@ -15,7 +14,7 @@ public sealed class TextRulesTests
         [TextRules.Cpus.Id] = static () => SpecText.ParseCpus("x"),
         [TextRules.CpuDigits.Id] = static () => SpecText.ParseCpus("0.0000000001"),
         [TextRules.Ratio.Id] = static () => SpecText.ParseRatio("1.1"),
-        [TextRules.FileMode.Id] = static () => FileReference.ParseAll("source=a,mode=9"),
+        [TextRules.FileMode.Id] = static () => SpecText.ParseMode("9", "0777"),
         [TextRules.PortForm.Id] = static () => PortText.Parse("80"),
         [TextRules.PortRepeated.Id] = static () => PortText.Parse("target=80,target=81"),
         [TextRules.PortNumber.Id] = static () => PortText.Parse("web:70000"),
@@ -27,29 +26,20 @@ public sealed class TextRulesTests
         [TextRules.PublishAddress.Id] = static () => PublishText.Parse("web:30000:80"),
         [TextRules.PublishLocal.Id] = static () => PublishText.Parse("target=80,mode=host,local=true"),
         [TextRules.PublishKeepAddress.Id] = static () => PublishText.Parse("target=80,mode=host,keep-address=false"),
-        [TextRules.NetworkForm.Id] = static () => NetworkText.Parse("alias=db"),
-        [TextRules.Subnet.Id] = static () => NetworkText.ParseSubnet("10.5.0.0"),
-        [TextRules.Address.Id] = static () => NetworkText.ParseAddress("router"),
-        [TextRules.MountForm.Id] = static () => MountText.Parse(Api.Mount.Types.Type.Bind, "/a"),
-        [TextRules.TmpfsForm.Id] = static () => MountText.ParseTmpfs("/t:depth=3"),
+        [TextRules.Subnet.Id] = static () => SpecText.ParseSubnet("10.5.0.0"),
+        [TextRules.Address.Id] = static () => SpecText.ParseAddress("router"),
         [TextRules.MountField.Id] = static () => MountText.Parse("target=/a,colour=red"),
         [TextRules.MountTarget.Id] = static () => MountText.Parse("source=data"),
         [TextRules.MountType.Id] = static () => MountText.Parse("type=disk,target=/a"),
         [TextRules.MountPropagation.Id] = static () => MountText.Parse("type=bind,source=/a,target=/a,bind-propagation=up"),
         [TextRules.MountOptions.Id] = static () => MountText.Parse("type=volume,target=/a,tmpfs-size=1m"),
         [TextRules.TrueOrFalse.Id] = static () => MountText.Parse("target=/a,readonly=maybe"),
-        [TextRules.ExternalCa.Id] = static () => ExternalCaText.Parse("url=https://ca:8888", static _ => ""),
-        [TextRules.FileForm.Id] = static () => FileReference.ParseAll("name:"),
-        [TextRules.FileField.Id] = static () => FileReference.ParseAll("source=a,colour=red"),
-        [TextRules.FileSource.Id] = static () => FileReference.ParseAll("target=a"),
-        [TextRules.FileOwner.Id] = static () => FileReference.ParseAll("source=a,uid=me"),
-        [TextRules.Ulimit.Id] = static () => TaskText.ParseUlimit("nofile=1:2:3"),
-        [TextRules.Host.Id] = static () => TaskText.ParseHost("database"),
-        [TextRules.GenericResource.Id] = static () => TaskText.ParseGenericResource("gpu=many"),
+        [TextRules.ExternalCa.Id] = static () => SpecText.ParseExternalCa("url=https://ca:8888", static _ => ""),
+        [TextRules.Host.Id] = static () => SpecText.ParseHost("database"),
         [TextRules.RegistryCredentials.Id] = static () => RegistryCredentials.Decode("x"),
         [TextRules.SecurityOption.Id] = static () => SecurityText.Apply(new Api.ContainerSpec(), "privileged"),
         [TextRules.SeccompProfile.Id] = static () => SecurityText.Apply(new Api.ContainerSpec(), "seccomp={"),
-        [TextRules.Spread.Id] = static () => TaskText.ParsePreference("spread=zone"),
+        [TextRules.Spread.Id] = static () => SpecText.ParsePreference("spread=zone"),
     };
 
     private static readonly SpecRule[] _rules =
@@ -75,17 +65,15 @@ public sealed class TextRulesTests
     }
 
     [Fact]
-    public void Hosts_AndLimits_AreRead()
+    public void Hosts_AreRead()
     {
-        Assert.Equal("fe80::1 database", TaskText.ParseHost("database:fe80::1"));
-        Assert.Equal((1024L, 1024L), (TaskText.ParseUlimit("nofile=1024").Soft, TaskText.ParseUlimit("nofile=1024").Hard));
-        Assert.Equal(2L, TaskText.ParseGenericResource("gpu=2").DiscreteResourceSpec.Value);
+        Assert.Equal("fe80::1 database", SpecText.ParseHost("database:fe80::1"));
     }
 
     [Fact]
     public void ExternalAuthorities_AreRead()
     {
-        Api.ExternalCA authority = ExternalCaText.Parse("protocol=cfssl,url=https://ca:8888/sign,cacert=/ca.pem,label=web", static file =>
+        Api.ExternalCA authority = SpecText.ParseExternalCa("protocol=cfssl,url=https://ca:8888/sign,cacert=/ca.pem,label=web", static file =>
             $"content of {file}"
         );
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Core.Internal;
 using MountType = Swarm.Api.Mount.Types.Type;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
@@ -91,31 +90,6 @@ public sealed class TextTests
         Assert.Equal(published, string.Join(' ', PortText.ParseAll(text).Select(static p => p.PublishedPort)));
 
     [Fact]
-    public void Mount_Forms_AreRead()
-    {
-        Assert.Equal(
-            new Mount
-            {
-                Type = MountType.Bind,
-                Source = "/a",
-                Target = "/b",
-                Readonly = true,
-            },
-            MountText.Parse(MountType.Bind, "/a:/b:ro")
-        );
-        Mount tmpfs = MountText.ParseTmpfs("/t:size=64m;mode=1777;ro");
-        Assert.True(tmpfs.Readonly);
-        Assert.Equal(64 << 20, tmpfs.TmpfsOptions.SizeBytes);
-        Assert.Equal(0x3FFu, tmpfs.TmpfsOptions.Mode);
-    }
-
-    [Theory]
-    [InlineData("/a")]
-    [InlineData("/a:/b:rx")]
-    [InlineData(":/b")]
-    public void Mount_OtherForms_AreRejected(string text) => Assert.Throws<SwarmException>(() => MountText.Parse(MountType.Volume, text));
-
-    [Fact]
     public void MountFields_OfDocker_AreRead()
     {
         Assert.Equal(
@@ -140,7 +114,6 @@ public sealed class TextTests
             Mount.Types.BindOptions.Types.Propagation.Rshared,
             MountText.Parse("type=bind,source=/a,target=/b,bind-propagation=rshared").BindOptions.Propagation
         );
-        Assert.Equal(MountText.ParseTmpfs("/t:size=64m;mode=1777"), MountText.Parse("type=tmpfs,target=/t,tmpfs-size=64m,tmpfs-mode=1777"));
     }
 
     [Theory]
@@ -179,11 +152,4 @@ public sealed class TextTests
     [InlineData("type=volume,target=/a,tmpfs-size=1m")]
     [InlineData("type=bind,source=/a,target=/a,bind-propagation=up")]
     public void MountFields_Others_AreRejected(string text) => Assert.Throws<SwarmException>(() => MountText.Parse(text));
-
-    [Theory]
-    [InlineData(":size=1")]
-    [InlineData("/t:depth=3")]
-    [InlineData("/t:mode=9")]
-    [InlineData("/t:mode=17777")]
-    public void Tmpfs_OtherForms_AreRejected(string text) => Assert.Throws<SwarmException>(() => MountText.ParseTmpfs(text));
 }

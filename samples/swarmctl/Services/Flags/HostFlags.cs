@@ -3,7 +3,6 @@ using System.CommandLine;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -76,7 +75,7 @@ internal sealed class HostFlags
 
         if (text.Contains(':', StringComparison.Ordinal))
         {
-            return TaskText.ParseHost(text);
+            return SpecText.ParseHost(text);
         }
 
         if (text.Contains('.', StringComparison.Ordinal) && !IsLine(text))

@@ -12,14 +12,14 @@ internal sealed class NetworkFlags
         "--network",
         "Networks to attach to: NAME, or NAME,alias=ALIAS; host for the network of the node",
         "network",
-        NetworkText.Parse
+        FlagText.ParseNetworks
     );
 
     private readonly Option<NetworkAttachmentConfig[]> _add = Flag.Many(
         "--network-add",
         "Add or change a network",
         "network",
-        NetworkText.Parse
+        FlagText.ParseNetworks
     );
 
     private readonly Option<string[]> _remove = Flag.List("--network-rm", "Remove a network", "network");

@@ -3,7 +3,6 @@ using System.CommandLine;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -14,21 +13,21 @@ internal sealed class PlacementFlags
         "--placement-pref",
         "Spread tasks evenly over the values of a label, such as spread=node.labels.zone; repeat the flag to spread within each value",
         "preference",
-        static text => [TaskText.ParsePreference(text)]
+        static text => [SpecText.ParsePreference(text)]
     );
 
     private readonly Option<PlacementPreference[]> _addedPreference = Flag.Many<PlacementPreference>(
         "--placement-pref-add",
         "Add a placement preference after the existing ones",
         "preference",
-        static text => [TaskText.ParsePreference(text)]
+        static text => [SpecText.ParsePreference(text)]
     );
 
     private readonly Option<PlacementPreference[]> _removedPreference = Flag.Many<PlacementPreference>(
         "--placement-pref-rm",
         "Remove a placement preference",
         "preference",
-        static text => [TaskText.ParsePreference(text)]
+        static text => [SpecText.ParsePreference(text)]
     );
 
     private readonly Option<ulong?> _maxPerNode = Flag.Number(

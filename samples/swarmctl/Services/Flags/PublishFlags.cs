@@ -2,7 +2,6 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Mode = Swarm.Api.EndpointSpec.Types.ResolutionMode;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
@@ -19,7 +18,7 @@ internal sealed class PublishFlags
         "--ports",
         "Published ports, such as target=80,published=8080,mode=host; or NAME:TARGET[/PROTOCOL][:PUBLISHED], such as web:80/tcp:8080",
         "port",
-        PortText.ParseAll
+        SpecText.ParseNamedPorts
     );
 
     private readonly Option<PortPublication[]> _publish = Create("--publish", "Published ports: " + Format, "-p");
@@ -91,7 +90,7 @@ internal sealed class PublishFlags
     }
 
     private static Option<PortPublication[]> Create(string name, string description, string alias) =>
-        Flag.Many(name, description, "port", PublishText.Parse).WithAlias(alias);
+        Flag.Many(name, description, "port", SpecText.ParsePublishedPorts).WithAlias(alias);
 
     private static string Describe(PortConfig port) => $"{port.TargetPort}/{port.Protocol.ToString().ToLowerInvariant()}";
 

@@ -2,7 +2,7 @@
 using System.CommandLine;
 using Google.Protobuf.Collections;
 using Swarm.Api;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -116,7 +116,7 @@ internal sealed class ResourceFlags
     }
 
     private static Option<GenericResource[]> Generic(string name, string description) =>
-        Flag.Many(name, description, "resources", static text => text.Split(',').Select(TaskText.ParseGenericResource));
+        Flag.Many(name, description, "resources", static text => text.Split(',').Select(FlagText.ParseGenericResource));
 
     private static string KindOf(GenericResource resource) => resource.DiscreteResourceSpec?.Kind ?? resource.NamedResourceSpec?.Kind ?? "";
 

@@ -2,7 +2,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Swarm.Api;
-using Swarm.Core.Internal;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 

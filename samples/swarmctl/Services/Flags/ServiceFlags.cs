@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using MountType = Swarm.Api.Mount.Types.Type;
 
@@ -136,22 +137,22 @@ internal sealed class ServiceFlags
     public Option<string[]> RemoveUlimit { get; } = Flag.Texts("--ulimit-rm", "Remove limits", "name");
 
     public Option<Mount[]> Bind { get; } =
-        Flag.Many<Mount>("--bind", "Bind mounts: SOURCE:TARGET[:ro]", "mount", static text => [MountText.Parse(MountType.Bind, text)]);
+        Flag.Many<Mount>("--bind", "Bind mounts: SOURCE:TARGET[:ro]", "mount", static text => [FlagText.ParseMount(MountType.Bind, text)]);
 
     public Option<Mount[]> Volume { get; } =
-        Flag.Many<Mount>("--volume", "Volume mounts: NAME:TARGET[:ro]", "mount", static text => [MountText.Parse(MountType.Volume, text)]);
+        Flag.Many<Mount>("--volume", "Volume mounts: NAME:TARGET[:ro]", "mount", static text => [FlagText.ParseMount(MountType.Volume, text)]);
 
     public Option<Mount[]> Npipe { get; } =
-        Flag.Many<Mount>("--npipe", "Named pipe mounts: SOURCE:TARGET", "mount", static text => [MountText.Parse(MountType.Npipe, text)]);
+        Flag.Many<Mount>("--npipe", "Named pipe mounts: SOURCE:TARGET", "mount", static text => [FlagText.ParseMount(MountType.Npipe, text)]);
 
     public Option<Mount[]> Tmpfs { get; } =
         Flag.Many<Mount>("--tmpfs", "Mounts in memory: TARGET[:size=64m,mode=1777,ro]", "mount", static text =>
-            [MountText.ParseTmpfs(text)]
+            [FlagText.ParseTmpfs(text)]
         );
 
     public Option<Mount[]> Mount { get; } =
         Flag.Many<Mount>("--mount", "Mounts with all options: type=volume,source=data,target=/data", "mount", static text =>
-            [MountText.Parse(text)]
+            [SpecText.ParseMount(text)]
         );
 
     public VersionFlags Versions { get; } = new();
@@ -260,7 +261,7 @@ internal sealed class ServiceFlags
         ];
 
     private static Option<ContainerSpec.Types.Ulimit[]> Limits(string name, string description) =>
-        Flag.Many(name, description + ": NAME=SOFT[:HARD]", "limit", static text => text.Split(',').Select(TaskText.ParseUlimit));
+        Flag.Many(name, description + ": NAME=SOFT[:HARD]", "limit", static text => text.Split(',').Select(FlagText.ParseUlimit));
 
     private static Option<FileReference[]> Files(string name, string description, string valueName) =>
         Flag.Many(

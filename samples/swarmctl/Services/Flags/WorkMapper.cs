@@ -3,7 +3,6 @@ using System.CommandLine;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Option = System.CommandLine.Option;
 
 namespace Swarm.Samples.Swarmctl;

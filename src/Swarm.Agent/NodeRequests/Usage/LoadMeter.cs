@@ -200,6 +200,6 @@ internal sealed class LoadMeter(
 
     private static string Describe(Exception error) =>
         error is OperationCanceledException
-            ? $"no response within {Swarm.Core.Internal.GoDuration.Format(ReadTimeout)}"
+            ? $"no response within {GoDuration.Format(ReadTimeout)}"
             : $"{error.Message} ({error.GetType().Name})";
 }

@@ -2,7 +2,6 @@
 using System.ComponentModel;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Core.Internal;
 using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Core;
@@ -139,7 +138,7 @@ public sealed class ContainerBuilder
     /// <summary>Adds a mount with all options. Replaces an existing mount at the same path in the container.</summary>
     /// <param name="text">The mount in the format of Docker, for example <c>type=tmpfs,target=/tmp,tmpfs-size=64m</c>.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException">The text has another format. <see cref="TextRules"/> contains the reasons.</exception>
+    /// <exception cref="SwarmException">The text has another format.</exception>
     public ContainerBuilder Mount(string text) => Mount(MountText.Parse(text));
 
     /// <summary>Makes a secret available as a file in <c>/run/secrets</c>.</summary>
@@ -149,7 +148,7 @@ public sealed class ContainerBuilder
     public ContainerBuilder Secret(string name, string? file = null)
     {
         Remove(_spec.Secrets, secret => secret.SecretName == name);
-        _spec.Secrets.Add(new FileReference(name, file).ToSecret());
+        _spec.Secrets.Add(new SecretReference { SecretName = name, File = SwarmDefaults.CreateFileTarget(file ?? name) });
         return this;
     }
 
@@ -160,7 +159,7 @@ public sealed class ContainerBuilder
     public ContainerBuilder Config(string name, string? file = null)
     {
         Remove(_spec.Configs, config => config.ConfigName == name);
-        _spec.Configs.Add(new FileReference(name, file).ToConfig());
+        _spec.Configs.Add(new ConfigReference { ConfigName = name, File = SwarmDefaults.CreateFileTarget(file ?? name) });
         return this;
     }
 
@@ -173,10 +172,10 @@ public sealed class ContainerBuilder
     /// <param name="name">The host name.</param>
     /// <param name="address">The IP address.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException"><see cref="TextRules.Host"/>: the address is not an IP address.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the address is not an IP address.</exception>
     public ContainerBuilder Host(string name, string address)
     {
-        _spec.Hosts.Add(TaskText.ParseHost($"{name}:{address}"));
+        _spec.Hosts.Add(SpecText.ParseHost($"{name}:{address}"));
         return this;
     }
 
@@ -249,9 +248,9 @@ public sealed class ContainerBuilder
     public ContainerBuilder Sysctl(string name, string value) => Change(spec => spec.Sysctls[name] = value);
 
     /// <summary>Sets a security option, for example a seccomp or AppArmor profile.</summary>
-    /// <param name="text">The option, for example <c>no-new-privileges</c>. <see cref="SecurityText"/> describes the format.</param>
+    /// <param name="text">An option in Docker's <c>--security-opt</c> syntax, for example <c>no-new-privileges</c>.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException">The text has another format. <see cref="TextRules"/> contains the reasons.</exception>
+    /// <exception cref="SwarmException">The text has another format.</exception>
     public ContainerBuilder Security(string text) => Change(spec => SecurityText.Apply(spec, text));
 
     /// <summary>Checks regularly that the program works. If it does not, the task fails and the cluster replaces it.</summary>

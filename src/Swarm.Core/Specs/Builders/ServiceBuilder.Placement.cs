@@ -19,10 +19,10 @@ public sealed partial class ServiceBuilder
     /// <summary>Distributes the tasks evenly over the values of a label. A second call distributes the tasks within each value.</summary>
     /// <param name="label">The label of a node or of its engine, for example <c>node.labels.zone</c>.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException"><see cref="TextRules.Spread"/>: the text is not a label of a node or engine.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the text is not a label of a node or engine.</exception>
     public ServiceBuilder SpreadOver(string label)
     {
-        RequiredPlacement.Preferences.Add(TaskText.ParsePreference("spread=" + label));
+        RequiredPlacement.Preferences.Add(SpecText.ParsePreference("spread=" + label));
         return this;
     }
 
@@ -44,7 +44,7 @@ public sealed partial class ServiceBuilder
     /// <param name="cpus">The number of CPUs, for example 0.5. At least 0.001. Null keeps the current value.</param>
     /// <param name="memory">The memory, for example <c>512m</c> or <c>1g</c>. At least 4 MiB. Null keeps the current value.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException"><see cref="TextRules.Bytes"/>: the memory is not a number of bytes.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the memory is not a number of bytes.</exception>
     public ServiceBuilder Reserve(double? cpus = null, string? memory = null)
     {
         SetResources((TaskSpec.Resources ??= new ResourceRequirements()).Reservations ??= new Resources(), cpus, memory);
@@ -68,7 +68,7 @@ public sealed partial class ServiceBuilder
             reservations.Generic.Remove(existing);
         }
 
-        reservations.Generic.Add(TaskText.ToResource(kind, count));
+        reservations.Generic.Add(SpecText.ToResource(kind, count));
         return this;
     }
 
@@ -76,7 +76,7 @@ public sealed partial class ServiceBuilder
     /// <param name="cpus">The number of CPUs, for example 0.5. At least 0.001. Null keeps the current value.</param>
     /// <param name="memory">The memory, for example <c>512m</c> or <c>1g</c>. At least 4 MiB. Null keeps the current value.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException"><see cref="TextRules.Bytes"/>: the memory is not a number of bytes.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the memory is not a number of bytes.</exception>
     public ServiceBuilder Limit(double? cpus = null, string? memory = null)
     {
         SetResources((TaskSpec.Resources ??= new ResourceRequirements()).Limits ??= new Resources(), cpus, memory);
@@ -121,11 +121,11 @@ public sealed partial class ServiceBuilder
 
     /// <summary>Publishes ports that a text describes.</summary>
     /// <param name="text">
-    /// Ports, for example <c>30000:80</c> or <c>target=53,published=30053,mode=host,protocol=udp</c>. <see cref="PublishText"/> describes
-    /// the formats. Text that starts with a name, such as <c>web:80/tcp:30000</c>, has the format of <see cref="PortText"/>.
+    /// Ports, for example <c>30000:80</c> or <c>target=53,published=30053,mode=host,protocol=udp</c>. See
+    /// <see cref="SpecText.ParsePublishedPorts"/>, or <see cref="SpecText.ParseNamedPorts"/> for values such as <c>web:80/tcp:30000</c>.
     /// </param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException">The text has another format. <see cref="TextRules"/> contains the reasons.</exception>
+    /// <exception cref="SwarmException">The text has another format.</exception>
     public ServiceBuilder Publish(string text)
     {
         ArgumentNullException.ThrowIfNull(text);

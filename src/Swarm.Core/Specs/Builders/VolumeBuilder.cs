@@ -85,7 +85,7 @@ public sealed class VolumeBuilder
     /// <param name="min">The minimum, for example <c>10g</c>.</param>
     /// <param name="max">The limit. Default: no limit.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException"><see cref="TextRules.Bytes"/>: a text is not a number of bytes.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: a text is not a number of bytes.</exception>
     public VolumeBuilder Size(string min, string? max = null)
     {
         var range = new CapacityRange { RequiredBytes = SpecText.ParseBytes(min), LimitBytes = max is null ? 0 : SpecText.ParseBytes(max) };

@@ -33,7 +33,7 @@ public sealed record RegistryCredentials
     /// <param name="text">JSON in base64, with the standard or the URL alphabet.</param>
     /// <returns>The credentials.</returns>
     /// <exception cref="SwarmException">
-    /// <see cref="TextRules.RegistryCredentials"/>: the text has another format. The message does not contain it.
+    /// InvalidArgument: the text has another format. The message does not contain it.
     /// </exception>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

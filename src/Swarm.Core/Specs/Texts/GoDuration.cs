@@ -4,10 +4,12 @@ using System.Globalization;
 using System.Text;
 using Google.Protobuf.WellKnownTypes;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
-/// <summary>Parses and formats durations as Go does: 5s, 1.5h, 2160h0m0s, 300ms. The precision is 100 ns. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+/// <summary>
+/// Parses and formats durations in Go's syntax, such as <c>300ms</c>, <c>1.5h</c> or <c>2160h0m0s</c>, with a precision of 100 ns.
+/// Thread-safe.
+/// </summary>
 public static class GoDuration
 {
     private static readonly (string Name, decimal Ticks)[] _units =
@@ -25,7 +27,7 @@ public static class GoDuration
     /// <summary>Parses a duration.</summary>
     /// <param name="text">An optional sign, then numbers with units, for example "1h30m" or "-1.5s". "0" needs no unit.</param>
     /// <returns>The duration.</returns>
-    /// <exception cref="SwarmException"><see cref="TextRules.Duration"/>: the text is not a duration.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the text is not a duration.</exception>
     public static TimeSpan Parse(string text)
     {
         TextRules.Duration.Require(TryParse(text, out TimeSpan duration));
@@ -108,6 +110,8 @@ public static class GoDuration
     }
 
     /// <summary>Converts a duration to its form in a spec. Null stays null.</summary>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static Duration? ToMessage(TimeSpan? time) => time is { } value ? Duration.FromTimeSpan(value) : null;
 
     private static string Number(decimal value) => value.ToString("0.#########", CultureInfo.InvariantCulture);

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Api;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
-/// <summary>A published port of a service, with the options that SwarmKit's API does not have. Do not change the port.</summary>
+/// <summary>
+/// A published port together with the options that SwarmKit's API has no fields for. Thread-safe as long as the port is not modified.
+/// </summary>
 /// <param name="Port">The port.</param>
 /// <param name="Options">The options. A label of the service contains them.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PortPublication(PortConfig Port, PublishOptions Options)
 {
     /// <summary>Removes all publications of a target port from a service.</summary>

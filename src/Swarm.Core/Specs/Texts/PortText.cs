@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-using System.Globalization;
 using Swarm.Api;
 using Protocol = Swarm.Api.PortConfig.Types.Protocol;
-using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
 /// <summary>Parses ports in two formats: NAME:TARGET[/PROTOCOL][:PUBLISHED], and target=…,published=…,mode=…. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PortText
+internal static class PortText
 {
     /// <summary>Parses ports.</summary>
     /// <param name="text">
@@ -70,16 +66,16 @@ public static class PortText
                     port.Name = value;
                     break;
                 case "target":
-                    port.TargetPort = ReadNumber(value);
+                    port.TargetPort = SpecText.ParsePortNumber(value);
                     break;
                 case "published":
-                    port.PublishedPort = ReadNumber(value);
+                    port.PublishedPort = SpecText.ParsePortNumber(value);
                     break;
                 case "protocol":
-                    port.Protocol = ReadProtocol(value);
+                    port.Protocol = SpecText.ParseProtocol(value);
                     break;
                 case "mode":
-                    port.PublishMode = ReadMode(value);
+                    port.PublishMode = SpecText.ParsePublishMode(value);
                     break;
                 default:
                     throw TextRules.PortForm.Rejection();
@@ -92,37 +88,6 @@ public static class PortText
     private static (uint Number, Protocol? Protocol) ReadPort(string part)
     {
         int slash = part.IndexOf('/', StringComparison.Ordinal);
-        return slash < 0 ? (ReadNumber(part), null) : (ReadNumber(part[..slash]), ReadProtocol(part[(slash + 1)..]));
+        return slash < 0 ? (SpecText.ParsePortNumber(part), null) : (SpecText.ParsePortNumber(part[..slash]), SpecText.ParseProtocol(part[(slash + 1)..]));
     }
-
-    /// <summary>Parses a port number.</summary>
-    /// <param name="digits">The text.</param>
-    /// <returns>The number, from 0 to 65535.</returns>
-    public static uint ReadNumber(string digits)
-    {
-        bool ok = ushort.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out ushort number);
-        TextRules.PortNumber.Require(ok, digits);
-        return number;
-    }
-
-    /// <summary>Parses the mode of a published port.</summary>
-    /// <param name="name">The text.</param>
-    /// <returns>The mode.</returns>
-    public static PublishMode ReadMode(string name)
-    {
-        TextRules.PortMode.Require(name is "host" or "ingress");
-        return name == "host" ? PublishMode.Host : PublishMode.Ingress;
-    }
-
-    /// <summary>Parses a protocol.</summary>
-    /// <param name="name">The text, in any case.</param>
-    /// <returns>The protocol.</returns>
-    public static Protocol ReadProtocol(string name) =>
-        name.ToLowerInvariant() switch
-        {
-            "tcp" => Protocol.Tcp,
-            "udp" => Protocol.Udp,
-            "sctp" => Protocol.Sctp,
-            _ => throw TextRules.PortProtocol.Rejection(name),
-        };
 }

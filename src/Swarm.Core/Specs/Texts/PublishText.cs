@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Net;
 using Swarm.Api;
 using Protocol = Swarm.Api.PortConfig.Types.Protocol;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
 /// <summary>Parses published ports in the formats of Docker. Thread-safe.</summary>
 /// <remarks>
@@ -13,8 +12,7 @@ namespace Swarm.Core.Internal;
 /// Ports can be ranges, for example <c>30000-30002:80-82</c>. More fields can follow, for example <c>30000:80,local=true</c>.</para>
 /// <para>The long format consists of fields: <c>published=30000,target=80,protocol=tcp,mode=ingress,local=true,address=10.0.0.5,keep-address=false</c>.</para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PublishText
+internal static class PublishText
 {
     /// <summary>Parses ports.</summary>
     /// <param name="text">One port, or one range of ports. Without a published port, the cluster selects a free port.</param>
@@ -89,10 +87,10 @@ public static class PublishText
                 fields.Published = value;
                 break;
             case "protocol":
-                fields.Port.Protocol = PortText.ReadProtocol(value);
+                fields.Port.Protocol = SpecText.ParseProtocol(value);
                 break;
             case "mode":
-                fields.Port.PublishMode = PortText.ReadMode(value);
+                fields.Port.PublishMode = SpecText.ParsePublishMode(value);
                 break;
             case "local":
                 TextRules.TrueOrFalse.Require(value is "" or "true" or "false", key);
@@ -131,8 +129,8 @@ public static class PublishText
     private static (uint First, uint Count) ReadRange(string text)
     {
         int dash = text.IndexOf('-', StringComparison.Ordinal);
-        uint first = PortText.ReadNumber(dash < 0 ? text : text[..dash]);
-        uint last = dash < 0 ? first : PortText.ReadNumber(text[(dash + 1)..]);
+        uint first = SpecText.ParsePortNumber(dash < 0 ? text : text[..dash]);
+        uint last = dash < 0 ? first : SpecText.ParsePortNumber(text[(dash + 1)..]);
         TextRules.PortNumber.Require(first <= last && (dash < 0 || first > 0), text);
         return (first, last - first + 1);
     }

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Text.Json;
 using Google.Protobuf;
 using Swarm.Api;
 using AppArmorMode = Swarm.Api.Privileges.Types.AppArmorOpts.Types.AppArmorMode;
 using SeccompMode = Swarm.Api.Privileges.Types.SeccompOpts.Types.SeccompMode;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
 /// <summary>Parses security options of containers. <c>docker run --security-opt</c> has the same format. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SecurityText
+internal static class SecurityText
 {
     /// <summary>Sets one security option.</summary>
     /// <param name="spec">The container. It is changed.</param>

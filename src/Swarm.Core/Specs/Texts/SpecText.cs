@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Globalization;
 using System.Text;
+using Google.Protobuf;
+using Swarm.Api;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
-/// <summary>
-/// Parses single values of specs: sizes, numbers of CPUs, ratios and pairs. The errors describe the valid format. Thread-safe.
-/// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SpecText
+/// <summary>Parses spec values in the syntax of Docker's command line and Compose files. Thread-safe.</summary>
+/// <remarks>
+/// Error messages describe the expected syntax. Most omit the input, so callers should add the value and where it came from.
+/// </remarks>
+public static partial class SpecText
 {
-    /// <summary>Parses KEY=VALUE. A text without = is a key with an empty value.</summary>
-    /// <param name="text">The text.</param>
-    /// <returns>The key and the value.</returns>
+    /// <summary>Splits <c>KEY=VALUE</c> at the first equals sign. Without one, the value is empty.</summary>
     public static KeyValuePair<string, string> ParsePair(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -21,10 +20,8 @@ public static class SpecText
         return equals < 0 ? new(text, "") : new(text[..equals], text[(equals + 1)..]);
     }
 
-    /// <summary>Parses a number of bytes, for example 512m, 1GiB or 4096.</summary>
-    /// <param name="text">The text. Units are powers of 1024.</param>
-    /// <returns>The number of bytes.</returns>
-    /// <exception cref="SwarmException"><see cref="TextRules.Bytes"/>: the text is not a number of bytes.</exception>
+    /// <summary>Parses a size such as <c>512m</c>, <c>1GiB</c> or <c>4096</c> into bytes. Units are powers of 1024.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the value is malformed.</exception>
     public static long ParseBytes(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -52,12 +49,8 @@ public static class SpecText
         return (long)(number * scale);
     }
 
-    /// <summary>Parses a number of CPUs, for example 0.5 or 2.</summary>
-    /// <param name="text">The text.</param>
-    /// <returns>The number in billionths of a CPU.</returns>
-    /// <exception cref="SwarmException">
-    /// <see cref="TextRules.Cpus"/> or <see cref="TextRules.CpuDigits"/>: the text is not a number of CPUs.
-    /// </exception>
+    /// <summary>Parses a CPU count below one million, such as <c>0.5</c>, into billionths of a CPU.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the value is malformed.</exception>
     public static long ParseCpus(string text)
     {
         bool ok = decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal cpus);
@@ -67,10 +60,8 @@ public static class SpecText
         return (long)nanos;
     }
 
-    /// <summary>Parses a ratio, for example 0.25.</summary>
-    /// <param name="text">The text.</param>
-    /// <returns>A number from 0 to 1.</returns>
-    /// <exception cref="SwarmException"><see cref="TextRules.Ratio"/>: the text is not a ratio.</exception>
+    /// <summary>Parses a ratio from 0 to 1, such as <c>0.25</c>.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the value is malformed.</exception>
     public static float ParseRatio(string text)
     {
         bool ok = float.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out float ratio);
@@ -78,11 +69,10 @@ public static class SpecText
         return ratio;
     }
 
-    /// <summary>Converts a word of Docker's flags and of Compose files, such as <c>on-failure</c>, to the value with this name.</summary>
-    /// <typeparam name="T">The type of the value.</typeparam>
-    /// <param name="word">The word. The caller has checked it.</param>
-    /// <returns>The value. Null if the word is null or empty.</returns>
-    /// <exception cref="ArgumentException">No value has this name.</exception>
+    /// <summary>
+    /// Converts a keyword such as <c>on-failure</c> to the enum member of that name. Returns null for a null or empty string.
+    /// </summary>
+    /// <exception cref="ArgumentException">The enum has no such member.</exception>
     public static T? ParseWord<T>(string? word)
         where T : struct, Enum =>
         string.IsNullOrEmpty(word) ? null : Enum.Parse<T>(word.Replace("-", "", StringComparison.Ordinal), ignoreCase: true);
@@ -90,8 +80,8 @@ public static class SpecText
     /// <summary>Splits comma-separated fields. Quotes protect a comma inside a field.</summary>
     /// <param name="text">The fields.</param>
     /// <returns>The separate fields.</returns>
-    /// <exception cref="SwarmException"><see cref="TextRules.Quote"/>: a closing quote is missing.</exception>
-    internal static IReadOnlyList<string> SplitFields(string text)
+    /// <exception cref="SwarmException">InvalidArgument: a closing quote is missing.</exception>
+    public static IReadOnlyList<string> SplitFields(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
         var parts = new List<string>();
@@ -129,7 +119,7 @@ public static class SpecText
     /// <remarks>As in Docker, a backslash outside single quotes protects the next character, and is always removed.</remarks>
     /// <param name="text">The command line.</param>
     /// <returns>The words.</returns>
-    /// <exception cref="SwarmException"><see cref="TextRules.Quote"/>: a closing quote is missing.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: a closing quote is missing.</exception>
     public static IReadOnlyList<string> SplitWords(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -172,14 +162,56 @@ public static class SpecText
         return word is null ? words : [.. words, word.ToString()];
     }
 
-    /// <summary>Parses the permissions of a file, for example 0440.</summary>
-    /// <param name="text">An octal number.</param>
-    /// <param name="max">The highest valid mode, as an octal number.</param>
-    /// <returns>The mode with the bits of Unix.</returns>
-    internal static uint ParseMode(string text, string max)
+    /// <summary>
+    /// Parses octal Unix permissions such as <c>0440</c>, up to the octal limit <paramref name="max"/>, such as <c>0777</c>.
+    /// </summary>
+    /// <exception cref="SwarmException">InvalidArgument: the value is malformed.</exception>
+    public static uint ParseMode(string text, string max)
     {
         bool digits = text.Length is >= 1 and <= 5 && !text.AsSpan().ContainsAnyExcept("01234567");
         TextRules.FileMode.Require(digits && Convert.ToUInt32(text, 8) <= Convert.ToUInt32(max, 8), text, max);
         return Convert.ToUInt32(text, 8);
     }
+
+    /// <summary>
+    /// Parses Docker's <c>--external-ca</c> syntax, <c>protocol=cfssl,url=URL[,cacert=FILE]</c>, loading the file with
+    /// <paramref name="readFile"/>. Omit <c>cacert</c> if the CA uses the cluster's current root. Other fields become options of the CA.
+    /// </summary>
+    /// <exception cref="SwarmException">InvalidArgument: the value is malformed.</exception>
+    public static ExternalCA ParseExternalCa(string text, Func<string, string> readFile)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        ArgumentNullException.ThrowIfNull(readFile);
+        var authority = new ExternalCA();
+        bool hasProtocol = false;
+        foreach (string field in SplitFields(text))
+        {
+            (string key, string value) = ParsePair(field);
+            switch (key.Trim().ToLowerInvariant())
+            {
+                case "protocol":
+                    hasProtocol = string.Equals(value, "cfssl", StringComparison.OrdinalIgnoreCase);
+                    break;
+                case "url":
+                    authority.Url = value;
+                    break;
+                case "cacert":
+                    authority.CaCert = ByteString.CopyFromUtf8(readFile(value));
+                    break;
+                case { Length: > 0 } option:
+                    authority.Options[option] = value;
+                    break;
+            }
+        }
+
+        TextRules.ExternalCa.Require(hasProtocol && authority.Url.Length > 0);
+        return authority;
+    }
+
+    /// <summary>
+    /// Suggests the closest known name for a misspelled one. Returns null if none is within <paramref name="maxDistance"/> inserted,
+    /// deleted, replaced or transposed characters.
+    /// </summary>
+    public static string? FindSimilar(string name, IEnumerable<string> known, int maxDistance) =>
+        known.Where(k => EditDistance.Between(name, k) <= maxDistance).MinBy(k => EditDistance.Between(name, k));
 }

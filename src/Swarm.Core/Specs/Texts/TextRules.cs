@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using static Swarm.Core.SwarmErrorCode;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Core;
 
 /// <summary>
 /// The rules for texts from which specs are created. Each message describes the valid format. It does not repeat the complete text, so a
 /// program must add the text and its place.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TextRules
+internal static class TextRules
 {
     /// <summary>A quoted text ends with a quote.</summary>
     public static readonly SpecRule Quote = new("text-quote", InvalidArgument, "the closing quote is missing");
@@ -108,13 +106,6 @@ public static class TextRules
         "port {0} of the tasks is published more than once: use the same address and the same values of local and keep-address for each of them"
     );
 
-    /// <summary>The formats of networks.</summary>
-    public static readonly SpecRule NetworkForm = new(
-        "text-network",
-        InvalidArgument,
-        "use NAME, or NAME,alias=ALIAS, such as back,alias=database"
-    );
-
     /// <summary>The format of ranges of addresses.</summary>
     public static readonly SpecRule Subnet = new(
         "text-subnet",
@@ -124,20 +115,6 @@ public static class TextRules
 
     /// <summary>The format of IP addresses.</summary>
     public static readonly SpecRule Address = new("text-address", InvalidArgument, "use an IP address, such as 10.5.0.1");
-
-    /// <summary>The short format of mounts.</summary>
-    public static readonly SpecRule MountForm = new(
-        "text-mount",
-        InvalidArgument,
-        "use SOURCE:TARGET or SOURCE:TARGET:ro, such as /srv/data:/data:ro"
-    );
-
-    /// <summary>The format of mounts in memory.</summary>
-    public static readonly SpecRule TmpfsForm = new(
-        "text-tmpfs",
-        InvalidArgument,
-        "use TARGET or TARGET:OPTIONS with the options size, mode, ro and rw, such as /tmp:size=64m,mode=1777,ro"
-    );
 
     /// <summary>The known fields of mounts. Arguments: the field.</summary>
     public static readonly SpecRule MountField = new(
@@ -184,42 +161,8 @@ public static class TextRules
         "use protocol=cfssl,url=https://HOST:PORT/api/v1/cfssl/sign, and cacert=FILE if the authority has another root certificate"
     );
 
-    /// <summary>The formats of secrets and configs.</summary>
-    public static readonly SpecRule FileForm = new(
-        "text-file",
-        InvalidArgument,
-        "use NAME, NAME:TARGET or source=NAME,target=FILE,uid=1000,gid=1000,mode=0440"
-    );
-
-    /// <summary>The known fields of secrets and configs. Arguments: the field.</summary>
-    public static readonly SpecRule FileField = new(
-        "text-file-field",
-        InvalidArgument,
-        "{0} is not a field: use NAME, NAME:TARGET or source=NAME,target=FILE,uid=1000,gid=1000,mode=0440"
-    );
-
-    /// <summary>A secret or config has a source.</summary>
-    public static readonly SpecRule FileSource = new(
-        "text-file-source",
-        InvalidArgument,
-        "the source is missing: use NAME, NAME:TARGET or source=NAME,target=FILE,uid=1000,gid=1000,mode=0440"
-    );
-
-    /// <summary>The owner of a file has a numeric id. Arguments: the field, and the text.</summary>
-    public static readonly SpecRule FileOwner = new("text-file-owner", InvalidArgument, "{0}={1} is not a numeric id, such as {0}=1000");
-
-    /// <summary>The format of kernel limits.</summary>
-    public static readonly SpecRule Ulimit = new(
-        "text-ulimit",
-        InvalidArgument,
-        "use NAME=SOFT or NAME=SOFT:HARD, such as nofile=1024:2048"
-    );
-
     /// <summary>The format of additional hosts.</summary>
     public static readonly SpecRule Host = new("text-host", InvalidArgument, "use NAME:ADDRESS, such as database:10.0.0.5");
-
-    /// <summary>The format of generic resources.</summary>
-    public static readonly SpecRule GenericResource = new("text-generic-resource", InvalidArgument, "use KIND=COUNT, such as gpu=2");
 
     /// <summary>The format of registry credentials.</summary>
     public static readonly SpecRule RegistryCredentials = new(

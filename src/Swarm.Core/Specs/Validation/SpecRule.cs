@@ -5,7 +5,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Core;
 
 /// <summary>
-/// A rule for specs. <see cref="SpecRules"/> and <see cref="TextRules"/> contain all rules of this package. Immutable.
+/// A rule for specs. <see cref="SpecRules"/> lists the validation rules of this package. Immutable.
 /// </summary>
 /// <remarks>
 /// The error of a violated rule is a <see cref="SwarmException"/>. Its <see cref="SwarmException.Reason"/> is the <see cref="Id"/> of the

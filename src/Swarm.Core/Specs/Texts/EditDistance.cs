@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-
-namespace Swarm.Client.Internal;
+namespace Swarm.Core;
 
 /// <summary>Compares names, to suggest the right one after a spelling mistake. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class EditDistance
+internal static class EditDistance
 {
     /// <summary>
     /// Gets the number of missing, additional, wrong and exchanged characters between two texts (optimal string alignment distance).
@@ -37,12 +34,4 @@ public static class EditDistance
 
         return last[^1];
     }
-
-    /// <summary>Finds the most similar name.</summary>
-    /// <param name="name">The name with a mistake.</param>
-    /// <param name="known">The names that exist.</param>
-    /// <param name="maxDistance">The maximum distance.</param>
-    /// <returns>The name. Null if none is similar enough.</returns>
-    public static string? FindSimilar(string name, IEnumerable<string> known, int maxDistance) =>
-        known.Where(k => Between(name, k) <= maxDistance).MinBy(k => Between(name, k));
 }

@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
+using Swarm.Core;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>A secret or config of a task, and its file in a container. Immutable.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FileReference
+internal sealed record FileReference
 {
-    /// <summary>The permissions 0444: all users can read the file.</summary>
-    public const uint DefaultMode = 0x124;
-
     /// <summary>Creates a reference to a secret or config by its name, with the name of its file if that differs.</summary>
     public FileReference(string name, string? fileName = null)
     {
@@ -35,13 +31,13 @@ public sealed record FileReference
     /// <summary>Gets the id of the group that owns the file. Default: 0.</summary>
     public string Gid { get; init; } = "0";
 
-    /// <summary>Gets the permissions of the file. Default: <see cref="DefaultMode"/>.</summary>
-    public uint Mode { get; init; } = DefaultMode;
+    /// <summary>Gets the permissions of the file. Default: <see cref="SwarmDefaults.SecretFileMode"/>.</summary>
+    public uint Mode { get; init; } = SwarmDefaults.SecretFileMode;
 
     /// <summary>Parses references to secrets or configs.</summary>
     /// <param name="text">NAME[:TARGET], separated by commas. Or the fields of one file as KEY=VALUE, separated by commas.</param>
     /// <returns>The references.</returns>
-    /// <exception cref="SwarmException">The text has another format. <see cref="TextRules"/> contains the reasons.</exception>
+    /// <exception cref="SwarmException">The text has another format. <see cref="FlagRules"/> contains the reasons.</exception>
     public static IReadOnlyList<FileReference> ParseAll(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -71,7 +67,7 @@ public sealed record FileReference
     {
         int colon = text.IndexOf(':', StringComparison.Ordinal);
         string name = colon < 0 ? text : text[..colon];
-        TextRules.FileForm.Require(name.Length > 0 && !name.Contains('=', StringComparison.Ordinal) && colon != text.Length - 1);
+        FlagRules.FileForm.Require(name.Length > 0 && !name.Contains('=', StringComparison.Ordinal) && colon != text.Length - 1);
         string file = text[(colon + 1)..];
         return new FileReference(name, file == name ? null : file);
     }
@@ -82,7 +78,7 @@ public sealed record FileReference
         foreach (string field in fields)
         {
             (string key, string value) = SpecText.ParsePair(field);
-            TextRules.FileForm.Require(value.Length > 0);
+            FlagRules.FileForm.Require(value.Length > 0);
             file = key.ToLowerInvariant() switch
             {
                 "source" or "src" => file with { Name = value },
@@ -90,18 +86,18 @@ public sealed record FileReference
                 "uid" => file with { HasFile = true, Uid = Id(key, value) },
                 "gid" => file with { HasFile = true, Gid = Id(key, value) },
                 "mode" => file with { HasFile = true, Mode = SpecText.ParseMode(value, "0777") },
-                _ => throw TextRules.FileField.Rejection(key),
+                _ => throw FlagRules.FileField.Rejection(key),
             };
         }
 
-        TextRules.FileSource.Require(file.Name.Length > 0);
+        FlagRules.FileSource.Require(file.Name.Length > 0);
         return file.FileName.Length > 0 ? file : file with { FileName = file.Name };
     }
 
     private static string Id(string key, string value)
     {
         bool ok = uint.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out _);
-        TextRules.FileOwner.Require(ok, key, value);
+        FlagRules.FileOwner.Require(ok, key, value);
         return value;
     }
 }

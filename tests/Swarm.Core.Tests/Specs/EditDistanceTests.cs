@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Client.Internal;
-
-namespace Swarm.Client.Tests.Explanations;
+namespace Swarm.Core.Tests;
 
 public sealed class EditDistanceTests
 {
@@ -23,8 +21,8 @@ public sealed class EditDistanceTests
     {
         string[] known = ["--executor", "--external-ca"];
 
-        Assert.Equal("--executor", EditDistance.FindSimilar("--exector", known, 3));
-        Assert.Null(EditDistance.FindSimilar("--verbose", known, 3));
-        Assert.Null(EditDistance.FindSimilar("--verbose", [], 3));
+        Assert.Equal("--executor", SpecText.FindSimilar("--exector", known, 3));
+        Assert.Null(SpecText.FindSimilar("--verbose", known, 3));
+        Assert.Null(SpecText.FindSimilar("--verbose", [], 3));
     }
 }
