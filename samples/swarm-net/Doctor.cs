@@ -2,7 +2,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking;
-using Swarm.Networking.Internal;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.Netlink;
 using Swarm.Networking.Overlays;
@@ -36,10 +35,9 @@ internal static class Doctor
             return false;
         }
 
-        using var trial = new KernelTrial();
-        Check("VXLAN", true, Try(() => trial.AddTunnel("vx0"), "this kernel has no module vxlan"));
-        Check("bridges", true, Try(() => trial.AddBridge("br0"), "this kernel has no module bridge"));
-        Check("pairs of links", true, Try(() => trial.AddPair("a", "b"), "this kernel has no module veth"));
+        Check("VXLAN", true, Try(NetworkingCapabilities.VerifyVxlan, "this kernel has no module vxlan"));
+        Check("bridges", true, Try(NetworkingCapabilities.VerifyBridge, "this kernel has no module bridge"));
+        Check("pairs of links", true, Try(NetworkingCapabilities.VerifyVeth, "this kernel has no module veth"));
 
         NetworkingCapabilities found = NetworkingCapabilities.Probe();
         Check("packet filter", true, found.Balancer is null ? "install nftables or iptables: apt-get install nftables iptables" : null);
@@ -50,7 +48,7 @@ internal static class Doctor
                 ? null
                 : $"this kernel has no module ip_vs. {found.Balancer} is used instead, and direct return is not available"
         );
-        Check("encryption", false, Try(trial.AddEncryption, "this kernel has no module esp4, or lacks its ciphers"));
+        Check("encryption", false, Try(NetworkingCapabilities.VerifyIpsec, "this kernel has no module esp4, or lacks its ciphers"));
         Check(
             $"UDP port {TunnelPort}",
             true,

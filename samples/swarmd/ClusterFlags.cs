@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Manager;
 using Swarmd.DockerApi;
@@ -60,20 +59,21 @@ internal static class ClusterFlags
     private static readonly Option<string[]> AddressPools = new("--default-addr-pool")
     {
         Description =
-            $"Range from which the networks of the new cluster get their subnets. Can be repeated. Default: {AddressPoolRules.Default}",
+            "Range from which the networks of the new cluster get their subnets. Can be repeated. "
+ + $"Default: {new NewClusterOptions().AddressPools[0]}",
         AllowMultipleArgumentsPerToken = false,
     };
 
     private static readonly Option<int> SubnetSize = new("--default-addr-pool-mask-length")
     {
         Description = "Prefix length of the subnets from --default-addr-pool",
-        DefaultValueFactory = static _ => AddressPoolRules.DefaultSubnetSize,
+        DefaultValueFactory = static _ => new NewClusterOptions().SubnetSize,
     };
 
     private static readonly Option<int> DataPathPort = new("--data-path-port")
     {
         Description = "UDP port for traffic between the tasks of the new cluster (1024 to 49151)",
-        DefaultValueFactory = static _ => (int)DataPath.DefaultPort,
+        DefaultValueFactory = static _ => new NewClusterOptions().DataPathPort,
     };
 
     private static readonly Option<bool> ForceNewCluster = new("--force-new-cluster")

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Sockets;
 using Swarm.Runtime.Docker;
-using Swarm.Runtime.Docker.Internal;
 
 namespace Swarmd;
 
@@ -28,7 +27,7 @@ internal static class EngineHint
     {
         try
         {
-            return new DockerEngineConnector(new DockerExecutorOptions()).Endpoint;
+            return new DockerExecutorOptions().ResolveEndpoint();
         }
         catch (ArgumentException)
         {

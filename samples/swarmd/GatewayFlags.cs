@@ -4,7 +4,6 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Core;
 using Swarm.Gateway;
-using Swarm.Unix.Internal;
 
 namespace Swarmd;
 
@@ -86,10 +85,7 @@ internal static class GatewayFlags
         }
 
         // Without --gateway, this closes the ports of an earlier gateway.
-        if (OperatingSystem.IsLinux() && SystemdSocketStore.Open(addresses) is { } sockets)
-        {
-            services.AddSingleton<ISocketStore>(sockets);
-        }
+        services.AddSwarmGatewaySystemdSockets(addresses);
     }
 
     private static void Read(ParseResult parsed, SwarmGatewayOptions options)

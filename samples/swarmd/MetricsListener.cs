@@ -3,8 +3,6 @@ using System.Net;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using OpenTelemetry.Metrics;
 using Swarm.Core;
-using Swarm.Dashboard.Http;
-using Swarm.Hosting.Internal;
 
 namespace Swarmd;
 
@@ -78,7 +76,7 @@ internal sealed class MetricsListener : IHostedService, IAsyncDisposable
             (context, next) =>
                 context.Request.Path.Value switch
                 {
-                    _ when SiteCheck.IsFromOtherPage(context) => RejectPageAsync(context),
+                    _ when context.IsCrossSiteRequest() => RejectPageAsync(context),
                     "/healthz" => context.Response.WriteAsync("ok\n"),
                     "/readyz" => ReportReadinessAsync(context, health),
                     _ => next(context),

@@ -3,7 +3,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Options;
 using Swarm.Hosting;
-using Swarm.Hosting.Internal;
 
 namespace Swarmd;
 
@@ -24,12 +23,11 @@ internal sealed class SystemdStatus(SwarmNode node, ISystemdNotifier systemd, IH
         // systemd would kill the process after 90 s, also while the gateway waits for its requests.
         var extension = new ServiceState($"EXTEND_TIMEOUT_USEC={(ulong)host.Value.ShutdownTimeout.TotalMicroseconds}");
         lifetime.ApplicationStopping.Register(() => systemd.Notify(extension));
-        var check = new SwarmNodeHealthCheck(node);
         string last = "";
         using var timer = new PeriodicTimer(Interval);
         while (await timer.WaitForNextTickAsync(stoppingToken))
         {
-            HealthCheckResult health = await check.CheckHealthAsync(new HealthCheckContext(), stoppingToken);
+            HealthCheckResult health = node.CheckHealth();
             string text = $"{node.Status.State}: {health.Description}".ReplaceLineEndings(" ");
             if (text != last)
             {

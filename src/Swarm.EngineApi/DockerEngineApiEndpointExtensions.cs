@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using Swarm.Dashboard.Http;
 using Swarm.EngineApi;
 using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Events;
@@ -51,5 +53,18 @@ public static class DockerEngineApiEndpointExtensions
         ConfigRoutes.Map<ConfigRoutes>(new(group), "/configs");
         ForwardedRoutes.Map(new(group));
         return group;
+    }
+
+    /// <summary>
+    /// Detects a browser request made on behalf of another site, whether cross-origin or through DNS rebinding. The Engine API rejects
+    /// these; use this method to give other unauthenticated endpoints, such as metrics, the same protection.
+    /// </summary>
+    /// <remarks>
+    /// Always false for authenticated users and Unix sockets, so it does not replace antiforgery tokens where cookies are used.
+    /// </remarks>
+    public static bool IsCrossSiteRequest(this HttpContext http)
+    {
+        ArgumentNullException.ThrowIfNull(http);
+        return SiteCheck.IsFromOtherPage(http);
     }
 }

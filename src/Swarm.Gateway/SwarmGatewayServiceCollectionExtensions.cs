@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
+using System.Net;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Swarm.Client;
@@ -51,6 +52,26 @@ public static class SwarmGatewayServiceCollectionExtensions
                 s.GetRequiredService<ILoggerFactory>(),
                 s.GetService<IMeterFactory>()
             ));
+        }
+
+        return services;
+    }
+
+    /// <summary>
+    /// Keeps the gateway's listening sockets in systemd's file descriptor store, so that connections queue up during a restart instead of
+    /// being refused. Does nothing outside systemd.
+    /// </summary>
+    /// <remarks>
+    /// The unit must set <c>FileDescriptorStoreMax</c>. Call this once, before starting any child process: it immediately adopts the stored
+    /// sockets for <paramref name="addresses"/> and closes the rest. If the gateway is disabled, pass an empty list to release its ports.
+    /// </remarks>
+    public static IServiceCollection AddSwarmGatewaySystemdSockets(this IServiceCollection services, IReadOnlyCollection<IPEndPoint> addresses)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(addresses);
+        if (OperatingSystem.IsLinux() && SystemdSocketStore.Open(addresses) is { } sockets)
+        {
+            services.AddSingleton<ISocketStore>(sockets);
         }
 
         return services;

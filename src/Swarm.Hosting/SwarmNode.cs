@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Diagnostics;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
@@ -346,6 +347,11 @@ public class SwarmNode : IAsyncDisposable
     /// <returns>Completes when all parts of the node have stopped.</returns>
     public virtual Task StopAsync(CancellationToken cancellationToken = default) =>
         _context.Mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(_context.StopsTasks)).WaitAsync(cancellationToken);
+
+    /// <summary>
+    /// Evaluates <see cref="Status"/> with the same rules as <c>AddHealthChecks().AddSwarmNode()</c>, without logging or network calls.
+    /// </summary>
+    public virtual HealthCheckResult CheckHealth() => SwarmNodeHealthCheck.Check(Status, HealthStatus.Unhealthy);
 
     /// <inheritdoc/>
     public virtual async ValueTask DisposeAsync()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Swarm.Unix;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Raft.Hosting;

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Runtime.Versioning;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Docker.Internal;
 
 namespace Swarm.Runtime.Docker;
 
@@ -96,6 +97,12 @@ public sealed class DockerExecutorOptions
 
     /// <summary>The maximum number of images that are pulled at the same time. Others wait. Default: 3. Range: 1 to 100.</summary>
     public int MaxConcurrentPulls { get; set; } = 3;
+
+    /// <summary>
+    /// Gets the address that an executor with these options would use, applying the defaults of <see cref="Endpoint"/>. Does not connect.
+    /// </summary>
+    /// <exception cref="ArgumentException">An option, <c>DOCKER_HOST</c> or the Docker context is invalid.</exception>
+    public Uri ResolveEndpoint() => new DockerEngineConnector(this).Endpoint;
 
     /// <summary>Gets or sets the id of the current boot. Null: that of Linux.</summary>
     internal string? BootId { get; set; }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Runtime.Versioning;
+using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Swarm.Unix.Internal;
+namespace Swarm.Unix;
 
 /// <summary>Loads private keys, and makes them usable for the TLS library of each operating system. Thread-safe.</summary>
 /// <remarks>
@@ -12,13 +13,15 @@ namespace Swarm.Unix.Internal;
 /// Windows. On macOS, .NET puts each key into a temporary keychain. Both files exist until the certificate is disposed, and .NET runs no
 /// finalizers when a process ends. So this class disposes them.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TlsKeys
 {
     // Hash → certificate. On Windows, .NET caches credentials by this hash. So a second copy must not replace the key of the first one.
     private static readonly Dictionary<string, X509Certificate2> Stored = new(StringComparer.Ordinal);
 
     static TlsKeys() => AppDomain.CurrentDomain.ProcessExit += static (_, _) => DeleteAll();
+
+    /// <summary>Gets the TLS versions to enable: 1.2 and 1.3, except on macOS, where .NET servers only support 1.2.</summary>
+    public static SslProtocols Protocols => OperatingSystem.IsMacOS() ? SslProtocols.Tls12 : SslProtocols.Tls12 | SslProtocols.Tls13;
 
     /// <summary>Gets a certificate that TLS can use.</summary>
     /// <param name="certificate">A certificate with its private key. Do not dispose it, and do not dispose the result.</param>
@@ -66,6 +69,8 @@ public static class TlsKeys
     /// <summary>Gets whether the private part of a key belongs to its public part. .NET 11 does not check this when it reads a key.</summary>
     /// <param name="key">An <see cref="ECDsa"/> or <see cref="RSA"/> key.</param>
     /// <exception cref="ArgumentException">The key is of another type.</exception>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsIntact(AsymmetricAlgorithm key)
     {
         byte[] data = [1];

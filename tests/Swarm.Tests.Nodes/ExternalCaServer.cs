@@ -11,7 +11,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Rpc;
-using Swarm.Unix.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Tests;
 

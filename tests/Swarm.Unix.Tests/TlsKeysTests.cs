@@ -2,7 +2,6 @@
 using System.Formats.Asn1;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Swarm.Unix.Internal;
 
 namespace Swarm.Unix.Tests;
 

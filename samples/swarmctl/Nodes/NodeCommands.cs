@@ -4,7 +4,6 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using Claim = Swarm.Api.Ext.Claim;

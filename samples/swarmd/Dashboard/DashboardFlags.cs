@@ -5,7 +5,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Swarm.Core;
-using Swarm.Unix.Internal;
+using Swarm.Unix;
 
 namespace Swarmd.Dashboard;
 

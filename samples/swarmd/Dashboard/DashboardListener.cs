@@ -6,7 +6,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Swarm.Client;
 using Swarm.Dashboard;
 using Swarm.Hosting;
-using Swarm.Hosting.Internal;
 using Swarm.Manager;
 
 namespace Swarmd.Dashboard;

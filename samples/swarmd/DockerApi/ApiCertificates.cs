@@ -3,8 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Swarm.Core;
-using Swarm.Rpc.Internal;
-using Swarm.Unix.Internal;
+using Swarm.Unix;
 
 namespace Swarmd.DockerApi;
 
@@ -51,7 +50,7 @@ internal sealed class ApiCertificates
     {
         https.ServerCertificate = _own;
         https.ServerCertificateChain = _chain;
-        https.SslProtocols = TlsMaterial.Protocols;
+        https.SslProtocols = TlsKeys.Protocols;
         https.ClientCertificateMode = ClientCertificateMode.RequireCertificate;
         https.ClientCertificateValidation = (client, sent, _) => IsTrusted(client, sent);
     }

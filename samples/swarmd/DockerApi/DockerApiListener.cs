@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Swarm.EngineApi;
-using Swarm.Hosting.Internal;
 
 namespace Swarmd.DockerApi;
 

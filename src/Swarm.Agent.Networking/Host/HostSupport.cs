@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
-using Swarm.Networking.Internal;
 using Swarm.Networking.Netlink;
 using Swarm.Networking.Overlays;
 
@@ -45,8 +44,7 @@ internal sealed class HostSupport : IDisposable
 
         try
         {
-            using var trial = new KernelTrial();
-            trial.AddTunnel("trial");
+            NetworkingCapabilities.VerifyVxlan();
         }
         catch (NetlinkException e)
         {

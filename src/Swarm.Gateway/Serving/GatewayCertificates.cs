@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Unix.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Gateway.Serving;
 

@@ -2,7 +2,6 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
-using Swarm.Hosting.Internal;
 using Swarm.Manager.Internal;
 
 namespace Swarm.Hosting;
@@ -43,7 +42,7 @@ internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifeti
 
     private string? FindStartProblem()
     {
-        if (SwarmNodeHealthCheck.Check(node.Status, HealthStatus.Unhealthy) is { Status: HealthStatus.Unhealthy } health)
+        if (node.CheckHealth() is { Status: HealthStatus.Unhealthy } health)
         {
             return health.Description;
         }

@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Diagnostics.HealthChecks;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Hosting;
-using Swarm.Hosting.Internal;
 
 namespace Microsoft.Extensions.DependencyInjection;
 

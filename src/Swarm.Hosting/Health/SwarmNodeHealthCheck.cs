@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace Swarm.Hosting.Internal;
+namespace Swarm.Hosting;
 
 /// <summary>Checks whether the node is ready to run tasks and to accept requests. Thread-safe.</summary>
 /// <param name="node">The node.</param>
@@ -21,8 +20,7 @@ namespace Swarm.Hosting.Internal;
 /// Quarantined work is named in the description but does not affect the status, so that it cannot block the rollout of its fix.
 /// The description lists each problem. The data contain the state of the session, the leader, the certificate and each executor.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
+internal sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 {
     /// <summary>The data key that is present while the description names quarantined or held-back work.</summary>
     internal const string HeldWorkKey = "heldWork";

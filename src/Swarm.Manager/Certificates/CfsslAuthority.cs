@@ -12,6 +12,7 @@ using Google.Protobuf;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Manager.Internal;
 
@@ -180,7 +181,7 @@ public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvi
             AllowAutoRedirect = false,
             SslOptions = new SslClientAuthenticationOptions
             {
-                EnabledSslProtocols = TlsMaterial.Protocols,
+                EnabledSslProtocols = TlsKeys.Protocols,
                 CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
                 ClientCertificateContext = credentials() is { } own ? TlsMaterial.Of(own).Context : null,
                 RemoteCertificateValidationCallback = (_, certificate, chain, _) =>

@@ -7,7 +7,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
-using Swarm.Unix.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Manager;
 

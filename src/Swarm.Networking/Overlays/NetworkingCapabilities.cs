@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using Swarm.Networking.Firewall;
+using Swarm.Networking.Ipsec;
 using Swarm.Networking.Ipvs;
+using Swarm.Networking.Links;
 
 namespace Swarm.Networking.Overlays;
 
@@ -50,5 +53,37 @@ public sealed record NetworkingCapabilities
             HasNftables = new NftClient(here).IsAvailable(),
             Iptables = IptablesClient.Detect(here),
         };
+    }
+
+    /// <summary>Tries to create a VXLAN tunnel in a temporary network namespace. May load kernel modules. Thread-safe.</summary>
+    /// <exception cref="Netlink.NetlinkException">The kernel lacks the feature, or the process lacks permission.</exception>
+    public static void VerifyVxlan() => VerifyLink("vx0", new VxlanLink(1));
+
+    /// <summary>Tries to create a bridge in a temporary network namespace. May load kernel modules. Thread-safe.</summary>
+    /// <exception cref="Netlink.NetlinkException">The kernel lacks the feature, or the process lacks permission.</exception>
+    public static void VerifyBridge() => VerifyLink("br0", new BridgeLink());
+
+    /// <summary>Tries to create a veth pair in a temporary network namespace. May load kernel modules. Thread-safe.</summary>
+    /// <exception cref="Netlink.NetlinkException">The kernel lacks the feature, or the process lacks permission.</exception>
+    public static void VerifyVeth() => VerifyLink("a", new VethLink("b"));
+
+    /// <summary>
+    /// Tries to create an IPsec security association in a temporary network namespace. May load kernel modules. Thread-safe.
+    /// </summary>
+    /// <exception cref="Netlink.NetlinkException">The kernel lacks the feature, or the process lacks permission.</exception>
+    public static void VerifyIpsec()
+    {
+        using NetworkNamespace scratch = NetworkNamespace.Create();
+        using IpsecClient ipsec = scratch.Run(static () => new IpsecClient());
+        ipsec.Apply(static b =>
+            b.Add(new SecurityAssociation(IPAddress.Parse("192.0.2.1"), IPAddress.Parse("192.0.2.2"), 256, 1, new EspKey(new byte[16], 1)))
+        );
+    }
+
+    private static void VerifyLink(string name, LinkKind kind)
+    {
+        using NetworkNamespace scratch = NetworkNamespace.Create();
+        using LinkClient links = scratch.Run(static () => new LinkClient());
+        links.Apply(b => b.AddLink(name, kind));
     }
 }

@@ -2,7 +2,7 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
-using Swarm.Unix.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Raft;
 

@@ -7,6 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Rpc.Tls;
 
@@ -133,7 +134,7 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
                 {
                     TargetHost = serverName,
                     ApplicationProtocols = preferred is { } first ? [first, SslApplicationProtocol.Http2] : [SslApplicationProtocol.Http2],
-                    EnabledSslProtocols = TlsMaterial.Protocols,
+                    EnabledSslProtocols = TlsKeys.Protocols,
                     CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
                     ClientCertificateContext = own,
 

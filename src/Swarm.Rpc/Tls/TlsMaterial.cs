@@ -3,13 +3,12 @@ using System.Collections.ObjectModel;
 using System.ComponentModel;
 using System.Net.Security;
 using System.Runtime.CompilerServices;
-using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Google.Protobuf;
 using Swarm.Core;
-using Swarm.Unix.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Rpc.Internal;
 
@@ -40,9 +39,6 @@ public sealed class TlsMaterial
         Context = Build(StoreKey(leaf), [.. chain.Skip(1)]);
         Roots = OpenRoots(credentials.RootPem);
     }
-
-    /// <summary>Gets the versions of TLS. .NET on macOS has no TLS 1.3 for servers, and none for clients by default.</summary>
-    public static SslProtocols Protocols => OperatingSystem.IsMacOS() ? SslProtocols.Tls12 : SslProtocols.Tls12 | SslProtocols.Tls13;
 
     /// <summary>Gets the certificate, key and intermediate certificates to send.</summary>
     public SslStreamCertificateContext Context { get; }

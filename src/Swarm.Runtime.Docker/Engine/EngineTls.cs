@@ -5,7 +5,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Docker.DotNet.Handler.Abstractions;
 using Swarm.Core;
-using Swarm.Unix.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Runtime.Docker.Engine;
 

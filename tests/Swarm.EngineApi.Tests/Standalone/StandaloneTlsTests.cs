@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.EngineApi.Tests.Standalone.Support;
-using Swarm.Unix.Internal;
+using Swarm.Unix;
 
 namespace Swarm.EngineApi.Tests.Standalone;
 

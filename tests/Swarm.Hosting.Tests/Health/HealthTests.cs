@@ -10,7 +10,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Hosting.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests;
 

@@ -4,7 +4,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api.Objects;
-using Swarm.Hosting.Internal;
 using Swarm.Runtime;
 using Swarm.Testing;
 

@@ -7,7 +7,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Internal;
-using Swarm.Unix.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Api;
-using Swarm.Core.Internal;
 
 namespace Swarm.Samples.Swarmctl;
 

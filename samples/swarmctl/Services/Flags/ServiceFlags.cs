@@ -2,7 +2,6 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Samples.Swarmctl;

@@ -2,7 +2,6 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Samples.Swarmctl;

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Hosting;
 
@@ -38,7 +39,7 @@ internal sealed class ConnectionRules : IDisposable
         return new SslServerAuthenticationOptions
         {
             ServerCertificateContext = own.Context,
-            EnabledSslProtocols = TlsMaterial.Protocols,
+            EnabledSslProtocols = TlsKeys.Protocols,
             ApplicationProtocols = [SslApplicationProtocol.Http2],
 
             // A certificate is optional, because a joining node has none yet. TLS session resumption is disabled because it would skip

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Swarm.Rpc.Internal;
 
-namespace Swarm.Hosting.Internal;
+namespace Microsoft.AspNetCore.Hosting;
 
-/// <summary>Protects a node from the clients of other web servers in its process.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+/// <summary>Protects a node from clients of other Kestrel listeners in the same process.</summary>
 public static class SwarmListenOptionsExtensions
 {
     /// <summary>

@@ -9,7 +9,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
-using Swarm.Unix.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Rpc;
 

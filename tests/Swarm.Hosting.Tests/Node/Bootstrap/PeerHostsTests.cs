@@ -5,7 +5,6 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Client;
-using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests;
 

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Hosting.Internal;
 using Swarm.Hosting.Tests.Claims;
 using Swarm.Rpc;
 

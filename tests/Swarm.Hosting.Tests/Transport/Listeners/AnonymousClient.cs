@@ -7,7 +7,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Swarm.Hosting.Internal;
 using Swarm.Rpc;
-using Swarm.Unix.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Hosting.Tests.Transport;
 

@@ -12,6 +12,7 @@ using Swarm.Core;
 using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
+using Swarm.Unix;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;

@@ -6,7 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Swarm.Rpc;
-using Swarm.Unix.Internal;
+using Swarm.Unix;
 
 namespace Swarm.Hosting.Tests.Transport;
 
