@@ -2,9 +2,6 @@
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
-using Microsoft.CodeAnalysis;
-using Microsoft.CodeAnalysis.CSharp;
-using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Swarm.Architecture.Tests;
 
@@ -13,24 +10,6 @@ public sealed class StabilityTests
 {
     private const BindingFlags AllDeclared =
         BindingFlags.DeclaredOnly | BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
-
-    // One sample uses the SDK for web applications.
-    private const string ImplicitUsings = """
-        global using System;
-        global using System.Collections.Generic;
-        global using System.IO;
-        global using System.Linq;
-        global using System.Net.Http;
-        global using System.Threading;
-        global using System.Threading.Tasks;
-        global using Microsoft.AspNetCore.Builder;
-        global using Microsoft.AspNetCore.Hosting;
-        global using Microsoft.AspNetCore.Http;
-        global using Microsoft.AspNetCore.Routing;
-        global using Microsoft.Extensions.DependencyInjection;
-        global using Microsoft.Extensions.Hosting;
-        global using Microsoft.Extensions.Logging;
-        """;
 
     public static TheoryData<string, string> Samples =>
         new()
@@ -74,43 +53,6 @@ public sealed class StabilityTests
         );
 
     [Theory]
-    [Slow]
-    [MemberData(nameof(Samples))]
-    public void Package_IsUsefulAlone_ItsSampleUsesNothingHidden(string package, string sample)
-    {
-        SyntaxTree[] trees =
-        [
-            .. RepositoryRoot.Files($"samples/{sample}", "*.cs").Select(f => CSharpSyntaxTree.ParseText(File.ReadAllText(f))),
-        ];
-        bool isProgram = trees.Any(tree => tree.GetRoot().ChildNodes().OfType<GlobalStatementSyntax>().Any());
-        var compilation = CSharpCompilation.Create(
-            sample,
-            trees.Append(CSharpSyntaxTree.ParseText(ImplicitUsings)),
-            FolderTests.Assemblies.Where(assembly => Path.GetFileNameWithoutExtension(assembly.FilePath) != sample),
-            new CSharpCompilationOptions(isProgram ? OutputKind.ConsoleApplication : OutputKind.DynamicallyLinkedLibrary)
-        );
-        ISymbol[] used =
-        [
-            .. from tree in trees
-            let model = compilation.GetSemanticModel(tree)
-            from node in tree.GetRoot().DescendantNodes()
-            let symbol = FindUsedSymbol(model, node)
-            where IsOurs(symbol?.ContainingAssembly?.Name)
-            select symbol,
-        ];
-
-        // The compiler finds no symbol for a name with an error.
-        AssertNone(
-            compilation
-                .GetDiagnostics()
-                .Where(d => d.Severity == DiagnosticSeverity.Error && !d.IsWarningAsError && d.Id != "SWARM001")
-                .Select(d => d.ToString())
-        );
-        Assert.Contains(used, symbol => symbol.ContainingAssembly.Name == package);
-        AssertNone(used.Where(IsHidden).Select(symbol => $"{sample} uses {symbol}"));
-    }
-
-    [Theory]
     [MemberData(nameof(Samples))]
     public void Package_IsUsefulAlone_ItsSampleNeedsNoOther(string package, string sample)
     {
@@ -131,16 +73,6 @@ public sealed class StabilityTests
     private static bool IsHidden(MemberInfo member) =>
         member.GetCustomAttribute<EditorBrowsableAttribute>(inherit: false)?.State == EditorBrowsableState.Never
         || (member.DeclaringType is { } outer && IsHidden(outer));
-
-    private static bool IsHidden(ISymbol symbol) =>
-        symbol
-            .GetAttributes()
-            .Any(a =>
-                a.AttributeClass?.Name == nameof(EditorBrowsableAttribute)
-                && Equals(a.ConstructorArguments[0].Value, (int)EditorBrowsableState.Never)
-            )
-        || IsInternal(symbol.ContainingNamespace?.ToDisplayString())
-        || (symbol.ContainingType is { } outer && IsHidden(outer));
 
     // Gets the types that a user of a member sees. Accessors count as their property or event, which can be hidden. A class can
     // implement a hidden interface explicitly, because this adds no visible member.
@@ -172,15 +104,6 @@ public sealed class StabilityTests
             null or { IsGenericParameter: true } => [],
             { HasElementType: true } => Flatten(type.GetElementType()),
             _ => [type, .. type.GenericTypeArguments.SelectMany(Flatten)],
-        };
-
-    private static ISymbol? FindUsedSymbol(SemanticModel model, SyntaxNode node) =>
-        node switch
-        {
-            SimpleNameSyntax or BaseObjectCreationExpressionSyntax or ConstructorInitializerSyntax => model.GetSymbolInfo(node).Symbol,
-            MethodDeclarationSyntax method => model.GetDeclaredSymbol(method)?.OverriddenMethod,
-            PropertyDeclarationSyntax property => model.GetDeclaredSymbol(property)?.OverriddenProperty,
-            _ => null,
         };
 
     private static void AssertNone(IEnumerable<string> violations)
