@@ -38,8 +38,41 @@ public static class RestartBackoff
     public static readonly TimeSpan HealthyTime = TimeSpan.FromMinutes(10);
 
     // Most failures show within this time. The row of restarts continues until HealthyTime, so the delay stays long if the task fails later.
-    internal static readonly TimeSpan RecoveredTime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RecoveredTime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ShortestMaxDelay = TimeSpan.FromSeconds(1);
+
+    /// <inheritdoc cref="SwarmObjectExtensions.IsCrashLoop"/>
+    internal static bool IsCrashLoop(ClusterTask task, DateTimeOffset now)
+    {
+        if (task.DesiredState == TaskState.Ready && ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined })
+        {
+            return true;
+        }
+
+        if (task.GetRestarts() < CrashLoopRestarts || task.DesiredState > TaskState.Complete || task.ObservedState() == TaskState.Complete)
+        {
+            return false;
+        }
+
+        return task.ObservedState() != TaskState.Running || (now - (task.Status?.Timestamp.ToTime() ?? now)).Duration() < RecoveredTime;
+    }
+
+    /// <inheritdoc cref="SwarmObjectExtensions.GetRestartDelay"/>
+    internal static TimeSpan GetDelay(ClusterTask task)
+    {
+        ArgumentNullException.ThrowIfNull(task);
+        TimeSpan first = (task.Spec?.Restart?.Delay).OrDefault(SwarmDefaults.RestartDelay);
+        first = first < TimeSpan.Zero ? TimeSpan.Zero : first;
+        int restarts = task.GetRestarts();
+        if (restarts < 2 || first == TimeSpan.Zero || GetMaxDelay(task.ServiceAnnotations) is not { } max || max <= first)
+        {
+            return first;
+        }
+
+        long grown = ExponentialBackoff.GetDelay(first, max, restarts).Ticks;
+        double spread = 0.75 + (0.25 * new SeededRandom(Hash(task.Id)).NextDouble());
+        return TimeSpan.FromTicks(Math.Max(first.Ticks, (long)(grown * spread)));
+    }
 
     /// <summary>Gets the maximum delay of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
@@ -88,7 +121,7 @@ public static class RestartBackoff
     public static string Format(int restarts) => restarts.ToString(CultureInfo.InvariantCulture);
 
     // FNV-1a. The hash codes of .NET are different in each process.
-    internal static ulong Hash(string id)
+    private static ulong Hash(string id)
     {
         ulong hash = 14_695_981_039_346_656_037;
         foreach (char c in id)

@@ -28,6 +28,10 @@ public static class StartOrder
     /// <summary>The maximum number of names.</summary>
     internal const int MaxServices = 20;
 
+    /// <inheritdoc cref="SwarmObjectExtensions.GetStartDependencies"/>
+    internal static IReadOnlyList<string> GetServices(Annotations? annotations) =>
+        LabelValues.Find(annotations, Label) is { } text ? [.. Split(text).Select(GetName)] : [];
+
     /// <summary>Gets whether another service must have completed, not only started.</summary>
     /// <param name="annotations">The annotations of a service, or null.</param>
     /// <param name="service">A name from <see cref="SwarmObjectExtensions.GetStartDependencies"/>.</param>
@@ -62,8 +66,8 @@ public static class StartOrder
     /// <returns>The names, separated by commas.</returns>
     public static string Format(IEnumerable<string> services) => string.Join(',', services);
 
-    internal static string GetName(string entry) =>
+    private static string GetName(string entry) =>
         entry.EndsWith(CompletionSuffix, StringComparison.Ordinal) ? entry[..^CompletionSuffix.Length] : entry;
 
-    internal static string[] Split(string text) => text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+    private static string[] Split(string text) => text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 }

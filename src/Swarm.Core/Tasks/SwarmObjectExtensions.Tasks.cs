@@ -50,39 +50,12 @@ public static partial class SwarmObjectExtensions
     /// Gets whether a task is crash-looping: it is quarantined, or it follows at least three consecutive restarts and has not yet run for a
     /// minute at <paramref name="now"/>.
     /// </summary>
-    public static bool IsCrashLoop(this ClusterTask task, DateTimeOffset now)
-    {
-        if (task.DesiredState == TaskState.Ready && ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined })
-        {
-            return true;
-        }
-
-        if (GetRestarts(task) < RestartBackoff.CrashLoopRestarts || task.DesiredState > TaskState.Complete || task.ObservedState() == TaskState.Complete)
-        {
-            return false;
-        }
-
-        return task.ObservedState() != TaskState.Running || (now - (task.Status?.Timestamp.ToTime() ?? now)).Duration() < RestartBackoff.RecoveredTime;
-    }
+    public static bool IsCrashLoop(this ClusterTask task, DateTimeOffset now) => RestartBackoff.IsCrashLoop(task, now);
 
     /// <summary>
     /// Gets how long a replacement task waits between its creation and its start, including backoff and jitter. Never negative.
     /// </summary>
-    public static TimeSpan GetRestartDelay(this ClusterTask task)
-    {
-        ArgumentNullException.ThrowIfNull(task);
-        TimeSpan first = (task.Spec?.Restart?.Delay).OrDefault(SwarmDefaults.RestartDelay);
-        first = first < TimeSpan.Zero ? TimeSpan.Zero : first;
-        int restarts = GetRestarts(task);
-        if (restarts < 2 || first == TimeSpan.Zero || RestartBackoff.GetMaxDelay(task.ServiceAnnotations) is not { } max || max <= first)
-        {
-            return first;
-        }
-
-        long grown = ExponentialBackoff.GetDelay(first, max, restarts).Ticks;
-        double spread = 0.75 + (0.25 * new SeededRandom(RestartBackoff.Hash(task.Id)).NextDouble());
-        return TimeSpan.FromTicks(Math.Max(first.Ticks, (long)(grown * spread)));
-    }
+    public static TimeSpan GetRestartDelay(this ClusterTask task) => RestartBackoff.GetDelay(task);
 
     /// <summary>
     /// Explains why a task suspected of crashing its host is held back, as a phrase to follow the task's name. Returns null if it is not
@@ -102,8 +75,7 @@ public static partial class SwarmObjectExtensions
     /// <summary>
     /// Gets the names of the services that must be ready before a service or task starts. See <see cref="ServiceBuilder.StartAfter"/>.
     /// </summary>
-    public static IReadOnlyList<string> GetStartDependencies(this Annotations? annotations) =>
-        LabelValues.Find(annotations, StartOrder.Label) is { } text ? [.. StartOrder.Split(text).Select(StartOrder.GetName)] : [];
+    public static IReadOnlyList<string> GetStartDependencies(this Annotations? annotations) => StartOrder.GetServices(annotations);
 
     /// <summary>
     /// Gets a short name for what a task runs: its image, executable, in-process work name or runtime. As in Docker, an image digest is

@@ -59,6 +59,6 @@ public sealed class SpecErrorsTests
         var withoutArguments = new SwarmException(SwarmErrorCode.InvalidArgument, "bad image") { Reason = SpecRules.ImageForm.Id };
 
         Assert.Equal("bad image", withoutArguments.Explain());
-        Assert.Equal("no service", (new SwarmException(SwarmErrorCode.NotFound, "no service")).Explain());
+        Assert.Equal("no service", new SwarmException(SwarmErrorCode.NotFound, "no service").Explain());
     }
 }

@@ -41,7 +41,7 @@ public sealed class StartOrderTests
     public void GetServices_NoLabel_IsEmpty()
     {
         Assert.Empty(SwarmObjectExtensions.GetStartDependencies(null));
-        Assert.Empty((new Annotations()).GetStartDependencies());
+        Assert.Empty(new Annotations().GetStartDependencies());
     }
 
     private static Annotations Labelled(string text) => new() { Name = "web", Labels = { [StartOrder.Label] = text } };

@@ -91,7 +91,7 @@ public sealed class TaskTests
         };
 
         Assert.Equal(expected, task.DescribeAttachedContainer());
-        Assert.Equal("", (new ClusterTask { Status = task.Status }).GetAttachedContainerId());
+        Assert.Equal("", new ClusterTask { Status = task.Status }.GetAttachedContainerId());
     }
 
     [Theory]

@@ -481,7 +481,7 @@ public sealed class ServiceSpecMapperTests
     [InlineData("localhost:5000/app:1@sha256:0123", "localhost:5000/app:1")]
     [InlineData("busybox", "busybox")]
     public void Work_Image_IsShownWithoutDigestIfItHasATag(string image, string shown) =>
-        Assert.Equal(shown, (new TaskSpec { Container = new ContainerSpec { Image = image } }).GetWorkName());
+        Assert.Equal(shown, new TaskSpec { Container = new ContainerSpec { Image = image } }.GetWorkName());
 
     [Fact]
     public void Update_PlacementPreferences_ChangesSingleLevels()

@@ -129,10 +129,10 @@ public sealed class RowTests
     {
         var generic = new GenericRuntimeSpec { Kind = "process", Payload = Any.Pack(new ProcessSpec { Command = "/bin/web" }) };
 
-        Assert.Equal("/bin/web", (new TaskSpec { Generic = generic }).GetWorkName());
-        Assert.Equal("inproc", (new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "inproc" } }).GetWorkName());
+        Assert.Equal("/bin/web", new TaskSpec { Generic = generic }.GetWorkName());
+        Assert.Equal("inproc", new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "inproc" } }.GetWorkName());
         var work = new GenericRuntimeSpec { Kind = "inproc", Payload = Any.Pack(new InProcessSpec { Name = "mailer" }) };
-        Assert.Equal("mailer", (new TaskSpec { Generic = work }).GetWorkName());
+        Assert.Equal("mailer", new TaskSpec { Generic = work }.GetWorkName());
         Assert.Equal("", SwarmObjectExtensions.GetWorkName(null));
     }
 
