@@ -22,6 +22,8 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     // Each try reads the object again after a conflict. If this many tries fail, another client writes the object continuously.
     private const int MaxUpdateTries = 20;
 
+    private int _waitWatches;
+
     internal Control.ControlClient Control { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
     internal Logs.LogsClient Logs { get; } = new(invoker);
@@ -55,6 +57,9 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     internal Api.Ext.Recovery.RecoveryClient Recovery { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
     internal TimeProvider Time { get; } = time ?? TimeProvider.System;
+
+    /// <summary>Adjusts the number of watches held by this client's waits, and returns the new total.</summary>
+    internal int AddWaitWatches(int count) => Interlocked.Add(ref _waitWatches, count);
 
     /// <summary>Waits for the response to a call.</summary>
     /// <exception cref="SwarmException">The server rejected the call or was unreachable.</exception>

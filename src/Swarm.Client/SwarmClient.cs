@@ -54,7 +54,7 @@ public partial class SwarmClient : IAsyncDisposable
         var nodes = new NodeOperations(calls);
         Nodes = nodes;
         var tasks = new TaskOperations(calls);
-        var services = new ServiceOperations(calls, tasks, time ?? TimeProvider.System);
+        var services = new ServiceOperations(calls, tasks);
         Tasks = tasks;
         Services = services;
         Secrets = new SecretOperations(calls);

@@ -14,7 +14,6 @@ namespace Swarm.Client;
 /// <summary>Reads and changes the cluster object with its settings and join tokens. Thread-safe.</summary>
 public class ClusterOperations : ObjectOperations<Cluster, Filters>
 {
-    private static readonly TimeSpan _rootInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _recoveryInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan _recoveryTimeout = TimeSpan.FromMinutes(2);
 
@@ -64,7 +63,7 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
     /// immediately if the cluster does not change its root certificate.
     /// </summary>
     /// <param name="id">The id of the cluster.</param>
-    /// <param name="progress">Receives the progress, about once per second. Default: none.</param>
+    /// <param name="progress">Receives the progress as nodes renew their certificates. Default: none.</param>
     /// <param name="cancellationToken">Stops the wait. The change continues.</param>
     /// <returns>The cluster with the new root certificate and the new join tokens.</returns>
     /// <exception cref="Swarm.Core.SwarmException">A call failed.</exception>
@@ -75,19 +74,24 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
     )
     {
         var nodes = new NodeOperations(Calls);
+        using var cache = new WaitCache(
+            Calls,
+            id,
+            async token => [await GetAsync(id, token), .. await nodes.ListAsync(null, token)],
+            static _ => [WaitCache.Entry("cluster"), WaitCache.Entry("node")]
+        );
+        await cache.ReadAsync(cancellationToken);
         while (true)
         {
-            Cluster cluster = await GetAsync(id, cancellationToken);
-            if (
-                RootRotationProgress.Of(OperatingSystemCertificateIssuer.Instance, cluster, await nodes.ListAsync(null, cancellationToken))
-                is not { } current
-            )
+            Cluster cluster = cache.All<Cluster>()[0];
+            if (RootRotationProgress.Of(OperatingSystemCertificateIssuer.Instance, cluster, cache.All<Node>()) is not { } current)
             {
-                return cluster;
+                // SwarmKit does not redact keys in watch events.
+                return cache.IsConfirmed ? cluster : await GetAsync(id, cancellationToken);
             }
 
             progress?.Report(current);
-            await Task.Delay(_rootInterval, Calls.Time, cancellationToken);
+            await cache.WaitForChangeAsync(current.Waiting.Count, TimeSpan.MaxValue, cancellationToken);
         }
     }
 
@@ -108,6 +112,8 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
             Calls.Recovery.ForceNewClusterAsync(new(), cancellationToken: cancellationToken),
             "this manager must be started again with --force-new-cluster"
         );
+
+        // There is nothing to watch while the manager restarts, so retry until it responds.
         long started = Calls.Time.GetTimestamp();
         while (true)
         {

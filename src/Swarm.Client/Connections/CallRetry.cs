@@ -114,7 +114,8 @@ internal sealed class CallRetry(TimeProvider time, bool wasConnected = false)
         error.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown
         || (error.InnerException is RpcException cause && RpcErrors.IsTransportError(cause));
 
-    private static bool WasNotSent(SwarmException error) =>
+    /// <summary>Checks whether a call failed before it reached a manager.</summary>
+    public static bool WasNotSent(SwarmException error) =>
         RpcErrors.WasNotSent(new RpcException(new Status(StatusCode.Unavailable, "", error)));
 
     // Null if the stream must be opened again.

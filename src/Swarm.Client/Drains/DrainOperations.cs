@@ -101,5 +101,5 @@ public class DrainOperations
     /// <returns>Completes at the end of the drain.</returns>
     /// <exception cref="SwarmException">FailedPrecondition: the node is not drained. Other codes: a call failed.</exception>
     public virtual Task WaitAsync(string id, IProgress<string>? progress = null, CancellationToken cancellationToken = default) =>
-        new DrainWaiter(_nodes, _tasks, _calls.Time, progress).WaitAsync(id, cancellationToken);
+        new DrainWaiter(_nodes, _tasks, _calls, progress).WaitAsync(id, cancellationToken);
 }

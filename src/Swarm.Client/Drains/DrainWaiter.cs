@@ -2,6 +2,7 @@
 using System.Text.RegularExpressions;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
@@ -9,18 +10,18 @@ using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
 namespace Swarm.Client;
 
 /// <summary>Waits once until no task runs on a drained node. See <see cref="DrainOperations.WaitAsync"/>. Not thread-safe.</summary>
-internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations tasks, TimeProvider time, IProgress<string>? progress)
+internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations tasks, ApiCalls calls, IProgress<string>? progress)
 {
-    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(500);
-
     private readonly Dictionary<string, (string Name, HashSet<string> States)> _reported = new(StringComparer.Ordinal);
 
     public async Task WaitAsync(string id, CancellationToken cancellationToken)
     {
         DateTimeOffset? deadline = null;
+        using var cache = new WaitCache(calls, id, token => ReadAsync(id, token), known => Select(id, known.All<ClusterTask>()));
+        await cache.ReadAsync(cancellationToken);
         while (true)
         {
-            Node node = await nodes.GetAsync(id, cancellationToken);
+            Node node = cache.All<Node>()[0];
             string name = NameText.Of(node);
             if (node.Spec?.Availability != NodeSpec.Types.Availability.Drain)
             {
@@ -40,23 +41,44 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
             }
 
             deadline = DrainDeadline.FindStart(node.Spec) + DrainDeadline.Find(node.Spec);
-            ClusterTask[] left = [.. (await tasks.ListAsync(new() { NodeIds = { id } }, cancellationToken)).Where(MayRun)];
-            await ReportAsync(node, left, cancellationToken);
+            ClusterTask[] all = cache.All<ClusterTask>();
+            ClusterTask[] left = [.. all.Where(t => t.NodeId == id && MayRun(t))];
+            Report(node, left, all);
             if (left.Length == 0)
             {
                 progress?.Report($"{name} is drained: no task runs there.");
                 return;
             }
 
-            await Task.Delay(_pollInterval, time, cancellationToken);
+            await cache.WaitForChangeAsync(left.Length, TimeSpan.MaxValue, cancellationToken);
         }
     }
+
+    private async Task<IEnumerable<IStoreObject>> ReadAsync(string id, CancellationToken cancellationToken)
+    {
+        Node node = await nodes.GetAsync(id, cancellationToken);
+        IReadOnlyList<ClusterTask> onNode = await tasks.ListAsync(new() { NodeIds = { id } }, cancellationToken);
+        var moving = new TaskFilters { ServiceIds = { GetMovingServices(id, onNode) } };
+        IReadOnlyList<ClusterTask> others = moving.ServiceIds.Count == 0 ? [] : await tasks.ListAsync(moving, cancellationToken);
+        return [node, .. onNode, .. others];
+    }
+
+    private static IEnumerable<WatchRequest.Types.WatchEntry> Select(string id, ClusterTask[] known) =>
+        [
+            WaitCache.Entry("node", new SelectBy { Id = id }),
+            WaitCache.Entry("task", new SelectBy { NodeId = id }),
+            .. GetMovingServices(id, known).Select(static service => WaitCache.Entry("task", new SelectBy { ServiceId = service })),
+        ];
+
+    // Replacements on other nodes explain why a move is stuck. Global tasks have no slot and get no replacement.
+    private static IEnumerable<string> GetMovingServices(string id, IEnumerable<ClusterTask> known) =>
+        known.Where(t => t.NodeId == id && MayRun(t) && t.MustRun() && t.Slot > 0).Select(static t => t.ServiceId).Distinct();
 
     // A task without a service only connects a container of a user to a network.
     private static bool MayRun(ClusterTask task) =>
         task.ServiceId.Length > 0 && task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running;
 
-    private async Task ReportAsync(Node node, ClusterTask[] left, CancellationToken cancellationToken)
+    private void Report(Node node, ClusterTask[] left, ClusterTask[] all)
     {
         foreach (string ended in _reported.Keys.Except(left.Select(static t => t.Id)).ToList())
         {
@@ -64,11 +86,10 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
             _reported.Remove(ended);
         }
 
-        var moving = new TaskFilters { ServiceIds = { left.Where(IsMoving).Select(static t => t.ServiceId).Distinct() } };
-        IReadOnlyList<ClusterTask> others = moving.ServiceIds.Count == 0 ? [] : await tasks.ListAsync(moving, cancellationToken);
+        ILookup<(string, ulong), ClusterTask> slots = all.ToLookup(static t => (t.ServiceId, t.Slot));
         foreach (ClusterTask task in left.OrderBy(NameText.Of, StringComparer.Ordinal))
         {
-            string state = Describe(task, others);
+            string state = Describe(task, slots[(task.ServiceId, task.Slot)]);
             _reported.TryAdd(task.Id, (NameText.Of(task), []));
 
             // The error of each attempt can have the id of another task or container.
@@ -84,7 +105,7 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
 
     private static bool IsMoving(ClusterTask task) => task.MustRun() && task.IsBeingReplaced();
 
-    private static string Describe(ClusterTask task, IEnumerable<ClusterTask> others)
+    private static string Describe(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
         if (!task.MustRun())
         {
@@ -97,8 +118,8 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
         }
 
         // The next attempt has no error yet, so the last error stays on the screen.
-        string? problem = others
-            .Where(t => t.ServiceId == task.ServiceId && t.Slot == task.Slot && TaskReasons.CreatedAt(t) >= TaskReasons.CreatedAt(task))
+        string? problem = slot
+            .Where(t => TaskReasons.CreatedAt(t) >= TaskReasons.CreatedAt(task))
             .OrderBy(TaskReasons.CreatedAt)
             .Select(TaskReasons.Of)
             .LastOrDefault(static reason => reason.Length > 0);

@@ -13,7 +13,8 @@ namespace Swarm.Client;
 /// </summary>
 public class RebalanceOperations
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    // The managers store the status in a resource of this kind.
+    private const string ResourceKind = "swarm.ext.v1.rebalancing";
 
     private readonly ApiCalls _calls;
     private readonly ServiceOperations _services;
@@ -96,9 +97,25 @@ public class RebalanceOperations
     )
     {
         RebalanceStatus? last = null;
+        var status = new RebalanceStatus();
+        using var cache = new WaitCache(
+            _calls,
+            subjectId: null,
+            async token =>
+            {
+                status = await GetStatusAsync(token);
+                return [];
+            },
+            static _ => [WaitCache.Entry(ResourceKind)]
+        );
         while (true)
         {
-            RebalanceStatus status = await GetStatusAsync(cancellationToken);
+            // The stored format is private to the managers, so an event only signals that the status has changed.
+            if (!cache.IsConfirmed)
+            {
+                await cache.ReadAsync(cancellationToken);
+            }
+
             if (!status.Equals(last))
             {
                 progress?.Report(status);
@@ -110,7 +127,7 @@ public class RebalanceOperations
                 return status;
             }
 
-            await Task.Delay(PollInterval, _calls.Time, cancellationToken);
+            await cache.WaitForChangeAsync(pending: 1, TimeSpan.MaxValue, cancellationToken);
         }
     }
 

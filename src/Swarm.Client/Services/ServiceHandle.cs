@@ -35,7 +35,7 @@ public sealed class ServiceHandle
     public static implicit operator Service(ServiceHandle handle) => handle.Service;
 
     /// <summary>Waits until exactly the tasks of the current spec run.</summary>
-    /// <param name="options">The timeout and the interval between checks. Default: all default values.</param>
+    /// <param name="options">Sets the timeout. Default: all default values.</param>
     /// <param name="progress"><c>Report</c> is called for each change. <c>WaitAsync</c> continues when <c>Report</c> returns.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The progress at the end of the wait.</returns>
@@ -62,7 +62,7 @@ public sealed class ServiceHandle
     /// Removes the service and waits until all its tasks have ended. <see cref="ServiceOperations.RemoveAsync(string, CancellationToken)"/>
     /// does not wait.
     /// </summary>
-    /// <param name="options">The timeout and the interval between checks. Default: all default values.</param>
+    /// <param name="options">Sets the timeout. Default: all default values.</param>
     /// <param name="cancellationToken">Cancels the wait. The service stays removed.</param>
     /// <returns>Completes when no task of the service runs.</returns>
     /// <exception cref="SwarmException">The service does not exist, a task has not ended in time, or the call failed.</exception>

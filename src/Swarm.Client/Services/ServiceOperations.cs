@@ -23,13 +23,13 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
 
     /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
     protected ServiceOperations()
-        : this(null!, null!, TimeProvider.System) { }
+        : this(null!, null!) { }
 
-    internal ServiceOperations(ApiCalls calls, ObjectOperations<ClusterTask, TaskFilters> tasks, TimeProvider time)
+    internal ServiceOperations(ApiCalls calls, ObjectOperations<ClusterTask, TaskFilters> tasks)
         : base(calls, ObjectKind.Service)
     {
         _tasks = tasks;
-        _waiter = new ServiceWaiter(this, tasks, time);
+        _waiter = new ServiceWaiter(this, tasks, calls);
         _references = new ReferenceResolver(calls);
     }
 
@@ -392,7 +392,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
 
     /// <summary>Removes a service and waits until all its tasks have ended.</summary>
     /// <param name="id">The id or the name of the service.</param>
-    /// <param name="options">The timeout and the interval between checks.</param>
+    /// <param name="options">Sets the timeout.</param>
     /// <param name="cancellationToken">Cancels the wait. The service stays removed.</param>
     /// <returns>Completes when no task of the service runs.</returns>
     /// <exception cref="SwarmException">
@@ -486,8 +486,9 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     }
 
     /// <summary>Waits until exactly the tasks of the current spec run.</summary>
+    /// <remarks>The wait watches the service, so a fake clock only has to advance for timeouts, retries and configured delays.</remarks>
     /// <param name="id">The id or the name of the service.</param>
-    /// <param name="options">The timeout and the interval between checks. Default: all default values.</param>
+    /// <param name="options">Sets the timeout. Default: all default values.</param>
     /// <param name="progress"><c>Report</c> is called for each change. <c>WaitAsync</c> continues when <c>Report</c> returns.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>

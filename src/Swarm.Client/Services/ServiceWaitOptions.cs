@@ -11,9 +11,6 @@ public sealed class ServiceWaitOptions
     /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>Gets or sets the interval between two checks. Must be greater than 0. Default: 200 ms.</summary>
-    public TimeSpan PollInterval { get; set; } = TimeSpan.FromMilliseconds(200);
-
     /// <summary>Gets or sets how long the service must stay converged without interruption. Default: 0.</summary>
     public TimeSpan StableFor { get; set; } = TimeSpan.Zero;
 
@@ -27,10 +24,10 @@ public sealed class ServiceWaitOptions
     /// <exception cref="ArgumentException">A value is out of range.</exception>
     internal void Validate()
     {
-        if (Timeout <= TimeSpan.Zero || PollInterval <= TimeSpan.Zero || StableFor < TimeSpan.Zero)
+        if (Timeout <= TimeSpan.Zero || StableFor < TimeSpan.Zero)
         {
             throw new ArgumentException(
-                $"Timeout ({Timeout}) and PollInterval ({PollInterval}) must be greater than 0, and StableFor ({StableFor}) must not be negative."
+                $"Timeout ({Timeout}) must be greater than 0, and StableFor ({StableFor}) must not be negative."
             );
         }
     }

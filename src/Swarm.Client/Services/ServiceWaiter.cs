@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
@@ -8,17 +10,17 @@ using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
 namespace Swarm.Client;
 
 /// <summary>Waits until a service has converged, or until the tasks of a removed service have ended. Thread-safe.</summary>
-/// <param name="services">Reads the progress of services.</param>
+/// <param name="services">Reads and explains services.</param>
 /// <param name="tasks">Reads tasks.</param>
-/// <param name="time">The clock.</param>
-internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations<ClusterTask, TaskFilters> tasks, TimeProvider time)
+/// <param name="calls">Provides the connection and the clock.</param>
+internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations<ClusterTask, TaskFilters> tasks, ApiCalls calls)
 {
     // An explanation needs all tasks and nodes of the cluster. So it follows only after some time without a change, and then less and less often.
     private static readonly TimeSpan _firstExplanation = TimeSpan.FromSeconds(10);
 
     /// <summary>Waits until exactly the tasks of the current spec run. See <see cref="ServiceOperations.WaitAsync"/>.</summary>
     /// <param name="id">The id of the service.</param>
-    /// <param name="options">The timeout and the interval between checks.</param>
+    /// <param name="options">Sets the timeout.</param>
     /// <param name="progress">Receives each change.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The progress at the end of the wait.</returns>
@@ -30,7 +32,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
     )
     {
         options.Validate();
-        var clock = new MonotonicClock(time);
+        var clock = new MonotonicClock(calls.Time);
         DateTimeOffset start = clock.Now;
         DateTimeOffset? convergedAt = null;
         ServiceProgress? reported = null;
@@ -39,9 +41,18 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         TimeSpan nextExplanation = _firstExplanation;
         string explanation = "";
         TimeSpan canaryTime = TimeSpan.Zero;
+        using var cache = new WaitCache(
+            calls,
+            id,
+            async token => [await services.ResolveAsync(id, token), .. await tasks.ListAsync(new() { ServiceIds = { id } }, token)],
+            _ => [WaitCache.Entry("service", new SelectBy { Id = id }), WaitCache.Entry("task", new SelectBy { ServiceId = id })]
+        );
+        await cache.ReadAsync(cancellationToken);
         while (true)
         {
-            ServiceProgress seen = await services.GetProgressAsync(id, cancellationToken);
+            Service service = cache.All<Service>()[0];
+            ClusterTask[] all = cache.All<ClusterTask>();
+            ServiceProgress seen = ServiceProgress.Of(service, all);
             if (options.AcceptsRollback && seen.Phase == ServicePhase.RolledBack)
             {
                 // All tasks run with the current spec.
@@ -49,6 +60,13 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
             }
 
             DateTimeOffset now = clock.Now;
+            bool mayFinish = seen is not ({ Phase: ServicePhase.Converging } or { IsGrowing: true });
+            if (!cache.IsConfirmed && ((mayFinish && seen != last) || now - start - canaryTime >= options.Timeout))
+            {
+                await cache.ReadAsync(cancellationToken);
+                continue;
+            }
+
             if (seen != last)
             {
                 last = seen;
@@ -94,25 +112,42 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
                 throw CreateError(seen, await ExplainAsync(id, cancellationToken), now - start);
             }
 
-            await Task.Delay(options.PollInterval, time, cancellationToken);
+            now = clock.Now;
+            TimeSpan[] limits =
+            [
+                GetRemaining(options.Timeout, now - start - canaryTime),
+                convergedAt is { } since ? GetRemaining(options.StableFor, now - since) : TimeSpan.MaxValue,
+                NeedsExplanation(last) ? GetRemaining(nextExplanation, now - changedAt) : TimeSpan.MaxValue,
+            ];
+
+            // A canary update finishes the wait while most tasks are still outdated.
+            int pending = mayFinish || Canaries.AreActive(service) ? 0 : all.Count(task => IsPending(service, task));
+            await cache.WaitForChangeAsync(pending, limits.Min(), cancellationToken);
         }
     }
 
     /// <summary>Waits until no task of a removed service runs.</summary>
     /// <param name="id">The id of the service.</param>
-    /// <param name="options">The timeout and the interval between checks.</param>
+    /// <param name="options">Sets the timeout.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>Completes when all tasks have ended.</returns>
     /// <exception cref="SwarmException">DeadlineExceeded: a task has not ended in time.</exception>
     public async Task WaitForEndAsync(string id, ServiceWaitOptions options, CancellationToken cancellationToken)
     {
-        var clock = new MonotonicClock(time);
+        var clock = new MonotonicClock(calls.Time);
         DateTimeOffset start = clock.Now;
+        using var cache = new WaitCache(
+            calls,
+            subjectId: null,
+            async token => await tasks.ListAsync(new() { ServiceIds = { id } }, token),
+            _ => [WaitCache.Entry("task", new SelectBy { ServiceId = id })]
+        );
+        await cache.ReadAsync(cancellationToken);
         while (true)
         {
             // A task without a node does not run. The cluster deletes it.
-            IReadOnlyList<ClusterTask> all = await tasks.ListAsync(new() { ServiceIds = { id } }, cancellationToken);
-            if (all.FirstOrDefault(static t => t.NodeId.Length > 0 && !t.ObservedState().IsTerminal()) is not { } running)
+            ClusterTask[] left = [.. cache.All<ClusterTask>().Where(static t => t.NodeId.Length > 0 && !t.ObservedState().IsTerminal())];
+            if (left is not [{ } running, ..])
             {
                 return;
             }
@@ -127,9 +162,17 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
                 );
             }
 
-            await Task.Delay(options.PollInterval, time, cancellationToken);
+            await cache.WaitForChangeAsync(left.Length, options.Timeout - waited, cancellationToken);
         }
     }
+
+    // The canary time can make the elapsed time negative, which would overflow with a limit of TimeSpan.MaxValue.
+    private static TimeSpan GetRemaining(TimeSpan limit, TimeSpan elapsed) => elapsed > TimeSpan.Zero ? limit - elapsed : limit;
+
+    private static bool IsPending(Service service, ClusterTask task) =>
+        task.DesiredState <= TaskState.Complete
+        && !task.ObservedState().IsTerminal()
+        && (task.ObservedState() < TaskState.Running || service.IsBatchJob() || !ServiceProgress.IsCurrent(service, task));
 
     // The tasks themselves do not say why a node does not start them, or why a global service has no tasks.
     private static bool NeedsExplanation(ServiceProgress seen) =>

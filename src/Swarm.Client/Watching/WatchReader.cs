@@ -142,7 +142,7 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
         _version = isHistoryLost ? 0 : _version;
     }
 
-    private static IStoreObject? Unwrap(Api.Objects.Object? o) =>
+    internal static IStoreObject? Unwrap(Api.Objects.Object? o) =>
         o?.ObjectCase switch
         {
             Api.Objects.Object.ObjectOneofCase.Node => o.Node,

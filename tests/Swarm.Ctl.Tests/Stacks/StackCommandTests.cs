@@ -224,7 +224,7 @@ public sealed class StackCommandTests : IDisposable
         Task<CtlResult> deploy = manager.CtlAsync("stack", "deploy", "-c", path, "--wait", "--wait-timeout", "100000h", "st");
 
         // The clock is simulated. Service b converges after a second, and service a fails only when it is removed.
-        await Eventually.TrueAsync(() => manager.Time.GetUtcNow() > start.AddMinutes(5));
+        await Eventually.TrueAsync(() => manager.Time.GetUtcNow() > start.AddHours(5));
         await manager.Client.Services.RemoveAsync(ids[1], TestContext.Current.CancellationToken);
         await manager.Client.Services.RemoveAsync(ids[0], TestContext.Current.CancellationToken);
         CtlResult result = await deploy;

@@ -2,6 +2,7 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Scheduler;
@@ -19,7 +20,6 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
     /// <summary>The name of the service that exists during a check.</summary>
     internal const string ServiceName = "network-doctor";
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300);
     private readonly TimeProvider _time = time ?? TimeProvider.System;
 
     /// <summary>Checks all networks. This takes some seconds, and longer if there are problems.</summary>
@@ -159,20 +159,26 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
     )
     {
         long start = _time.GetTimestamp();
+        using var cache = new WaitCache(
+            new ApiCalls(client.Invoker, _time),
+            subjectId: null,
+            async token => await client.Tasks.ListAsync(new() { ServiceIds = { service } }, token),
+            _ => [WaitCache.Entry("task", new SelectBy { ServiceId = service })]
+        );
+        await cache.ReadAsync(cancellationToken);
         while (true)
         {
-            Dictionary<string, ClusterTask> tasks = (await client.Tasks.ListAsync(new() { ServiceIds = { service } }, cancellationToken))
+            Dictionary<string, ClusterTask> tasks = cache.All<ClusterTask>()
                 .GroupBy(static t => t.NodeId)
                 .ToDictionary(static t => t.Key, static t => t.First());
-            if (
-                Array.TrueForAll(nodes, n => tasks.TryGetValue(n.Id, out ClusterTask? task) && NetworkCheckPlan.HasEnded(task))
-                || _time.GetElapsedTime(start) >= timeout
-            )
+            int pending = nodes.Count(n => !tasks.TryGetValue(n.Id, out ClusterTask? task) || !NetworkCheckPlan.HasEnded(task));
+            TimeSpan remaining = timeout - _time.GetElapsedTime(start);
+            if (pending == 0 || remaining <= TimeSpan.Zero)
             {
                 return tasks;
             }
 
-            await Task.Delay(PollInterval, _time, cancellationToken);
+            await cache.WaitForChangeAsync(pending, remaining, cancellationToken);
         }
     }
 
