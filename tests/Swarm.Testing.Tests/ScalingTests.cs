@@ -2,6 +2,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Time.Testing;
+using NuGet.Versioning;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
@@ -304,7 +305,7 @@ public sealed class ScalingTests
         static ServiceDeclaration Declare(string version, int max) =>
             new(
                 Web().Replicas(1, max).Build(),
-                ApplicationVersion.TryParse(version, out ApplicationVersion? parsed) ? parsed : throw new FormatException()
+                NuGetVersion.TryParse(version, out NuGetVersion? parsed) ? parsed : throw new FormatException()
             );
     }
 

@@ -2,6 +2,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using Google.Protobuf;
+using NuGet.Versioning;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -25,14 +26,17 @@ internal sealed class ServiceDeclaration
     /// </summary>
     public const string StartLabel = DeployedReplicas.DeclarationStartLabel;
 
+    // The SDK gives this version to projects that do not set one.
+    private const string DefaultVersion = "1.0.0";
+
     private readonly ServiceSpec _declared;
-    private readonly ApplicationVersion _version;
+    private readonly NuGetVersion _version;
     private readonly string _digest;
 
     /// <summary>Creates a declaration.</summary>
     /// <param name="spec">The spec of the service. It is copied.</param>
     /// <param name="version">The version of the declaration.</param>
-    public ServiceDeclaration(ServiceSpec spec, ApplicationVersion version)
+    public ServiceDeclaration(ServiceSpec spec, NuGetVersion version)
     {
         _declared = spec.Clone();
         _version = version;
@@ -42,11 +46,11 @@ internal sealed class ServiceDeclaration
         {
             // The code of the task is part of the program. So the task needs a node whose program has the same version.
             Spec.Task.Placement ??= new Placement();
-            Spec.Task.Placement.Constraints.Add($"{ApplicationLabels.ConstraintPrefix}{Name} == {version}");
+            Spec.Task.Placement.Constraints.Add($"{ApplicationLabels.ConstraintPrefix}{Name} == {Version}");
         }
 
         _digest = GetDigest(Spec);
-        Spec.Annotations.Labels[Label] = $"{version} {_digest}";
+        Spec.Annotations.Labels[Label] = $"{Version} {_digest}";
     }
 
     /// <summary>Gets the spec to store in the cluster. Do not change it.</summary>
@@ -54,7 +58,7 @@ internal sealed class ServiceDeclaration
 
     public string Name => Spec.Annotations.Name;
 
-    public string Version => _version.ToString();
+    public string Version => _version.ToNormalizedString();
 
     /// <summary>Gets the label of a node whose program declares this service. Its value is the version.</summary>
     public string EngineLabel => ApplicationLabels.ServicePrefix + Name;
@@ -68,7 +72,7 @@ internal sealed class ServiceDeclaration
     public DeclarationStatus GetStatus(ServiceSpec stored)
     {
         string[] label = stored.Annotations.Labels.TryGetValue(Label, out string? text) ? text.Split(' ') : [];
-        if (label.Length != 2 || !ApplicationVersion.TryParse(label[0], out ApplicationVersion? version))
+        if (label.Length != 2 || !NuGetVersion.TryParse(label[0], out NuGetVersion? version))
         {
             return DeclarationStatus.Foreign;
         }
@@ -168,7 +172,7 @@ internal sealed class ServiceDeclaration
         }
     }
 
-    private bool IsUnversioned(ApplicationStart start) => start.IsDevelopment || _version.IsDefault;
+    private bool IsUnversioned(ApplicationStart start) => start.IsDevelopment || Version == DefaultVersion;
 
     // A program that starts now needs no clock. But a worker with old code can become a manager after weeks, and must not win then.
     private static bool IsLater(ApplicationStart start, ServiceSpec stored) =>

@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using NuGet.Versioning;
 using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Core;
@@ -87,8 +88,8 @@ public static class SwarmBuilderServiceExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(spec);
-        ApplicationVersion? parsed = ApplicationVersion.Current;
-        if (version is not null && !ApplicationVersion.TryParse(version, out parsed))
+        NuGetVersion? parsed = version is null ? ApplicationBuild.Version : ApplicationBuild.ParseVersion(version);
+        if (parsed is null)
         {
             throw new ArgumentException($"'{version}' is not a version. Use a form such as 1.4.0 or 2.0.0-beta.1.", nameof(version));
         }

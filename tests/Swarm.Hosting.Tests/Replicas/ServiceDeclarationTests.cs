@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using NuGet.Versioning;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Runtime;
@@ -99,7 +100,7 @@ public sealed class ServiceDeclarationTests
                 Annotations = new Annotations { Name = "web" },
                 Task = new TaskSpec { Container = new ContainerSpec { Image = "nginx" } },
             },
-            ApplicationVersion.Current
+            ApplicationBuild.Version
         );
 
         Assert.Equal([$"engine.labels.{declaration.EngineLabel} == 1.4.0"], declaration.Spec.Task.Placement.Constraints);
@@ -108,7 +109,7 @@ public sealed class ServiceDeclarationTests
 
     private static ServiceDeclaration Declare(string version, ulong replicas)
     {
-        Assert.True(ApplicationVersion.TryParse(version, out ApplicationVersion? parsed));
+        Assert.True(NuGetVersion.TryParse(version, out NuGetVersion? parsed));
         return new ServiceDeclaration(
             new ServiceSpec
             {

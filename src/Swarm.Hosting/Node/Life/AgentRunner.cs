@@ -331,7 +331,7 @@ internal sealed class AgentRunner(
             options.EngineLabels[ClaimSpace.Label] = memory.ToString(CultureInfo.InvariantCulture);
         }
 
-        options.EngineLabels.TryAdd(CrashPolicy.BuildLabel, ApplicationVersion.CurrentBuild);
+        options.EngineLabels.TryAdd(CrashPolicy.BuildLabel, ApplicationBuild.Id);
         options.EngineLabels[NodeVersions.Label] = NodeVersions.Current;
         options.EngineLabels[NodeInstances.Label] = $"{new SeededRandom(context.Dependencies.Seed, InstanceStream).NextUInt64():x16}";
         PlacementPluginReport.AddTo(options.EngineLabels, context.Dependencies.Manager.PlacementPlugins);

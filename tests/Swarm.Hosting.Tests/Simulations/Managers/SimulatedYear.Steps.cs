@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
+using NuGet.Versioning;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -252,7 +253,7 @@ internal sealed partial class SimulatedYear
     // The program declares a service, whose tasks need a node with the same version.
     private bool Upgrade()
     {
-        Require(ApplicationVersion.TryParse($"{++_version}.0.0", out ApplicationVersion? version), "the version is not valid");
+        Require(NuGetVersion.TryParse($"{++_version}.0.0", out NuGetVersion? version), "the version is not valid");
         var declaration = new ServiceDeclaration(CreateSpec(Declared, 5), version!);
         SimulatedNode[] nodes = [.. Running];
         foreach (SimulatedNode node in _cluster.Machines)
