@@ -122,7 +122,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
                 either.Token
             );
             _services.LogLimit.DefaultDriver = info.LoggingDriver ?? "";
-            EngineApiVersion version = (await _services.Access.ConnectAsync(either.Token)).Version;
+            Version version = (await _services.Access.ConnectAsync(either.Token)).Version;
             _services.Description = EngineDescriptions.Of(info, await ListLocalVolumesAsync(either.Token), version);
             _isFull = await _services.Disk.IsFullAsync(info, _nodeIds.LastOrDefault() ?? "", _services, either.Token);
             cancellationToken.ThrowIfCancellationRequested();

@@ -29,7 +29,7 @@ public sealed class ClusterAccessTests : IAsyncLifetime
     {
         const string Text = "the same object";
         var access = new ClusterAccess(App.Node, TimeProvider.System);
-        SwarmClient client = access.GetClient(new EngineRequest(new DefaultHttpContext(), ApiVersion.Newest, maxBodyBytes: 0));
+        SwarmClient client = access.GetClient(new EngineRequest(new DefaultHttpContext(), ApiVersions.Newest, maxBodyBytes: 0));
         var annotations = new Annotations { Name = "settings", Labels = { ["text"] = Text } };
         var create = new CreateConfigRequest
         {

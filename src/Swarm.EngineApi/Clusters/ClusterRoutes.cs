@@ -8,8 +8,8 @@ namespace Swarm.EngineApi.Clusters;
 /// <summary>The routes of the cluster: create, join, leave, change, lock and unlock it.</summary>
 internal sealed class ClusterRoutes(ClusterAccess cluster, ClusterMembership membership)
 {
-    private static readonly ApiVersion HasAddressPools = new(1, 39);
-    private static readonly ApiVersion HasDataPathPort = new(1, 40);
+    private static readonly Version HasAddressPools = new(1, 39);
+    private static readonly Version HasDataPathPort = new(1, 40);
 
     public static void Map(RouteGroup<ClusterRoutes> routes)
     {

@@ -22,7 +22,7 @@ internal readonly record struct EngineEvent(long Time, ReadOnlyMemory<byte> Json
 /// <param name="version">The version of the API that the client uses.</param>
 /// <param name="filters">The filters of the client as JSON. The engine also evaluates them.</param>
 /// <param name="time">The clock for new attempts.</param>
-internal sealed class EngineEventReader(INodeEngine engine, ApiVersion version, string filters, TimeProvider time)
+internal sealed class EngineEventReader(INodeEngine engine, Version version, string filters, TimeProvider time)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 

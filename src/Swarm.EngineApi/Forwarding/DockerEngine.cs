@@ -31,7 +31,7 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
     public async Task ForwardAsync(EngineRequest request)
     {
         HttpContext http = request.Http;
-        ApiVersion newest;
+        Version newest;
         try
         {
             newest = await _link.CheckAsync(request.Aborted);
@@ -65,9 +65,9 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
     }
 
     public Task<JsonDocument?> GetAsync(string path, CancellationToken cancellationToken) =>
-        GetAsync(path, ApiVersion.Newest, cancellationToken);
+        GetAsync(path, ApiVersions.Newest, cancellationToken);
 
-    public async Task<JsonDocument?> GetAsync(string path, ApiVersion version, CancellationToken cancellationToken)
+    public async Task<JsonDocument?> GetAsync(string path, Version version, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(EngineLink.ResponseTimeout, time);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
@@ -81,7 +81,7 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
         }
     }
 
-    public async Task<JsonDocument?> ReadAsync(string path, ApiVersion version, CancellationToken cancellationToken)
+    public async Task<JsonDocument?> ReadAsync(string path, Version version, CancellationToken cancellationToken)
     {
         try
         {
@@ -97,7 +97,7 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
     public async Task<JsonDocument?> PostAsync(string path, string? body, CancellationToken cancellationToken)
     {
         using HttpContent? content = body is null ? null : new StringContent(body, Encoding.UTF8, EngineJson.ContentType);
-        using HttpResponseMessage? response = await SendAsync(path, ApiVersion.Newest, cancellationToken, content, HttpMethod.Post);
+        using HttpResponseMessage? response = await SendAsync(path, ApiVersions.Newest, cancellationToken, content, HttpMethod.Post);
         try
         {
             return response?.StatusCode == HttpStatusCode.OK
@@ -115,11 +115,11 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
 
     public async Task<bool> IsMissingAsync(string path, CancellationToken cancellationToken)
     {
-        using HttpResponseMessage? response = await SendAsync(path, ApiVersion.Newest, cancellationToken);
+        using HttpResponseMessage? response = await SendAsync(path, ApiVersions.Newest, cancellationToken);
         return response?.StatusCode == HttpStatusCode.NotFound;
     }
 
-    public async Task<Stream?> OpenAsync(string path, ApiVersion version, CancellationToken cancellationToken)
+    public async Task<Stream?> OpenAsync(string path, Version version, CancellationToken cancellationToken)
     {
         HttpResponseMessage? response = await SendAsync(path, version, cancellationToken);
         if (response?.StatusCode == HttpStatusCode.OK)
@@ -150,7 +150,7 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
     // Returns null if the engine does not respond.
     private async Task<HttpResponseMessage?> SendAsync(
         string path,
-        ApiVersion version,
+        Version version,
         CancellationToken cancellationToken,
         HttpContent? content = null,
         HttpMethod? method = null
@@ -158,7 +158,7 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
     {
         try
         {
-            ApiVersion newest = await _link.CheckAsync(cancellationToken);
+            Version newest = await _link.CheckAsync(cancellationToken);
             string prefix = EngineTransformer.GetPrefix(version < newest ? version : newest);
             using var message = new HttpRequestMessage(method ?? HttpMethod.Get, prefix + path) { Content = content };
             return await _link.Client.SendAsync(message, cancellationToken);

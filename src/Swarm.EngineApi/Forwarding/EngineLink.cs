@@ -53,7 +53,7 @@ internal sealed class EngineLink : IDisposable
     /// <summary>Checks that the engine responds.</summary>
     /// <returns>The newest version of the API that both the engine and this package support.</returns>
     /// <exception cref="EngineApiException">The engine does not respond. The text says what to do.</exception>
-    public async Task<ApiVersion> CheckAsync(CancellationToken cancellationToken)
+    public async Task<Version> CheckAsync(CancellationToken cancellationToken)
     {
         Check check;
         lock (_lock)
@@ -106,13 +106,13 @@ internal sealed class EngineLink : IDisposable
     private Check StartCheck()
     {
         var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Task<ApiVersion> ping = PingAsync(started.Task);
+        Task<Version> ping = PingAsync(started.Task);
         var check = new Check(ping, ping.WaitAsync(ResponseTimeout, _time));
         started.SetResult();
         return check;
     }
 
-    private async Task<ApiVersion> PingAsync(Task started)
+    private async Task<Version> PingAsync(Task started)
     {
         await started;
         using var limit = new CancellationTokenSource(CheckTimeout, _time);
@@ -136,8 +136,8 @@ internal sealed class EngineLink : IDisposable
                 );
             }
 
-            ApiVersion newest = FindHeader(response, "Api-Version") is { Length: > 0 } text ? ApiVersion.Parse(text) : ApiVersion.Oldest;
-            return newest < ApiVersion.Newest ? newest : ApiVersion.Newest;
+            Version newest = FindHeader(response, "Api-Version") is { Length: > 0 } text ? ApiVersions.Parse(text) : ApiVersions.Oldest;
+            return newest < ApiVersions.Newest ? newest : ApiVersions.Newest;
         }
         catch (OperationCanceledException)
         {
@@ -160,5 +160,5 @@ internal sealed class EngineLink : IDisposable
 
     /// <param name="Ping">The response. It can still arrive after the timeout.</param>
     /// <param name="Result">The response within the timeout.</param>
-    private sealed record Check(Task<ApiVersion> Ping, Task<ApiVersion> Result);
+    private sealed record Check(Task<Version> Ping, Task<Version> Result);
 }

@@ -30,7 +30,7 @@ internal sealed class EngineTransformer : HttpTransformer
     }
 
     /// <summary>Gets the start of the address for requests with a version.</summary>
-    public static string GetPrefix(ApiVersion version) => $"{EngineLink.BaseAddress}/v{version}";
+    public static string GetPrefix(Version version) => $"{EngineLink.BaseAddress}/v{version}";
 
     public override async ValueTask TransformRequestAsync(
         HttpContext httpContext,

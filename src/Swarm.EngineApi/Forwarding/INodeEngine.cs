@@ -36,10 +36,10 @@ internal interface INodeEngine
     /// <param name="version">The version of the API that the client uses.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
     /// <returns>The response. Null if there is no engine, if it does not respond, or if it returns an error.</returns>
-    Task<JsonDocument?> GetAsync(string path, ApiVersion version, CancellationToken cancellationToken) => GetAsync(path, cancellationToken);
+    Task<JsonDocument?> GetAsync(string path, Version version, CancellationToken cancellationToken) => GetAsync(path, cancellationToken);
 
     /// <summary>Gets an object or list without a timeout. Engines with many files need minutes to measure volumes and containers.</summary>
-    Task<JsonDocument?> ReadAsync(string path, ApiVersion version, CancellationToken cancellationToken) =>
+    Task<JsonDocument?> ReadAsync(string path, Version version, CancellationToken cancellationToken) =>
         Task.FromResult<JsonDocument?>(null);
 
     /// <summary>Changes something in the engine.</summary>
@@ -60,7 +60,7 @@ internal interface INodeEngine
     /// <param name="version">The version of the API that the client uses.</param>
     /// <param name="cancellationToken">Cancels the request, but not the stream.</param>
     /// <returns>The body of the response. Null if there is no engine, if it does not respond, or if it returns an error.</returns>
-    Task<Stream?> OpenAsync(string path, ApiVersion version, CancellationToken cancellationToken) => Task.FromResult<Stream?>(null);
+    Task<Stream?> OpenAsync(string path, Version version, CancellationToken cancellationToken) => Task.FromResult<Stream?>(null);
 
     /// <summary>Finds the reason why the engine cannot handle requests now.</summary>
     /// <returns>The reason, and what to do. Null if the engine responds.</returns>

@@ -31,7 +31,7 @@ internal static class EngineEndpoint
                 );
             }
 
-            await route(new EngineRequest(http, ApiVersion.Negotiate(version), maxBodyBytes));
+            await route(new EngineRequest(http, ApiVersions.Negotiate(version), maxBodyBytes));
         }
         catch (Exception) when (http.RequestAborted.IsCancellationRequested)
         {
@@ -55,7 +55,7 @@ internal static class EngineEndpoint
             await WriteErrorAsync(
                 http,
                 known ?? EngineApiException.ServerError($"internal error: {e.Message}"),
-                isPlainText: version is not null && ApiVersion.Parse(version) < ApiVersion.Oldest
+                isPlainText: version is not null && ApiVersions.Parse(version) < ApiVersions.Oldest
             );
         }
     }
@@ -74,7 +74,7 @@ internal static class EngineEndpoint
 
     private static void AddHeaders(IHeaderDictionary headers)
     {
-        headers["Api-Version"] = ApiVersion.Newest.ToString();
+        headers["Api-Version"] = ApiVersions.Newest.ToString();
         headers["Docker-Experimental"] = "false";
         headers["Ostype"] = "linux";
         headers.Server = $"Docker/{EngineVersion} (linux)";
@@ -83,7 +83,7 @@ internal static class EngineEndpoint
     // Clients that are too old expect a text, not JSON.
     private static async Task WriteErrorAsync(HttpContext http, EngineApiException error, bool isPlainText)
     {
-        var response = new EngineRequest(http, ApiVersion.Newest, maxBodyBytes: 0);
+        var response = new EngineRequest(http, ApiVersions.Newest, maxBodyBytes: 0);
         if (isPlainText)
         {
             http.Response.Headers.XContentTypeOptions = "nosniff";

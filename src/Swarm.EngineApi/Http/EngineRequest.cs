@@ -18,7 +18,7 @@ namespace Swarm.EngineApi.Http;
 /// <param name="http">The HTTP request.</param>
 /// <param name="version">The version of the API that the client uses.</param>
 /// <param name="maxBodyBytes">The maximum size of a body that is read.</param>
-internal sealed class EngineRequest(HttpContext http, ApiVersion version, int maxBodyBytes)
+internal sealed class EngineRequest(HttpContext http, Version version, int maxBodyBytes)
 {
     private const int ChunkBytes = 16 * 1024;
 
@@ -26,7 +26,7 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version, int ma
     public HttpContext Http => http;
 
     /// <summary>Gets the version of the API that the client uses.</summary>
-    public ApiVersion Version => version;
+    public Version Version => version;
 
     /// <summary>Gets the token that is cancelled when the client disconnects.</summary>
     public CancellationToken Aborted => http.RequestAborted;

@@ -22,7 +22,7 @@ internal sealed class LogRoutes(ClusterAccess cluster)
     private const string MultiplexedStream = "application/vnd.docker.multiplexed-stream";
 
     // Older clients expect the same type for streams with and without frames.
-    private static readonly ApiVersion FirstWithMultiplexedType = new(1, 42);
+    private static readonly Version FirstWithMultiplexedType = new(1, 42);
 
     public static void Map(RouteGroup<LogRoutes> routes)
     {

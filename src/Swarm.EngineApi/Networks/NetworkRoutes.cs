@@ -20,7 +20,7 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
 {
     private const string Kind = "network";
 
-    private static readonly ApiVersion FirstWithIpv4Option = new(1, 48);
+    private static readonly Version FirstWithIpv4Option = new(1, 48);
 
     public static void Map(RouteGroup<NetworkRoutes> routes)
     {

@@ -82,7 +82,7 @@ internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind,
     private async Task CreateAsync(EngineRequest request)
     {
         TSpec sent = await request.ReadAsync<TSpec>();
-        if (sent.Templating is not null && request.Version < new ApiVersion(1, 37))
+        if (sent.Templating is not null && request.Version < new Version(1, 37))
         {
             // The client could not show the setting again.
             throw EngineApiException.BadRequest($"{kind} templating is not supported on the specified API version: {request.Version}");

@@ -37,7 +37,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
     private async Task ListAsync(EngineRequest request)
     {
         Filters filters = request.ReadFilters("id", "label", "mode", "name", "runtime");
-        bool hasStatus = request.Version >= new ApiVersion(1, 41) && request.StrictFlag("status");
+        bool hasStatus = request.Version >= new Version(1, 41) && request.StrictFlag("status");
         StoreView state = await cluster.ReadAsync(request);
         List<DockerService> services =
         [
@@ -220,7 +220,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
     // Newer clients find the digest themselves.
     private async Task<List<string>?> AddDigestAsync(EngineRequest request, ServiceSpec spec)
     {
-        if (request.Version >= new ApiVersion(1, 30) || spec.Task.Container is not { } container)
+        if (request.Version >= new Version(1, 30) || spec.Task.Container is not { } container)
         {
             return null;
         }

@@ -38,7 +38,7 @@ internal static class ServiceSpecMapping
     /// </param>
     /// <returns>A new message. The caller can change it. Without a name in the request, it has a random name.</returns>
     /// <exception cref="EngineApiException">The spec is not valid. The text is Docker's text.</exception>
-    public static ServiceSpec ToSpec(DockerServiceSpec sent, ApiVersion version, ServiceSpec? stored = null)
+    public static ServiceSpec ToSpec(DockerServiceSpec sent, Version version, ServiceSpec? stored = null)
     {
         VersionLimits.Apply(sent, version);
         var spec = new ServiceSpec

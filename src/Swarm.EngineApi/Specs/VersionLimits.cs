@@ -9,15 +9,15 @@ internal static class VersionLimits
     /// <summary>Removes fields.</summary>
     /// <param name="spec">The spec from the client. This method changes it.</param>
     /// <param name="version">The version that the client uses.</param>
-    public static void Apply(DockerServiceSpec spec, ApiVersion version)
+    public static void Apply(DockerServiceSpec spec, Version version)
     {
         DockerTaskSpec task = spec.TaskTemplate;
-        if (version < new ApiVersion(1, 40) && task.Placement is { } placement)
+        if (version < new Version(1, 40) && task.Placement is { } placement)
         {
             placement.MaxReplicas = 0;
         }
 
-        if (version < new ApiVersion(1, 41))
+        if (version < new Version(1, 41))
         {
             spec.Mode.ReplicatedJob = null;
             spec.Mode.GlobalJob = null;
@@ -33,10 +33,10 @@ internal static class VersionLimits
         }
     }
 
-    private static void Apply(DockerContainerSpec container, ApiVersion version)
+    private static void Apply(DockerContainerSpec container, Version version)
     {
         DockerPrivileges? privileges = container.Privileges;
-        if (version < new ApiVersion(1, 40))
+        if (version < new Version(1, 40))
         {
             container.Sysctls = null;
             if (privileges?.CredentialSpec is { } credentials)
@@ -50,14 +50,14 @@ internal static class VersionLimits
             }
         }
 
-        if (version < new ApiVersion(1, 41))
+        if (version < new Version(1, 41))
         {
             container.CapabilityAdd = null;
             container.CapabilityDrop = null;
             container.Ulimits = null;
         }
 
-        if (version < new ApiVersion(1, 44))
+        if (version < new Version(1, 44))
         {
             if (privileges is not null)
             {
@@ -72,7 +72,7 @@ internal static class VersionLimits
             }
         }
 
-        if (version < new ApiVersion(1, 46))
+        if (version < new Version(1, 46))
         {
             container.OomScoreAdj = 0;
             foreach (DockerMount mount in container.Mounts ?? [])

@@ -116,8 +116,8 @@ internal static class SystemVersion
         DockerVersion version = engine is { } found
             ? EngineJson.Read<DockerVersion>(Encoding.UTF8.GetBytes(found.GetRawText()))
             : DescribeMachine();
-        version.ApiVersion = ApiVersion.Newest.ToString();
-        version.MinApiVersion = ApiVersion.Oldest.ToString();
+        version.ApiVersion = ApiVersions.Newest.ToString();
+        version.MinApiVersion = ApiVersions.Oldest.ToString();
         version.Components ??= [];
         if (version.Components.Find(static c => c.Name == EngineComponent)?.Details is { } details)
         {

@@ -16,7 +16,7 @@ namespace Swarm.EngineApi.Volumes;
 internal sealed class VolumeRoutes(ClusterAccess cluster, INodeEngine engine)
 {
     /// <summary>The first version with cluster volumes. Older clients do not know them.</summary>
-    public static readonly ApiVersion FirstVersion = new(1, 42);
+    public static readonly Version FirstVersion = new(1, 42);
 
     private const string Kind = "volume";
 

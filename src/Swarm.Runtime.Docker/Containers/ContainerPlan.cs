@@ -33,7 +33,7 @@ internal sealed record ContainerPlan(
 /// <param name="Dependencies">The secrets and configs of this node.</param>
 internal sealed record ContainerPlanContext(
     string NodeId,
-    EngineApiVersion EngineApiVersion,
+    Version EngineApiVersion,
     string? SecretsDirectory,
     ITaskDependencies Dependencies
 )

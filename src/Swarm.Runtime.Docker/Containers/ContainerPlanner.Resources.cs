@@ -11,7 +11,7 @@ internal static partial class ContainerPlanner
     private const long NanosPerCpu = 1_000_000_000;
     private const long CpuPeriodMicroseconds = 100_000;
 
-    private static void PutResources(ResourceRequirements? resources, EngineApiVersion engine, HostConfig host)
+    private static void PutResources(ResourceRequirements? resources, Version engine, HostConfig host)
     {
         if (resources is null)
         {
@@ -29,7 +29,7 @@ internal static partial class ContainerPlanner
         host.MemorySwappiness = resources.MemorySwappiness;
     }
 
-    private static void PutLimits(ResourceRequirements resources, Resources limits, EngineApiVersion engine, HostConfig host)
+    private static void PutLimits(ResourceRequirements resources, Resources limits, Version engine, HostConfig host)
     {
         if (limits.MemoryBytes > 0)
         {

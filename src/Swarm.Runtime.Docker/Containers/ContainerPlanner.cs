@@ -20,7 +20,7 @@ internal static partial class ContainerPlanner
     private static readonly TimeSpan DefaultStopGrace = TimeSpan.FromSeconds(10);
 
     // Since this API version, requests can contain mounts and CPU limits in billionths. Older versions use other fields.
-    private static readonly EngineApiVersion Mounts = new(1, 25);
+    private static readonly Version Mounts = new(1, 25);
 
     /// <summary>Creates the plan for the container of a task.</summary>
     /// <exception cref="TaskControllerException">Fatal: the specification is invalid, or this engine does not support it. Temporary: a
@@ -204,7 +204,7 @@ internal static partial class ContainerPlanner
         ContainerSpec spec,
         IReadOnlyList<DependencyFile> files,
         TaskTemplate template,
-        EngineApiVersion engine,
+        Version engine,
         CreateContainerParameters create
     )
     {

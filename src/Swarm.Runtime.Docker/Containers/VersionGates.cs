@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Runtime.Docker.Engine;
 using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Runtime.Docker.Containers;
@@ -9,7 +10,7 @@ namespace Swarm.Runtime.Docker.Containers;
 /// <param name="Feature">The name of the feature for error messages.</param>
 /// <param name="Since">The first API version with this feature. Older engines ignore it without an error.</param>
 /// <param name="IsUsed">Checks whether a task uses the feature.</param>
-internal sealed record VersionGate(string Feature, EngineApiVersion Since, Func<ClusterTask, bool> IsUsed);
+internal sealed record VersionGate(string Feature, Version Since, Func<ClusterTask, bool> IsUsed);
 
 /// <summary>
 /// The features that older engines do not support, from the change log of the Engine API. Features with another form for older engines are
@@ -47,11 +48,11 @@ internal static class VersionGates
 
     /// <summary>Checks that the engine supports all features of a task.</summary>
     /// <exception cref="TaskControllerException">Fatal: a feature is missing. The message contains the required version.</exception>
-    public static void Check(ClusterTask task, EngineApiVersion engine)
+    public static void Check(ClusterTask task, Version engine)
     {
-        if (engine < EngineApiVersion.Oldest)
+        if (engine < EngineAccess.Oldest)
         {
-            throw Rejection("a task", EngineApiVersion.Oldest, engine);
+            throw Rejection("a task", EngineAccess.Oldest, engine);
         }
 
         foreach (VersionGate gate in All)
@@ -63,7 +64,7 @@ internal static class VersionGates
         }
     }
 
-    private static TaskControllerException Rejection(string feature, EngineApiVersion since, EngineApiVersion engine) =>
+    private static TaskControllerException Rejection(string feature, Version since, Version engine) =>
         new($"{feature} needs Docker Engine API {since} or newer, but this node uses API {engine}");
 
     private static ContainerSpec Of(ClusterTask task) => task.Spec.Container;

@@ -19,7 +19,10 @@ namespace Swarm.Runtime.Docker.Engine;
 internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider time) : IDisposable
 {
     /// <summary>The newest API version that this executor supports.</summary>
-    private static readonly EngineApiVersion Newest = new(1, 51);
+    private static readonly Version Newest = new(1, 51);
+
+    /// <summary>The oldest API version that can run tasks.</summary>
+    public static readonly Version Oldest = new(1, 24);
 
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
@@ -33,26 +36,26 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
 
     /// <summary>Selects the API version.</summary>
     /// <exception cref="SwarmException">FailedPrecondition: there is no version that both sides support.</exception>
-    public static EngineApiVersion Choose(string? forced, string engineVersion, string? engineNewest, string? engineOldest)
+    public static Version Choose(string? forced, string engineVersion, string? engineNewest, string? engineOldest)
     {
-        EngineApiVersion newest = EngineApiVersion.TryParse(engineNewest, out EngineApiVersion high) ? high : default;
-        EngineApiVersion oldest = EngineApiVersion.TryParse(engineOldest, out EngineApiVersion low) ? low : default;
-        if (newest < EngineApiVersion.Oldest)
+        Version newest = Version.TryParse(engineNewest, out Version? high) ? high : new(0, 0);
+        Version oldest = Version.TryParse(engineOldest, out Version? low) ? low : new(0, 0);
+        if (newest < Oldest)
         {
             throw Rejected(
                 $"Docker Engine {engineVersion} is too old: it has API {newest}, "
-                    + $"but API {EngineApiVersion.Oldest} (Docker 1.12) or newer is required"
+                    + $"but API {Oldest} (Docker 1.12) or newer is required"
             );
         }
 
-        EngineApiVersion chosen;
+        Version chosen;
         if (forced is null)
         {
             chosen = newest < Newest ? newest : Newest;
         }
         else
         {
-            chosen = EngineApiVersion.Parse(forced);
+            chosen = Version.Parse(forced);
         }
 
         return chosen > newest || chosen < oldest
@@ -240,7 +243,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
                 options.CallTimeout,
                 stop
             );
-            EngineApiVersion chosen = Choose(options.ApiVersion, version.Version, version.APIVersion, version.MinAPIVersion);
+            Version chosen = Choose(options.ApiVersion, version.Version, version.APIVersion, version.MinAPIVersion);
             lock (_lock)
             {
                 stop.ThrowIfCancellationRequested();
@@ -301,7 +304,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
 }
 
 /// <summary>A client and its API version.</summary>
-internal sealed record EngineSession(DockerClient Client, EngineApiVersion Version)
+internal sealed record EngineSession(DockerClient Client, Version Version)
 {
     /// <summary>Gets whether the engine is Docker Desktop. It runs in a virtual machine, also on Linux.</summary>
     public bool IsDesktop { get; init; }

@@ -23,8 +23,8 @@ internal static class EngineDescriptions
 
     public static NodeDescription Of(
         SystemInfoResponse info,
-        IEnumerable<VolumeResponse>? volumes = null,
-        EngineApiVersion version = default
+        IEnumerable<VolumeResponse>? volumes,
+        Version version
     )
     {
         var engine = new EngineDescription

@@ -29,7 +29,7 @@ internal static class EngineTransport
     private const int KeepAliveProbes = 3;
 
     /// <exception cref="Core.SwarmException">FailedPrecondition: the certificates cannot be used.</exception>
-    public static DockerClient Build(EngineAddress address, EngineApiVersion? version)
+    public static DockerClient Build(EngineAddress address, Version? version)
     {
         // The files are read for each new client, because certificates can be renewed.
         SslClientAuthenticationOptions? tls = address.Certificates is { } directory
@@ -38,7 +38,7 @@ internal static class EngineTransport
         var transport = new NativeHttpTransportOptions { ConfigureHandler = handler => Configure(handler, address, tls) };
         DockerClientBuilder builder = new DockerClientBuilder().WithEndpoint(address.Http).WithTimeout(Timeout.InfiniteTimeSpan);
         builder = tls is null ? builder : builder.WithAuthProvider(EngineTls.Instance);
-        builder = version is { } v ? builder.WithApiVersion(new Version(v.Major, v.Minor)) : builder;
+        builder = version is null ? builder : builder.WithApiVersion(version);
         return builder.WithTransportOptions(LogDetailsHandlerFactory.Instance, transport).Build();
     }
 

@@ -10,11 +10,11 @@ namespace Swarm.Runtime.Docker.Engine;
 internal static class VolumeIdentities
 {
     // Earlier engines return the time of the last change in the folder of the volume (moby#38274).
-    private static readonly EngineApiVersion KeepsCreationTime = new(1, 43);
+    private static readonly Version KeepsCreationTime = new(1, 43);
 
     public static bool IsAnonymous(string? volume) => volume is { Length: 64 } && volume.All(char.IsAsciiHexDigitLower);
 
-    public static string Of(VolumeResponse volume, EngineApiVersion engine)
+    public static string Of(VolumeResponse volume, Version engine)
     {
         if (volume.Labels is { } labels && labels.TryGetValue(VolumeIdentity.Label, out string? task))
         {

@@ -61,7 +61,7 @@ internal sealed class DockerExec(
         string execId = await CreateAsync(services, containerId, parameters, cancellationToken);
         ExecConnection connection = await ExecConnection.OpenAsync(services.Access, execId, start.TerminalSize, cancellationToken);
         var exec = new DockerExec(services, containerId, execId, start, marker, connection);
-        if (start.TerminalSize is { } size && session.Version < new EngineApiVersion(1, 42))
+        if (start.TerminalSize is { } size && session.Version < new Version(1, 42))
         {
             await exec.ResizeAsync(size, cancellationToken);
         }

@@ -11,7 +11,7 @@ public sealed class ApiVersionTests
     [InlineData("1.24", 1, 24)]
     [InlineData("1.41", 1, 41)]
     public void Negotiate_SupportedVersion_IsUsed(string? requested, int major, int minor) =>
-        Assert.Equal(new ApiVersion(major, minor), ApiVersion.Negotiate(requested));
+        Assert.Equal(new Version(major, minor), ApiVersions.Negotiate(requested));
 
     [Theory]
     [InlineData("1.60", "client version 1.60 is too new. Maximum supported API version is 1.51")]
@@ -25,16 +25,8 @@ public sealed class ApiVersionTests
     [InlineData("..", "client version .. is too old. Minimum supported API version is 1.24, please upgrade your client to a newer version")]
     public void Negotiate_OtherVersion_IsRejectedWithDockersText(string requested, string text)
     {
-        EngineApiException error = Assert.Throws<EngineApiException>(() => ApiVersion.Negotiate(requested));
+        EngineApiException error = Assert.Throws<EngineApiException>(() => ApiVersions.Negotiate(requested));
 
         Assert.Equal((400, text), (error.Status, error.Message));
-    }
-
-    [Fact]
-    public void Compare_UsesNumbers_NotText()
-    {
-        Assert.True(new ApiVersion(1, 9) < new ApiVersion(1, 10));
-        Assert.True(new ApiVersion(1, 50) >= new ApiVersion(1, 50));
-        Assert.True(new ApiVersion(2, 0) > new ApiVersion(1, 51));
     }
 }

@@ -54,7 +54,7 @@ public sealed class RecordedServiceTests
     {
         DockerService recorded = EngineJson.Read<DockerService>(Recorded.Read($"{name}.response"));
 
-        Assert.Equal(ReadRequest(name, recorded), ServiceSpecMapping.ToSpec(recorded.Spec, ApiVersion.Newest));
+        Assert.Equal(ReadRequest(name, recorded), ServiceSpecMapping.ToSpec(recorded.Spec, ApiVersions.Newest));
     }
 
     [Fact]
@@ -80,7 +80,7 @@ public sealed class RecordedServiceTests
             sent.Target = stored.Target;
         }
 
-        return ServiceSpecMapping.ToSpec(request, ApiVersion.Newest);
+        return ServiceSpecMapping.ToSpec(request, ApiVersions.Newest);
     }
 
     // The cluster decides these values, so the test uses the recorded values.

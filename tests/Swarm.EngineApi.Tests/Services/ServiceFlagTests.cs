@@ -77,7 +77,7 @@ public sealed partial class ServiceFlagTests
     private static ServiceSpec Store(JsonNode sent, ServiceSpec? stored)
     {
         DockerServiceSpec request = EngineJson.Read<DockerServiceSpec>(Encoding.UTF8.GetBytes(sent.ToJsonString()));
-        ServiceSpec spec = ServiceSpecMapping.ToSpec(request, ApiVersion.Newest, stored);
+        ServiceSpec spec = ServiceSpecMapping.ToSpec(request, ApiVersions.Newest, stored);
         SpecValidator.Validate(spec);
         if (stored is not null)
         {

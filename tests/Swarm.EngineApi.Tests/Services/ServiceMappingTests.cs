@@ -99,7 +99,7 @@ public sealed class ServiceMappingTests
         sent.TaskTemplate.Resources!.Limits!.NanoCpus = 2_000_000_000;
         sent.UpdateConfig!.Parallelism = 3;
 
-        ServiceSpec spec = ServiceSpecMapping.ToSpec(sent, ApiVersion.Newest, stored);
+        ServiceSpec spec = ServiceSpecMapping.ToSpec(sent, ApiVersions.Newest, stored);
 
         ServiceSpec expected = stored.Clone();
         expected.Task.Container.Env.Add("A=1");
@@ -114,7 +114,7 @@ public sealed class ServiceMappingTests
         ServiceSpec stored = CreateStored();
         ServiceSpec before = stored.Clone();
 
-        ServiceSpec spec = ServiceSpecMapping.ToSpec(ServiceSpecMapping.ToDocker(stored), ApiVersion.Newest, stored);
+        ServiceSpec spec = ServiceSpecMapping.ToSpec(ServiceSpecMapping.ToDocker(stored), ApiVersions.Newest, stored);
         spec.Task.Container.PullOptions.RegistryAuth = "other";
         spec.Task.Networks[0].Target = "other";
         spec.Update.Monitor.Seconds = 9;
@@ -137,7 +137,7 @@ public sealed class ServiceMappingTests
         DockerServiceSpec sent = ServiceSpecMapping.ToDocker(stored);
         sent.Mode.Replicated!.Replicas = 5;
 
-        Assert.Equal(stored.Task, ServiceSpecMapping.ToSpec(sent, ApiVersion.Newest, stored).Task);
+        Assert.Equal(stored.Task, ServiceSpecMapping.ToSpec(sent, ApiVersions.Newest, stored).Task);
     }
 
     [Fact]
@@ -148,11 +148,11 @@ public sealed class ServiceMappingTests
         Assert.Equal(("process", "process"), (sent.TaskTemplate.Runtime, sent.TaskTemplate.ContainerSpec!.Image));
 
         sent.Mode.Replicated!.Replicas = 5;
-        ServiceSpec scaled = ServiceSpecMapping.ToSpec(sent, ApiVersion.Newest, stored);
+        ServiceSpec scaled = ServiceSpecMapping.ToSpec(sent, ApiVersions.Newest, stored);
         Assert.Equal((5UL, "/bin/worker"), (scaled.Replicated.Replicas, scaled.Task.Generic.Payload.Unpack<ProcessSpec>().Command));
 
         sent.TaskTemplate.ContainerSpec.Env = ["A=1"];
-        EngineApiException error = Assert.Throws<EngineApiException>(() => ServiceSpecMapping.ToSpec(sent, ApiVersion.Newest, stored));
+        EngineApiException error = Assert.Throws<EngineApiException>(() => ServiceSpecMapping.ToSpec(sent, ApiVersions.Newest, stored));
         Assert.Equal(
             (400, "the service runs work of the kind process, not containers: change this work with \"swarmctl service update\""),
             (error.Status, error.Message)
@@ -211,7 +211,7 @@ public sealed class ServiceMappingTests
     private static ServiceSpec Convert(string json)
     {
         string complete = json.Replace(":T,", """:{"ContainerSpec":{"Image":"nginx"}},""", StringComparison.Ordinal);
-        return ServiceSpecMapping.ToSpec(EngineJson.Read<DockerServiceSpec>(Encoding.UTF8.GetBytes(complete)), ApiVersion.Newest);
+        return ServiceSpecMapping.ToSpec(EngineJson.Read<DockerServiceSpec>(Encoding.UTF8.GetBytes(complete)), ApiVersions.Newest);
     }
 
     // A service with values that the Engine API does not have.

@@ -44,6 +44,6 @@ public sealed class SharedStackTests
     {
         DockerServiceSpec request = EngineJson.Read<DockerServiceSpec>(Recorded.Read(name + ".request"));
         request.TaskTemplate.Networks!.ForEach(static n => n.Target += "-id");
-        return new Service { Id = name, Spec = ServiceSpecMapping.ToSpec(request, ApiVersion.Newest) };
+        return new Service { Id = name, Spec = ServiceSpecMapping.ToSpec(request, ApiVersions.Newest) };
     }
 }

@@ -34,10 +34,10 @@ public sealed class LosslessSpecTests
             .Containers.Seeded()
             .Sample(static stored =>
             {
-                ServiceSpec copy = ServiceSpecMapping.ToSpec(Read(stored), ApiVersion.Newest);
+                ServiceSpec copy = ServiceSpecMapping.ToSpec(Read(stored), ApiVersions.Newest);
 
                 Assert.Equal(Write(stored), Write(copy));
-                Assert.Equal(copy, ServiceSpecMapping.ToSpec(Read(copy), ApiVersion.Newest));
+                Assert.Equal(copy, ServiceSpecMapping.ToSpec(Read(copy), ApiVersions.Newest));
             });
 
     [Fact]
@@ -52,7 +52,7 @@ public sealed class LosslessSpecTests
     }
 
     private static void AssertIsEqual(ServiceSpec stored) =>
-        Assert.Equal(stored, ServiceSpecMapping.ToSpec(Read(stored), ApiVersion.Newest, stored));
+        Assert.Equal(stored, ServiceSpecMapping.ToSpec(Read(stored), ApiVersions.Newest, stored));
 
     private static string Write(ServiceSpec spec) => Recorded.Indent(EngineJson.Write(ServiceSpecMapping.ToDocker(spec)).Span);
 

@@ -26,9 +26,9 @@ public sealed class PluginMappingTests
             """{"name":"p","remote":"r","env":["A=1"]}""" + "\n",
             Encoding.UTF8.GetString(EngineJson.Write(spec.TaskTemplate.PluginSpec).Span)
         );
-        Assert.Equal(stored, ServiceSpecMapping.ToSpec(spec, ApiVersion.Newest, stored));
+        Assert.Equal(stored, ServiceSpecMapping.ToSpec(spec, ApiVersions.Newest, stored));
         spec.TaskTemplate.PluginSpec!.Env = null;
-        Assert.Equal(Payload[..6], ServiceSpecMapping.ToSpec(spec, ApiVersion.Newest, stored).Task.Generic.Payload.Value.ToByteArray());
+        Assert.Equal(Payload[..6], ServiceSpecMapping.ToSpec(spec, ApiVersions.Newest, stored).Task.Generic.Payload.Value.ToByteArray());
     }
 
     [Fact]
@@ -46,11 +46,11 @@ public sealed class PluginMappingTests
                 PluginSpec = new() { Name = "p" },
             },
         };
-        EngineApiException error = Assert.Throws<EngineApiException>(() => ServiceSpecMapping.ToSpec(spec, ApiVersion.Newest));
+        EngineApiException error = Assert.Throws<EngineApiException>(() => ServiceSpecMapping.ToSpec(spec, ApiVersions.Newest));
         Assert.Equal((500, "runtime type \"plugin\" only supported in experimental"), (error.Status, error.Message));
 
         spec.Mode.Replicated = new DockerReplicatedService();
-        error = Assert.Throws<EngineApiException>(() => ServiceSpecMapping.ToSpec(spec, ApiVersion.Newest));
+        error = Assert.Throws<EngineApiException>(() => ServiceSpecMapping.ToSpec(spec, ApiVersions.Newest));
         Assert.Equal((400, "plugins must not use replicated mode"), (error.Status, error.Message));
     }
 

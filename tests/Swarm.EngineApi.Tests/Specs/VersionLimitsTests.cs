@@ -34,10 +34,10 @@ public sealed class VersionLimitsTests
     [Fact]
     public void Apply_EachVersion_KeepsOnlyItsFields()
     {
-        for (int minor = ApiVersion.Oldest.Minor; minor <= ApiVersion.Newest.Minor; minor++)
+        for (int minor = ApiVersions.Oldest.Minor; minor <= ApiVersions.Newest.Minor; minor++)
         {
             DockerServiceSpec spec = EngineJson.Read<DockerServiceSpec>(Encoding.UTF8.GetBytes(Spec));
-            VersionLimits.Apply(spec, new ApiVersion(1, minor));
+            VersionLimits.Apply(spec, new Version(1, minor));
 
             string json = Encoding.UTF8.GetString(EngineJson.Write(spec).Span);
             Assert.Equal(

@@ -35,7 +35,7 @@ internal static class Tasks
     ) =>
         ContainerPlanner.Plan(
             task,
-            new ContainerPlanContext("owner", EngineApiVersion.Parse(engine), directory, dependencies ?? new Dependencies())
+            new ContainerPlanContext("owner", Version.Parse(engine), directory, dependencies ?? new Dependencies())
             {
                 Node = Node,
                 IsDevice = static path => path.StartsWith("/volumes/disk", StringComparison.Ordinal),

@@ -99,22 +99,6 @@ public class VersionGatesTests
     public void Plan_EngineOlderThanTheOldest_IsRejected() =>
         Assert.Contains("needs Docker Engine API 1.24", Tasks.Rejection(Tasks.Of(), "1.23").Message, StringComparison.Ordinal);
 
-    [Theory]
-    [InlineData("1.9", "1.24", true)]
-    [InlineData("1.24", "1.24", false)]
-    [InlineData("v2.0", "1.52", false)]
-    public void EngineApiVersion_IsOrderedByNumber(string a, string b, bool older) =>
-        Assert.Equal(older, EngineApiVersion.Parse(a) < EngineApiVersion.Parse(b));
-
-    [Theory]
-    [InlineData("")]
-    [InlineData("1")]
-    [InlineData("1.x")]
-    [InlineData("1.2.3")]
-    [InlineData("-1.2")]
-    public void EngineApiVersion_OfSomethingElse_IsRejected(string text) =>
-        Assert.Throws<FormatException>(() => EngineApiVersion.Parse(text));
-
     private static ClusterTask Health(HealthConfig health) => Tasks.Of(spec => spec.Healthcheck = health);
 
     private static ClusterTask Bind(Action<Api.Mount.Types.BindOptions> with)

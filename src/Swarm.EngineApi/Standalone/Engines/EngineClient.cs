@@ -14,7 +14,7 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
     private const string CredentialsHeader = "X-Registry-Auth";
 
     /// <summary>Gets or sets the newest version of the API that the engine supports.</summary>
-    public ApiVersion Version { get; set; } = ApiVersion.Oldest;
+    public Version Version { get; set; } = ApiVersions.Oldest;
 
     /// <summary>Sends a request, and reads the complete response.</summary>
     /// <param name="call">The request.</param>
@@ -70,7 +70,7 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
 
     private Task<HttpResponseMessage> StartAsync(EngineCall call, CancellationToken cancellationToken)
     {
-        ApiVersion version = call.Version is { } requested && requested < Version ? requested : Version;
+        Version version = call.Version is { } requested && requested < Version ? requested : Version;
 
         // The message is not disposed, because the engine can respond before it has read the complete body.
         var message = new HttpRequestMessage(call.Method, EngineTransformer.GetPrefix(version) + call.Path) { Content = call.Content };
@@ -111,7 +111,7 @@ internal sealed record EngineCall(HttpMethod Method, string Path)
     public HttpContent? Content { get; init; }
 
     /// <summary>Gets the version of the API that the client uses. Null: the newest that the engine supports.</summary>
-    public ApiVersion? Version { get; init; }
+    public Version? Version { get; init; }
 
     /// <summary>Gets the credentials for a registry, as the client sent them. Empty if there are none.</summary>
     public string RegistryCredentials { get; init; } = "";

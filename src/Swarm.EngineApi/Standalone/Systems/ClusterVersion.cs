@@ -30,8 +30,8 @@ internal static class ClusterVersion
                 })
                 .ToJson(),
             ["Version"] = EngineEndpoint.EngineVersion,
-            ["ApiVersion"] = ApiVersion.Newest.ToString(),
-            ["MinAPIVersion"] = ApiVersion.Oldest.ToString(),
+            ["ApiVersion"] = ApiVersions.Newest.ToString(),
+            ["MinAPIVersion"] = ApiVersions.Oldest.ToString(),
             ["Os"] = known.FirstOrDefault()?.Description.Platform.Os ?? "linux",
             ["Arch"] = known.FirstOrDefault()?.Description.Platform.Architecture ?? "",
         };

@@ -5,38 +5,28 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Swarm.EngineApi.Http;
 
-/// <summary>A version of the Engine API, for example 1.51. A client selects its version in the path: <c>/v1.50/services</c>.</summary>
-/// <param name="Major">The first number.</param>
-/// <param name="Minor">The second number.</param>
-internal readonly record struct ApiVersion(int Major, int Minor) : IComparable<ApiVersion>
+/// <summary>Negotiates the Engine API version, which a client selects in the path: <c>/v1.50/services</c>.</summary>
+internal static class ApiVersions
 {
     /// <summary>The newest version that clients can use. Requests without a version use it, too.</summary>
-    public static readonly ApiVersion Newest = new(1, 51);
+    public static readonly Version Newest = new(1, 51);
 
     /// <summary>The oldest version that clients can use.</summary>
-    public static readonly ApiVersion Oldest = new(1, 24);
-
-    public static bool operator <(ApiVersion left, ApiVersion right) => left.CompareTo(right) < 0;
-
-    public static bool operator >(ApiVersion left, ApiVersion right) => left.CompareTo(right) > 0;
-
-    public static bool operator <=(ApiVersion left, ApiVersion right) => left.CompareTo(right) <= 0;
-
-    public static bool operator >=(ApiVersion left, ApiVersion right) => left.CompareTo(right) >= 0;
+    public static readonly Version Oldest = new(1, 24);
 
     /// <summary>Parses the version in a path. It consists only of digits and dots. Missing numbers are 0.</summary>
-    public static ApiVersion Parse(string text)
+    public static Version Parse(string text)
     {
         string[] numbers = text.Split('.');
-        return new ApiVersion(ParseNumber(numbers[0]), numbers.Length > 1 ? ParseNumber(numbers[1]) : 0);
+        return new Version(ParseNumber(numbers[0]), numbers.Length > 1 ? ParseNumber(numbers[1]) : 0);
     }
 
     /// <summary>Gets the version of a request.</summary>
     /// <param name="requested">The version in the path. Null if there is none.</param>
     /// <exception cref="EngineApiException">The version is too old or too new.</exception>
-    public static ApiVersion Negotiate(string? requested)
+    public static Version Negotiate(string? requested)
     {
-        ApiVersion version = requested is null ? Newest : Parse(requested);
+        Version version = requested is null ? Newest : Parse(requested);
         if (version < Oldest)
         {
             throw EngineApiException.BadRequest(
@@ -51,10 +41,6 @@ internal readonly record struct ApiVersion(int Major, int Minor) : IComparable<A
 
         return version;
     }
-
-    public int CompareTo(ApiVersion other) => (Major, Minor).CompareTo((other.Major, other.Minor));
-
-    public override string ToString() => $"{Major}.{Minor}";
 
     // A number without an end is newer than each version.
     private static int ParseNumber(string digits)
