@@ -182,14 +182,8 @@ public static class BatchJobSchedule
 
     /// <summary>Creates the word for a rule, as in the label <see cref="OverlapLabel"/>.</summary>
     /// <param name="overlap">The rule.</param>
-    /// <returns><c>skip</c>, <c>wait</c> or <c>replace</c>.</returns>
-    public static string Format(CronOverlap overlap) =>
-        overlap switch
-        {
-            CronOverlap.Wait => "wait",
-            CronOverlap.Replace => "replace",
-            _ => "skip",
-        };
+    /// <returns>The lowercase name, such as <c>skip</c>.</returns>
+    public static string Format(CronOverlap overlap) => overlap.ToString().ToLowerInvariant();
 
     /// <summary>Reads a schedule from labels.</summary>
     /// <param name="annotations">The annotations of the batch job.</param>

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Core;
 
-/// <summary>The ways to handle a planned run while the previous run has not ended.</summary>
+/// <summary>What a schedule does when an occurrence is due while the previous run is still queued or running.</summary>
 public enum CronOverlap
 {
-    /// <summary>The planned run is skipped.</summary>
+    /// <summary>Skips the occurrence.</summary>
     Skip,
 
-    /// <summary>The planned run starts when the previous run has ended. If the next planned time comes first, only that one waits.</summary>
+    /// <summary>Starts after the previous run completes. Only the latest occurrence is kept waiting.</summary>
     Wait,
 
-    /// <summary>The previous run is stopped, and the planned run starts.</summary>
+    /// <summary>Cancels the previous run and starts a new one. A queued job starts once the previous handler has returned.</summary>
     Replace,
+
+    /// <summary>Allows up to 10 concurrent runs and skips further occurrences. Batch job services reject this value.</summary>
+    Allow,
 }

@@ -102,6 +102,16 @@ public sealed class BatchJobScheduleTests
         AssertRejected(job, "needs the label");
     }
 
+    [Theory]
+    [InlineData(CronOverlap.Allow)]
+    [InlineData((CronOverlap)9)]
+    public void Write_UnsupportedOverlap_IsRejected(CronOverlap overlap)
+    {
+        SwarmException error = Assert.Throws<SwarmException>(() => BatchJobSchedule.Write(Job().Annotations, "@daily", overlap: overlap));
+
+        Assert.Contains("use skip, wait or replace", error.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Write_AnotherSchedule_ReplacesAllItsLabels()
     {

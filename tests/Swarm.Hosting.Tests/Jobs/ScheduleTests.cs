@@ -97,11 +97,11 @@ public sealed class ScheduleTests : IDisposable
 
     // quartznet#1020
     [Theory]
-    [InlineData(ScheduleOverlap.Skip, "01 at 60,04 at 240")]
-    [InlineData(ScheduleOverlap.Wait, "01 at 60,03 at 210")]
-    [InlineData(ScheduleOverlap.Replace, "01 at 60,02 at 120,03 at 180,04 at 240")]
-    [InlineData(ScheduleOverlap.Allow, "01 at 60,02 at 120,03 at 180,04 at 240")]
-    public void Time_ComesDuringARun(ScheduleOverlap overlap, string expected)
+    [InlineData(CronOverlap.Skip, "01 at 60,04 at 240")]
+    [InlineData(CronOverlap.Wait, "01 at 60,03 at 210")]
+    [InlineData(CronOverlap.Replace, "01 at 60,02 at 120,03 at 180,04 at 240")]
+    [InlineData(CronOverlap.Allow, "01 at 60,02 at 120,03 at 180,04 at 240")]
+    public void Time_ComesDuringARun(CronOverlap overlap, string expected)
     {
         _world.OnMail = static run => run.WorkAsync(150);
         _world.Start(hosts: 1);
@@ -116,7 +116,7 @@ public sealed class ScheduleTests : IDisposable
                 _world.Mails.Select(static run => $"{run.Attempt.PlannedTime:mm} at {(int)run.Started.TimeOfDay.TotalSeconds}")
             )
         );
-        Assert.Equal(overlap == ScheduleOverlap.Replace, _world.Mails[0].Stop.IsCancellationRequested);
+        Assert.Equal(overlap == CronOverlap.Replace, _world.Mails[0].Stop.IsCancellationRequested);
     }
 
     [Fact]
@@ -124,7 +124,7 @@ public sealed class ScheduleTests : IDisposable
     {
         _world.OnMail = static run => run.WorkAsync(1_000);
         _world.With(static queue => queue.Concurrency = 100).Start(hosts: 1);
-        Set("a", "@every 1s", new() { Overlap = ScheduleOverlap.Allow });
+        Set("a", "@every 1s", new() { Overlap = CronOverlap.Allow });
 
         _world.RunFor(60);
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
@@ -40,7 +41,7 @@ public sealed class JobScheduleInfo
         {
             TimeZone = schedule.Rule.TimeZone,
             Missed = (MissedTimes)schedule.Rule.Missed,
-            Overlap = (ScheduleOverlap)schedule.Rule.Overlap,
+            Overlap = (CronOverlap)schedule.Rule.Overlap,
             Partition = schedule.Job.Partition.Length == 0 ? null : schedule.Job.Partition,
             Priority = (JobPriority)schedule.Job.Priority,
         };

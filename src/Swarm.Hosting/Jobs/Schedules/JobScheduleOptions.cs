@@ -21,8 +21,8 @@ public sealed record JobScheduleOptions
     public int MaxMissed { get; init; } = 10;
 
     /// <summary>Gets what happens to a planned time at which an earlier job of the schedule has not ended.</summary>
-    /// <value>Default: <see cref="ScheduleOverlap.Skip"/>.</value>
-    public ScheduleOverlap Overlap { get; init; }
+    /// <value>Default: <see cref="CronOverlap.Skip"/>.</value>
+    public CronOverlap Overlap { get; init; }
 
     /// <summary>Gets the <see cref="EnqueueOptions.Partition"/> of its jobs. Only for <see cref="JobSchedules.SetAsync"/>.</summary>
     /// <value>Default: null.</value>
@@ -38,7 +38,7 @@ public sealed record JobScheduleOptions
         string? error = this switch
         {
             { MaxMissed: < 1 or > ClaimLimits.MaxMissedTimes } => $"set MaxMissed from 1 to {ClaimLimits.MaxMissedTimes}",
-            { Missed: MissedTimes.RunAll, Overlap: ScheduleOverlap.Replace } =>
+            { Missed: MissedTimes.RunAll, Overlap: CronOverlap.Replace } =>
                 "with RunAll, the missed times would replace each other: use another Overlap",
             _ when !Enum.IsDefined(Missed) || !Enum.IsDefined(Overlap) => "use defined values for Missed and Overlap",
             _ => null,
@@ -73,20 +73,4 @@ public enum MissedTimes
 
     /// <summary>The last <see cref="JobScheduleOptions.MaxMissed"/> of them run, in order. So do times that come during another job: none is skipped.</summary>
     RunAll,
-}
-
-/// <summary>What a schedule does with a planned time at which one of its jobs waits or runs.</summary>
-public enum ScheduleOverlap
-{
-    /// <summary>The time is skipped.</summary>
-    Skip,
-
-    /// <summary>It runs after that job. If the next time comes first, only that one waits.</summary>
-    Wait,
-
-    /// <summary>The job of the earlier time is cancelled. The new one starts after its handler has ended.</summary>
-    Replace,
-
-    /// <summary>Both run, up to 10 jobs at the same time. Further times are skipped.</summary>
-    Allow,
 }

@@ -453,7 +453,7 @@ internal sealed partial class SimulatedShop
 
         private Task ScheduleAsync(string id) =>
             branch.OneIn(2)
-                ? schedules.SetAsync("cron", "*/20 * * * * *", new Step(StepKind.Planned), new() { Overlap = ScheduleOverlap.Allow })
+                ? schedules.SetAsync("cron", "*/20 * * * * *", new Step(StepKind.Planned), new() { Overlap = CronOverlap.Allow })
                 : schedules.SetAsync(
                     "interval",
                     "@every 25s",
