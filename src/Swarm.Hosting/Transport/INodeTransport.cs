@@ -7,7 +7,7 @@ using Swarm.Rpc;
 namespace Swarm.Hosting.Internal;
 
 /// <summary>
-/// Connects a node with other nodes, over TLS (<see cref="KestrelNodeTransport"/>) or in memory (<see cref="InMemoryNodeTransport"/>).
+/// Connects a node with other nodes, over TLS or in memory (<see cref="InMemoryNodeTransport"/>).
 /// Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
-namespace Swarm.Hosting.Internal;
+namespace Swarm.Hosting;
 
 /// <summary>Connects real nodes over mutual TLS: with gRPC, and with links that need no thread pool. Thread-safe.</summary>
 /// <param name="client">The options for outgoing connections. Default: all default values.</param>
 /// <param name="loggers">Creates the loggers. Default: no logging.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class KestrelNodeTransport(RpcClientOptions? client = null, ILoggerFactory? loggers = null) : INodeTransport
+internal sealed class KestrelNodeTransport(RpcClientOptions? client = null, ILoggerFactory? loggers = null) : INodeTransport
 {
     private readonly GrpcTransport _grpc = new(client);
 

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Core;
 using Swarm.Raft;
 
-namespace Swarm.Manager.Internal;
+namespace Swarm.Manager;
 
 /// <summary>
 /// A Raft work queue that runs in a mailbox: on vital threads, or in the order that a simulation selects. Thread-safe.
 /// </summary>
 /// <param name="mailbox">The mailbox. Only this work queue may use it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue, IAsyncDisposable
+internal sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue, IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private bool _isClosed;

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Api.Objects;
 
-namespace Swarm.Scheduler.Internal;
+namespace Swarm.Scheduler;
 
 /// <summary>Accepts nodes on which all cluster volumes of the task are available.</summary>
 /// <remarks>
 /// The access mode of a volume limits the nodes and the tasks that can use it at the same time. A task uses its volumes until its work has
 /// ended. The scheduler stores the selected volumes in the task.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ClusterVolumeFilter : IFilterPlugin
+internal sealed class ClusterVolumeFilter : IFilterPlugin
 {
     internal const string PluginName = "cluster-volumes";
 

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Api;
 
-namespace Swarm.Scheduler.Internal;
+namespace Swarm.Scheduler;
 
 /// <summary>Accepts nodes on which the host ports of the task are free.</summary>
 /// <remarks>The ports are part of the task's endpoint, so this filter does not reserve them.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class HostPortFilter : IFilterPlugin
+internal sealed class HostPortFilter : IFilterPlugin
 {
     /// <inheritdoc/>
     public string Name => "host-ports";

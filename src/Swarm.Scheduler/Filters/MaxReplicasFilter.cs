@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-
-namespace Swarm.Scheduler.Internal;
+namespace Swarm.Scheduler;
 
 /// <summary>Accepts nodes that have fewer active tasks of the service than its limit for one node.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MaxReplicasFilter : IFilterPlugin
+internal sealed class MaxReplicasFilter : IFilterPlugin
 {
     /// <inheritdoc/>
     public string Name => "max-replicas";

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-
-namespace Swarm.Scheduler.Internal;
+namespace Swarm.Scheduler;
 
 /// <summary>
 /// Keeps the tasks of one overlay network on one kind of worker: on Docker Engines in swarm mode, or on nodes of this project. Their networks
@@ -10,8 +8,7 @@ namespace Swarm.Scheduler.Internal;
 /// <remarks>
 /// Published ports do not count: each kind of worker forwards connections to its own tasks. Networks of a single node do not count either.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NetworkReachFilter : IFilterPlugin
+internal sealed class NetworkReachFilter : IFilterPlugin
 {
     internal const string PluginName = "network-reach";
 

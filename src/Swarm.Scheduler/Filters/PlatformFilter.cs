@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 
-namespace Swarm.Scheduler.Internal;
+namespace Swarm.Scheduler;
 
 /// <summary>
 /// Accepts nodes with a platform that the task supports. An empty list means any platform. An empty field means any value.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PlatformFilter : IFilterPlugin
+internal sealed class PlatformFilter : IFilterPlugin
 {
     /// <inheritdoc/>
     public string Name => "platform";

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 
-namespace Swarm.Scheduler.Internal;
+namespace Swarm.Scheduler;
 
 /// <summary>Accepts nodes that list the runtime and the volume, network and log drivers of the task as plugins.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PluginFilter : IFilterPlugin
+internal sealed class PluginFilter : IFilterPlugin
 {
     /// <inheritdoc/>
     public string Name => "plugins";

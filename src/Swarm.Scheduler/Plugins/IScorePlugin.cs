@@ -7,7 +7,7 @@ namespace Swarm.Scheduler;
 /// <remarks>
 /// <para>
 /// The scheduler multiplies each score by the weight of its plugin and adds the results. The node with the highest total gets the task. The
-/// strategy of the service, <see cref="SpreadScorePlugin"/> or <see cref="BinPackPlugin"/>, is one of the plugins. It also decides between nodes
+/// strategy of the service, spread or bin packing, is one of the plugins. It also decides between nodes
 /// with the same total.
 /// </para>
 /// <para>

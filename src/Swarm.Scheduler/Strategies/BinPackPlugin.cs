@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Core.Internal;
 
-namespace Swarm.Scheduler.Internal;
+namespace Swarm.Scheduler;
 
 /// <summary>The strategy "binpack": fills a node before it uses the next, so that other nodes stay free for large tasks.</summary>
 /// <remarks>
 /// Only reservations and <c>max_replicas</c> limit the number of tasks on a node. A service without them gets all its tasks on one node.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BinPackPlugin : IScorePlugin
+internal sealed class BinPackPlugin : IScorePlugin
 {
     /// <inheritdoc/>
     public string Name => PlacementLabels.BinPack;

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Core.Internal;
 
-namespace Swarm.Scheduler.Internal;
+namespace Swarm.Scheduler;
 
 /// <summary>The default strategy: distributes the tasks of a service over the nodes.</summary>
 /// <remarks>
 /// Nodes with fewer active tasks of the service are first, then nodes with fewer active tasks of all services, then nodes with a lower id.
 /// The scheduler keeps the nodes in this order. So it calls <see cref="Score"/> only if there are other scores to compare with.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SpreadScorePlugin : IScorePlugin
+internal sealed class SpreadScorePlugin : IScorePlugin
 {
     /// <inheritdoc/>
     public string Name => PlacementLabels.Spread;

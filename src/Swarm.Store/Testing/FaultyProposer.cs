@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
 
-namespace Swarm.Store.Internal;
+namespace Swarm.Store;
 
 /// <summary>A log in memory that simulates the faults of a replicated log, for tests. The same seed causes the same faults.</summary>
 /// <remarks>
@@ -14,8 +13,7 @@ namespace Swarm.Store.Internal;
 /// start with an entry of the log itself, as in Raft. It can also end before earlier entries are committed. Everything happens in the
 /// mailbox.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class FaultyProposer : IProposer, IDisposable
+internal sealed class FaultyProposer : IProposer, IDisposable
 {
     private readonly Mailbox _mailbox;
     private readonly FaultyProposerOptions _options;

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-
-namespace Swarm.Store.Internal;
+namespace Swarm.Store;
 
 /// <summary>Options for <see cref="FaultyProposer"/>: the kinds and number of faults.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class FaultyProposerOptions
+internal sealed class FaultyProposerOptions
 {
     /// <summary>Gets or sets the number of leadership terms that end with a fault. After them, the log has no faults.</summary>
     /// <value>0 or more; default 5.</value>
