@@ -506,7 +506,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         CancellationToken cancellationToken = default
     ) =>
         await _waiter.WaitForConvergenceAsync(
-            await FindIdAsync(id, cancellationToken),
+            (await ResolveAsync(id, cancellationToken)).Id,
             options ?? new ServiceWaitOptions(),
             progress,
             cancellationToken

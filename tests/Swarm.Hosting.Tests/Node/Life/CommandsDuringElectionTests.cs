@@ -178,6 +178,26 @@ public sealed class CommandsDuringElectionTests
         Assert.DoesNotContain(GetRunning(world, "a"), t => t.NodeId == node);
     }
 
+    [Theory]
+    [Slow(KeepFirstRow = true)]
+    [MemberData(nameof(Faults))]
+    public void Wait_LeaderIsLostWhileIdle_SeesLaterChanges(Fault fault, bool callsLeader)
+    {
+        using var world = new FailoverWorld(1, workers: 1);
+        world.Create(ServiceBuilder.From(TestWorkload.Service("a", 1)).Constraint("node.labels.missing==true"));
+        SwarmClient client = Connect(world, callsLeader);
+        SwarmClient other = Connect(world, callsLeader: false);
+        Task wait = world.Begin(() => client.Services.WaitAsync("a", cancellationToken: Cancellation));
+        world.Loop.RunFor(TimeSpan.FromSeconds(10));
+
+        Inject(world, fault);
+        world.Loop.RunFor(TimeSpan.FromSeconds(10));
+        Assert.False(wait.IsCompleted, $"{wait.Exception}");
+        world.Await(world.Begin(() => other.Services.EditAsync("a", static s => s.Replicated.Replicas = 0, Cancellation)));
+
+        world.Await(wait);
+    }
+
     [Fact]
     public void Write_QuorumIsLostDuringIt_EndsWithAnUnknownOutcome()
     {

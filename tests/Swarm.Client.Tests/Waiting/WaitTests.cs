@@ -10,7 +10,7 @@ using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Testing;
 
-namespace Swarm.Client.Tests.Watching;
+namespace Swarm.Client.Tests.Waiting;
 
 public sealed class WaitTests
 {
