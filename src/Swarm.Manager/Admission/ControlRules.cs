@@ -35,6 +35,27 @@ internal static class ControlRules
         "the response has {0} bytes, but the maximum is {1}: request fewer objects, for example with id prefixes"
     );
 
+    // Rules for transactions in application code, which can express writes that the API has no call for.
+    public static readonly SpecRule WriteUnsupported = new("write-unsupported", FailedPrecondition, "an extension cannot {0} a {1}: {2}");
+
+    public static readonly SpecRule WriteId = new(
+        "write-id",
+        InvalidArgument,
+        "'{0}' cannot be the id of a new {1}: call tx.Ids.NewId() for each object, in the transaction that creates it"
+    );
+
+    public static readonly SpecRule WriteManagedField = new(
+        "write-managed-field",
+        InvalidArgument,
+        "the write to {0} '{1}' sets fields that the managers own: set only the spec, or a resource's annotations and payload"
+    );
+
+    public static readonly SpecRule WriteInPlace = new(
+        "write-in-place",
+        InvalidArgument,
+        "{0} '{1}' was written back with its stored spec: never modify stored objects; change Spec.Clone() and pass it to WithSpec"
+    );
+
     // Rules of the cluster object.
     public static readonly SpecRule ClusterRename = new("cluster-rename", InvalidArgument, "the name of a cluster cannot be changed");
 

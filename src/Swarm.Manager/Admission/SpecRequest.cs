@@ -18,6 +18,9 @@ internal sealed record SpecRequest(SpecCause Cause, Service Service, ServiceSpec
     /// <summary>Gets whether a user has selected the spec, and so can correct it.</summary>
     public bool IsFromUser => Cause is SpecCause.Create or SpecCause.Update or SpecCause.Rollback;
 
+    /// <summary>Gets the id for a new service. Null generates one.</summary>
+    public string? NewId { get; init; }
+
     /// <summary>Gets the caller of the API. Null if the managers make the change.</summary>
     public ICallerIdentity? Caller { get; init; }
 

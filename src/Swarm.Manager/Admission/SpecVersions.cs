@@ -14,7 +14,7 @@ internal static class SpecVersions
     public static Service Advance(IStoreTransaction tx, SpecRequest change) =>
         change.Cause switch
         {
-            SpecCause.Create => Create(tx, change.Spec),
+            SpecCause.Create => Create(tx, change.NewId ?? tx.Ids.NewId(), change.Spec),
             SpecCause.Update when ContinuesUpdate(change) => Continue(change.Service, change.Spec),
             SpecCause.Update => Update(tx, change.Service, change.Spec).WithJobStatus(GetJobStatus(tx, change)),
             SpecCause.Rollback => RollBack(tx, change).WithJobStatus(GetJobStatus(tx, change)),
@@ -32,11 +32,11 @@ internal static class SpecVersions
     public static bool IsNew(IStoreReader state, Service service) =>
         service.PreviousSpec is null && !state.TasksByService(service.Id).Any();
 
-    private static Service Create(IStoreTransaction tx, ServiceSpec spec)
+    private static Service Create(IStoreTransaction tx, string id, ServiceSpec spec)
     {
         var service = new Service
         {
-            Id = tx.Ids.NewId(),
+            Id = id,
             Spec = spec,
             SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
         };

@@ -14,7 +14,7 @@ internal static class NetworkCommands
 {
     /// <summary>Creates a network from a valid spec. The allocator then adds its addresses.</summary>
     /// <returns>The id of the new network.</returns>
-    public static string Create(IStoreTransaction tx, NetworkSpec spec)
+    public static string Create(IStoreTransaction tx, NetworkSpec spec, string? id = null)
     {
         RequestedObjects.RequireFreeName<Network>(tx, spec.Annotations.Name);
         if (spec.Ingress && NetworkUsers.FindIngress(tx) is { } ingress)
@@ -22,7 +22,7 @@ internal static class NetworkCommands
             throw ControlRules.NetworkIngressPresent.Rejection(ingress.Id);
         }
 
-        var network = new Network { Id = tx.Ids.NewId(), Spec = spec };
+        var network = new Network { Id = id ?? tx.Ids.NewId(), Spec = spec };
         if (!network.IsNodeLocal())
         {
             RequireFreeSubnets(tx, spec);

@@ -11,7 +11,7 @@ namespace Swarm.Manager;
 internal static class VolumeCommands
 {
     /// <summary>Creates a volume from a valid spec, and returns its id.</summary>
-    public static string Create(IStoreTransaction tx, VolumeSpec spec)
+    public static string Create(IStoreTransaction tx, VolumeSpec spec, string? newId = null)
     {
         RequestedObjects.RequireFreeName<Volume>(tx, spec.Annotations.Name);
         string[] missing = [.. spec.Secrets.Select(static s => s.Secret).Where(id => tx.Get<Secret>(id) is null)];
@@ -19,7 +19,7 @@ internal static class VolumeCommands
         ServiceReferences.RequireNoKeys(spec.Secrets.Select(s => tx.Get<Secret>(s.Secret)!));
         Secret? driven = spec.Secrets.Select(s => tx.Get<Secret>(s.Secret)).FirstOrDefault(static s => s?.Spec?.Driver is not null);
         ControlRules.VolumeSecretDriver.Require(driven is null, driven?.Spec?.Annotations?.Name);
-        string id = tx.Ids.NewId();
+        string id = newId ?? tx.Ids.NewId();
         tx.Create(new Volume { Id = id, Spec = spec });
         return id;
     }
