@@ -8,6 +8,8 @@ namespace Swarm.Manager;
 /// <summary>Tracks which of the application's extensions are failing on this manager, for the log and the health check. Thread-safe.</summary>
 internal sealed class ExtensionFaults(ILogger logger)
 {
+    public static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
+
     private const int MaxMessageLength = 500;
 
     private ImmutableSortedDictionary<string, string> _problems = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
@@ -16,7 +18,7 @@ internal sealed class ExtensionFaults(ILogger logger)
     public IReadOnlyList<string> Problems => [.. Volatile.Read(ref _problems).Values];
 
     /// <summary>Gets the backoff after a number of consecutive failures: 1 second after the first, doubling up to 1 minute.</summary>
-    public static TimeSpan GetRetryDelay(int failures) => TimeSpan.FromSeconds(Math.Min(60, 1 << Math.Clamp(failures - 1, 0, 6)));
+    public static TimeSpan GetRetryDelay(int failures) => ExponentialBackoff.GetDelay(TimeSpan.FromSeconds(1), MaxRetryDelay, failures);
 
     /// <summary>Logs a failure, and degrades health until <see cref="Clear"/> is called.</summary>
     /// <param name="extension">The kind and name, such as <c>controller 'night'</c>. Only its latest failure is kept.</param>

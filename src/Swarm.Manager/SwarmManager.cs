@@ -126,6 +126,8 @@ public sealed class SwarmManager : IAsyncDisposable
         typeof(SwarmManager).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "";
 
     /// <summary>The writer of this manager's store. All changes go through this writer.</summary>
+    /// <remarks>Only for other Swarm packages: its commands bypass validation. Applications write through a controller or the client.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public StoreWriter Writer { get; }
 
     /// <summary>Gets the replicated log of this manager.</summary>
@@ -337,14 +339,13 @@ public sealed class SwarmManager : IAsyncDisposable
         return controllers.Select(static create => create().Name);
     }
 
-    // Gets a factory for each controller, in the order in which the writer runs them.
+    // Gets a factory for each built-in controller, in the order in which the writer runs them.
     private static Func<IController>[] GetControllers(SwarmManagerOptions options, OrchestrationOptions orchestration)
     {
         return
         [
             .. OrchestrationControllers.Default(options.PlacementPlugins, orchestration),
             .. options.EnabledFeatures.SelectMany(feature => feature.GetControllers(orchestration.Admission)),
-            .. options.Controllers,
         ];
     }
 
@@ -414,7 +415,11 @@ public sealed class SwarmManager : IAsyncDisposable
     {
         var random = new SeededRandom(seed);
         var admission = new ServiceAdmission(options.EnabledFeatures, ManagerStatuses);
-        Func<IController>[] controllers = GetControllers(options, new OrchestrationOptions { Admission = admission });
+        Func<IController>[] controllers = 
+        [
+            .. GetControllers(options, new OrchestrationOptions { Admission = admission }),
+            .. options.Controllers.Select(Func<IController> (create, i) => () => new IsolatedController(create, i + 1, admission, _faults)),
+        ];
         ILogger logger = loggers.CreateLogger<StoreWriter>();
         var writer = new StoreWriter(options.Store, Consensus.Proposer, controllers, store, random.NextUInt64())
         {

@@ -7,7 +7,11 @@ namespace Swarm.Store;
 /// <remarks>
 /// The writer creates new controllers for each leadership term and after each step of the clock. It never calls a controller from two threads at once. A controller must be
 /// deterministic: it has no effects outside the store and does not read the clock. It keeps only data that <see cref="Initialize"/> can
-/// rebuild from the store.
+/// rebuild from the store. A controller that implements <see cref="IDisposable"/> is disposed when it is no longer used.
+/// <para>
+/// The members below describe how a standalone <see cref="StoreWriter"/> handles exceptions. A cluster manager isolates an application's
+/// controllers instead: after any exception, it keeps leading and recreates only that controller, with exponential backoff.
+/// </para>
 /// </remarks>
 public interface IController
 {

@@ -85,7 +85,7 @@ public sealed class TestCluster : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The cluster has no leader now.</exception>
     public StoreView State => Writer.Committed;
 
-    /// <summary>Gets the writer of the leader.</summary>
+    /// <summary>Gets the leader's writer. Its commands bypass validation, so a test can arrange states that the API rejects.</summary>
     /// <exception cref="InvalidOperationException">The cluster has no leader now.</exception>
     public StoreWriter Writer => Leader.Node!.Manager!.Writer;
 

@@ -52,7 +52,9 @@ internal static class ManagerExtensions
         HashSet<string> names = new(SwarmManager.GetControllerNames([]), StringComparer.Ordinal);
         foreach (ControllerRegistration registration in services.GetServices<ControllerRegistration>())
         {
-            string name = registration.Create(services).Name;
+            IController controller = registration.Create(services);
+            string name = controller.Name;
+            (controller as IDisposable)?.Dispose();
             if (!names.Add(name))
             {
                 throw new SwarmException(

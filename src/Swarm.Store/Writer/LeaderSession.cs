@@ -88,7 +88,7 @@ internal sealed class LeaderSession
     {
         // With the same seed, the new controllers would create the same ids again.
         ulong seed = _seed + _starts++;
-        _controllers.Clear();
+        DisposeControllers();
         _nextController = 0;
         foreach (Func<IController> make in controllers)
         {
@@ -223,15 +223,33 @@ internal sealed class LeaderSession
         _entry.Replies.Clear();
     }
 
-    /// <summary>Fails all commands that still wait for a result.</summary>
+    /// <summary>Fails all commands that still wait for a result, and disposes the controllers.</summary>
     public void End()
     {
+        DisposeControllers();
         foreach (PendingEntry entry in _inFlight)
         {
             _outputs.AddRange(entry.Replies.Select(r => r.OnLeadershipLost(proposed: true)));
         }
 
         _outputs.AddRange(_entry.Replies.Select(r => r.OnLeadershipLost(proposed: false)));
+    }
+
+    private void DisposeControllers()
+    {
+        foreach (ControllerSlot slot in _controllers)
+        {
+            try
+            {
+                (slot.Controller as IDisposable)?.Dispose();
+            }
+            catch (Exception e)
+            {
+                ReportError($"controller {slot.Name} threw from Dispose: {e.Message}", e);
+            }
+        }
+
+        _controllers.Clear();
     }
 
     private bool ControllersHaveWork(DateTimeOffset now)

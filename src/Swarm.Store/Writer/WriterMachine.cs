@@ -232,6 +232,7 @@ internal sealed class WriterMachine
         catch (ControllerFailedException e)
         {
             ReportError(e.Message, e.InnerException);
+            session.End();
             Outputs.Add(new WriterOutput.StepDown(session.Term, e.Message));
             FailQueue();
         }

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Runs an application's controller for one leadership term, so that its bugs cannot end the term. Not thread-safe.</summary>
+/// <remarks>
+/// After an exception, the controller's derived data and timers cannot be trusted. The instance is discarded, and after a backoff a new
+/// one rebuilds them from the store, just as it would on a new leader.
+/// </remarks>
+internal sealed class IsolatedController : IController, IDisposable
+{
+    /// <summary>The number of consecutive busy turns after which a controller must show that it can become idle.</summary>
+    public const int MaxBusyTurns = 1_000;
+
+    // Set only while there is no instance, so it cannot collide with the controller's own keys.
+    private const string RetryTimer = "retry";
+
+    private readonly Func<IController> _create;
+    private readonly ServiceAdmission _admission;
+    private readonly ExtensionFaults _faults;
+    private readonly HashSet<string> _timers = new(StringComparer.Ordinal);
+    private readonly string _title;
+    private IController? _instance;
+
+    // An exception from a call that has no context. The next Reconcile handles it.
+    private Exception? _error;
+    private DateTimeOffset _retryAt;
+    private bool _isInitialized;
+    private bool _hasChanged;
+    private int _failures;
+    private int _busyTurns;
+
+    public IsolatedController(Func<IController> create, int position, ServiceAdmission admission, ExtensionFaults faults)
+    {
+        _create = create;
+        _admission = admission;
+        _faults = faults;
+        string? name = null;
+        try
+        {
+            _instance = Create();
+            name = _instance.Name;
+        }
+        catch (Exception e)
+        {
+            _error = e;
+        }
+
+        Name = name ?? _instance?.GetType().Name ?? $"custom-{position}";
+        _title = $"controller '{Name}'";
+    }
+
+    public string Name { get; }
+
+    public void Initialize(IControllerInitContext context)
+    {
+        // The first Reconcile initializes the instance, the same way as after a failure.
+    }
+
+    public void OnChanged(in StoreChange change, IStoreReader head)
+    {
+        _hasChanged = true;
+        if (_isInitialized && _error is null)
+        {
+            try
+            {
+                _instance!.OnChanged(change, head);
+            }
+            catch (Exception e)
+            {
+                _error = e;
+            }
+        }
+    }
+
+    public bool Reconcile(IControllerContext context)
+    {
+        if (!_isInitialized && context.Now < _retryAt)
+        {
+            return false;
+        }
+
+        var isolated = new IsolatedContext(context, _admission, _timers) { DueTimers = _isInitialized ? context.DueTimers : [] };
+        _timers.ExceptWith(isolated.DueTimers);
+        bool isBusy = false;
+        try
+        {
+            isBusy = _error is null && Run(isolated);
+        }
+        catch (Exception e) when (isolated.StoreError is null)
+        {
+            _error ??= e;
+        }
+
+        isolated.CanWrite = false;
+        if (_error is not null)
+        {
+            Suspend(context, _error);
+            return false;
+        }
+
+        if (!isBusy && _failures > 0)
+        {
+            _faults.Clear(_title);
+        }
+
+        return isBusy;
+    }
+
+    public void Dispose()
+    {
+        _faults.Clear(_title);
+        DisposeInstance();
+    }
+
+    private IController Create() => _create() ?? throw new InvalidOperationException("The controller factory returned null.");
+
+    private bool Run(IsolatedContext context)
+    {
+        if (!_isInitialized)
+        {
+            _instance ??= Create();
+            _instance.Initialize(context);
+            _isInitialized = true;
+        }
+
+        context.CanWrite = true;
+        _busyTurns = ReconcileOnce(context) ? _busyTurns + 1 : 0;
+        if (_busyTurns < MaxBusyTurns || _error is not null)
+        {
+            return _busyTurns > 0;
+        }
+
+        // In a busy cluster, a correct controller can have work in every turn. But it has none if it runs again before anything changes.
+        _busyTurns = 0;
+        context.DueTimers = [];
+        context.NeedsNextTurn = false;
+        if (ReconcileOnce(context))
+        {
+            throw new InvalidOperationException(
+                $"The controller did not become idle in {MaxBusyTurns} turns. When the state is as desired, Reconcile must write nothing, "
+                    + "set only future timers and return false."
+            );
+        }
+
+        return false;
+    }
+
+    // Returns whether the controller caused another turn.
+    private bool ReconcileOnce(IsolatedContext context)
+    {
+        _hasChanged = false;
+        return _instance!.Reconcile(context) || _hasChanged || context.NeedsNextTurn || context.IsFull;
+    }
+
+    private void Suspend(IControllerContext context, Exception error)
+    {
+        // One good run does not reset the backoff, because the bug may be in OnChanged or behind a timer.
+        _failures = context.Now - _retryAt > ExtensionFaults.MaxRetryDelay ? 1 : _failures + 1;
+        TimeSpan delay = ExtensionFaults.GetRetryDelay(_failures);
+        _faults.Report(_title, error, delay);
+        _error = null;
+        _busyTurns = 0;
+        try
+        {
+            DisposeInstance();
+        }
+        catch (Exception e)
+        {
+            context.ReportError(new SwarmException(SwarmErrorCode.Internal, $"Dispose failed: {e.Message}", e));
+        }
+
+        foreach (string key in _timers)
+        {
+            context.CancelTimer(key);
+        }
+
+        _timers.Clear();
+        _retryAt = context.Now + delay;
+        context.SetTimer(RetryTimer, _retryAt);
+    }
+
+    private void DisposeInstance()
+    {
+        var disposable = _instance as IDisposable;
+        _instance = null;
+        _isInitialized = false;
+        disposable?.Dispose();
+    }
+}
