@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Manager.Internal;
+using Swarm.Scheduler;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -13,6 +14,9 @@ internal sealed record FeatureContext : ManagerContext
 
     /// <summary>Gets the managers of the cluster.</summary>
     public required ManagerGroup Group { get; init; }
+
+    /// <summary>Gets the scheduler's options, including the application's plugins.</summary>
+    public required PlacementOptions Placement { get; init; }
 
     /// <summary>Gets the service that sends requests to the nodes.</summary>
     public required NodeRequestsService NodeRequests { get; init; }

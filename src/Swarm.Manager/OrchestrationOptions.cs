@@ -33,6 +33,9 @@ internal sealed class OrchestrationOptions
     /// <value>Default: the same values as in SwarmKit.</value>
     public PlacementOptions Placement { get; set; } = new();
 
+    /// <summary>Gets or sets the receiver of <see cref="PlacementOptions.OnPluginError"/>, which the scheduler drives.</summary>
+    public PluginRetries? PluginRetries { get; set; }
+
     /// <summary>Gets or sets the rules for the specs that controllers write.</summary>
     /// <value>Default: the rules of a manager without features.</value>
     public ServiceAdmission Admission { get; set; } = new([], new ManagerStatusList());

@@ -34,6 +34,7 @@ public sealed class SwarmManager : IAsyncDisposable
     private readonly StateCheck _stateCheck;
     private readonly ClockCheck _clock;
     private readonly ExtensionFaults _faults;
+    private readonly PluginRetries _pluginRetries;
     private readonly CertificateIssuer _issuer;
     private readonly bool _hasPeers;
     private readonly Mailbox _mailbox;
@@ -82,12 +83,14 @@ public sealed class SwarmManager : IAsyncDisposable
         Consensus = consensus;
         loggers ??= NullLoggerFactory.Instance;
         _faults = new ExtensionFaults(loggers.CreateLogger<SwarmManager>());
+        _pluginRetries = new PluginRetries(_faults, () => Writer!.Wake());
         Mailbox store = options.StoreMailbox(mailboxes.CreateVital("store"));
         _clock = new ClockCheck(consensus, store.Time, mailboxes.CreateVital("clock-check"), loggers.CreateLogger<SwarmManager>());
         _parts.Add(_clock.Start, _clock.DisposeAsync);
 
         ManagerContext context = CreateContext(options, nodeId, store, mailboxes, ids, seed, loggers);
         Writer = context.Writer;
+        Writer.LeadershipChanged += (_, _) => _pluginRetries.Reset();
         _dispatcher = CreateDispatcher(context);
         _group = new ManagerGroup(consensus, context);
 
@@ -415,9 +418,15 @@ public sealed class SwarmManager : IAsyncDisposable
     {
         var random = new SeededRandom(seed);
         var admission = new ServiceAdmission(options.EnabledFeatures, ManagerStatuses);
+        var orchestration = new OrchestrationOptions
+        {
+            Admission = admission,
+            Placement = { OnPluginError = _pluginRetries.OnError },
+            PluginRetries = _pluginRetries,
+        };
         Func<IController>[] controllers = 
         [
-            .. GetControllers(options, new OrchestrationOptions { Admission = admission }),
+            .. GetControllers(options, orchestration),
             .. options.Controllers.Select(Func<IController> (create, i) => () => new IsolatedController(create, i + 1, admission, _faults)),
         ];
         ILogger logger = loggers.CreateLogger<StoreWriter>();
@@ -450,6 +459,7 @@ public sealed class SwarmManager : IAsyncDisposable
         return new FeatureContext(manager)
         {
             Group = _group,
+            Placement = new PlacementOptions { OnPluginError = _pluginRetries.OnError }.WithPlugins(manager.Options.PlacementPlugins),
             NodeRequests = new NodeRequestsService(Writer, manager.Options.NodeRequests, mailbox, manager.Ids, logger),
         };
     }

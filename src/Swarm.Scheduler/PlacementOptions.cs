@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
 
@@ -31,6 +32,16 @@ public sealed class PlacementOptions
 
     /// <summary>Gets or sets the plugins, in the order in which they run. Default: <see cref="PlacementPlugins.Default"/>.</summary>
     public IReadOnlyList<IPlacementPlugin> Plugins { get; set; } = PlacementPlugins.Default;
+
+    /// <summary>
+    /// Gets or sets a callback that receives the plugin's name, the task and the exception when a custom plugin fails. It runs on the
+    /// scheduling thread and must not throw. Default: null, which lets the exception propagate.
+    /// </summary>
+    /// <remarks>
+    /// With a callback, scheduling continues: a failed filter or reservation rejects the node, and a failed score counts as 0. Call
+    /// <see cref="PlacementQueue.RetryRejectedBy"/> later to retry.
+    /// </remarks>
+    public Action<string, ClusterTask, Exception>? OnPluginError { get; set; }
 
     /// <summary>Creates a copy with more plugins.</summary>
     /// <param name="plugins">The plugins. They run after the existing plugins.</param>

@@ -143,7 +143,7 @@ public sealed class PlacementQueue
     public void ObjectChanged(IStoreObject? old, IStoreObject? now)
     {
         _hasDataChanged |= _pending.Waiting.Count > 0 && CanFreeData(old, now);
-        ILookup<Type, (string Plugin, QueueingHint Hint)> hints = _placer.Plugins.ObjectHints;
+        ILookup<Type, (IFilterPlugin Plugin, QueueingHint Hint)> hints = _placer.Plugins.ObjectHints;
         if (hints.Count > 0 && (now ?? old)?.GetType() is { } type && hints.Contains(type))
         {
             FindHelpedGroups(hints[type], old, now);
@@ -174,13 +174,13 @@ public sealed class PlacementQueue
         if (Nodes.Networks.TakeFreedNetworks())
         {
             // The next task of such a network can run on any kind of node, not only on the nodes that changed.
-            RetryGroupsRejectedBy(NetworkReachFilter.PluginName);
+            RetryRejectedBy(NetworkReachFilter.PluginName);
         }
 
         if (Nodes.Volumes.TakeFreedVolumes())
         {
             // Another node can use the volume now.
-            RetryGroupsRejectedBy(ClusterVolumeFilter.PluginName);
+            RetryRejectedBy(ClusterVolumeFilter.PluginName);
         }
 
         if (_hasDataChanged)
@@ -249,7 +249,9 @@ public sealed class PlacementQueue
             _ => false,
         };
 
-    private void RetryGroupsRejectedBy(string plugin)
+    /// <summary>Makes the next <see cref="Run"/> retry the tasks that a plugin rejected or failed on.</summary>
+    /// <param name="plugin">The plugin's <see cref="IPlacementPlugin.Name"/>. An unknown name is harmless.</param>
+    public void RetryRejectedBy(string plugin)
     {
         foreach (TaskGroup group in _pending.Waiting.All.Where(g => g.CanBeRejectedBy(plugin)).ToList())
         {
@@ -258,9 +260,9 @@ public sealed class PlacementQueue
     }
 
     // A separate method, because it runs rarely. Otherwise each call of ObjectChanged would allocate memory for the lambda.
-    private void FindHelpedGroups(IEnumerable<(string Plugin, QueueingHint Hint)> hints, IStoreObject? old, IStoreObject? now)
+    private void FindHelpedGroups(IEnumerable<(IFilterPlugin Plugin, QueueingHint Hint)> hints, IStoreObject? old, IStoreObject? now)
     {
-        bool CanHelp(TaskGroup group) => hints.Any(h => group.CanBeRejectedBy(h.Plugin) && h.Hint.CanHelp(group.First!, old, now));
+        bool CanHelp(TaskGroup group) => hints.Any(h => _placer.Plugins.CanHelp(h.Plugin, h.Hint, group, old, now));
         ExceptionDispatchInfo? error = null;
         foreach (TaskGroup group in _pending.Waiting.All.ToList())
         {

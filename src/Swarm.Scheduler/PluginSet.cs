@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Scheduler.Internal;
 
 namespace Swarm.Scheduler;
@@ -9,13 +10,18 @@ internal sealed class PluginSet
 {
     private const int Described = 1;
 
+    // The rejection reason of a filter that threw. It is never displayed.
+    private const string Threw = "\0";
+
+    private readonly Action<string, ClusterTask, Exception>? _onError;
     private readonly IFilterPlugin[] _filters;
     private readonly IReservePlugin[] _reserves;
     private readonly IScorePlugin[] _spreadScores;
     private readonly IScorePlugin[] _binPackScores;
 
-    public PluginSet(IReadOnlyList<IPlacementPlugin> plugins)
+    public PluginSet(IReadOnlyList<IPlacementPlugin> plugins, Action<string, ClusterTask, Exception>? onError = null)
     {
+        _onError = onError;
         _filters = [new ReadyFilter(), new DescribedFilter(), .. plugins.OfType<IFilterPlugin>()];
         _reserves = [.. plugins.OfType<IReservePlugin>()];
         _binPackScores = [.. plugins.OfType<IScorePlugin>().Where(static p => p is not SpreadScorePlugin)];
@@ -27,7 +33,7 @@ internal sealed class PluginSet
         }
 
         ObjectHints = _filters
-            .SelectMany(static f => f.QueueingHints.Where(static h => h.Objects is not null).Select(h => (Plugin: f.Name, Hint: h)))
+            .SelectMany(static f => PluginProperties.Of(f).Hints.Where(static h => h.Objects is not null).Select(h => (Plugin: f, Hint: h)))
             .ToLookup(static h => h.Hint.Objects!);
         FiltersConstraints = Array.Exists(_filters, static f => f is ConstraintFilter);
     }
@@ -35,12 +41,25 @@ internal sealed class PluginSet
     /// <summary>Whether all nodes must meet the constraints of their tasks.</summary>
     public bool FiltersConstraints { get; }
 
-    /// <summary>The hints about objects other than nodes, with the name of their plugin, by the type of the object.</summary>
-    public ILookup<Type, (string Plugin, QueueingHint Hint)> ObjectHints { get; }
+    /// <summary>The hints about objects other than nodes, with their plugin, by the type of the object.</summary>
+    public ILookup<Type, (IFilterPlugin Plugin, QueueingHint Hint)> ObjectHints { get; }
 
     /// <summary>Finds the first filter that rejects a node.</summary>
     /// <returns>The reason. Null if all filters accept the node.</returns>
     public string? Filter(PlacementContext context, NodeInfo node, out int filter)
+    {
+        filter = 0;
+        try
+        {
+            return RunFilters(context, node, ref filter);
+        }
+        catch (Exception e) when (TryReport(_filters[filter], context.Task, e))
+        {
+            return Threw;
+        }
+    }
+
+    private string? RunFilters(PlacementContext context, NodeInfo node, ref int filter)
     {
         bool isUnknown = false;
         for (filter = 0; filter < _filters.Length; filter++)
@@ -63,14 +82,56 @@ internal sealed class PluginSet
     /// <summary>Gets the plugins that rate the nodes. Empty if the first node in the order of the strategy is the best.</summary>
     public IScorePlugin[] ScoresFor(bool isBinPacked) => isBinPacked ? _binPackScores : _spreadScores;
 
-    public IReadOnlyList<GenericResource> Reserve(PlacementContext context, NodeInfo node)
+    /// <summary>Gets a plugin's unweighted score. A score is only a preference, so a contained error counts as 0.</summary>
+    public int Score(IScorePlugin plugin, PlacementContext context, NodeInfo node)
     {
+        try
+        {
+            int score = plugin.Score(context, node);
+            return score is >= 0 and <= IScorePlugin.MaxScore
+                ? score
+                : throw new InvalidOperationException(
+                    $"the placement plugin {NameOf(plugin)} returned the score {score}: return a number from 0 to {IScorePlugin.MaxScore}"
+                );
+        }
+        catch (Exception e) when (TryReport(plugin, context.Task, e))
+        {
+            return 0;
+        }
+    }
+
+    /// <summary>Evaluates a hint. A contained error counts as true, because a needless retry is harmless.</summary>
+    public bool CanHelp(IFilterPlugin plugin, QueueingHint hint, TaskGroup group, IStoreObject? old, IStoreObject? now)
+    {
+        try
+        {
+            return group.CanBeRejectedBy(NameOf(plugin)) && hint.CanHelp(group.First!, old, now);
+        }
+        catch (Exception e) when (TryReport(plugin, group.First!, e))
+        {
+            return true;
+        }
+    }
+
+    /// <summary>Collects a task's reservations. If there is a <paramref name="failure"/>, the task must not get this node.</summary>
+    public IReadOnlyList<GenericResource> Reserve(PlacementContext context, NodeInfo node, out PlacementFailure? failure)
+    {
+        failure = null;
         List<GenericResource>? reservations = null;
         foreach (IReservePlugin plugin in _reserves)
         {
-            if (plugin.Reserve(context, node) is { Count: > 0 } more)
+            try
             {
-                (reservations ??= []).AddRange(more);
+                IReadOnlyList<GenericResource> more = plugin.Reserve(context, node) ?? throw NullReservation(plugin);
+                for (int i = 0; i < more.Count; i++)
+                {
+                    (reservations ??= []).Add(more[i] ?? throw NullReservation(plugin));
+                }
+            }
+            catch (Exception e) when (TryReport(plugin, context.Task, e))
+            {
+                failure = new PlacementFailure([CountError(plugin, nodes: 1)], NodeChangeKinds.All);
+                return [];
             }
         }
 
@@ -85,17 +146,24 @@ internal sealed class PluginSet
         foreach ((int number, string reason, int nodes) in rejections.Counts)
         {
             IFilterPlugin filter = _filters[number];
+            if (reason == Threw)
+            {
+                counts.Add(CountError(filter, nodes));
+                remedies = NodeChangeKinds.All;
+                continue;
+            }
+
             counts.Add(
                 new FailureCount
                 {
-                    Plugin = filter.Name,
+                    Plugin = NameOf(filter),
                     Reason = ReasonOf(filter),
                     Nodes = nodes,
-                    Text = filter.Explain(context, reason, nodes),
+                    Text = Explain(filter, context, reason, nodes),
                     NodeText = filter is PluginFilter ? PluginFilter.AddMissing(context, reason) : reason,
                 }
             );
-            foreach (QueueingHint hint in filter.QueueingHints)
+            foreach (QueueingHint hint in PluginProperties.Of(filter).Hints)
             {
                 remedies |= hint.NodeChanges;
             }
@@ -103,6 +171,49 @@ internal sealed class PluginSet
 
         bool dependsOnLoad = (remedies & NodeChangeKinds.Load) != NodeChangeKinds.None;
         return new PlacementFailure(counts, dependsOnLoad ? remedies | NodeChangeKinds.Load : remedies);
+    }
+
+    private string Explain(IFilterPlugin filter, PlacementContext context, string reason, int nodes)
+    {
+        try
+        {
+            return filter.Explain(context, reason, nodes);
+        }
+        catch (Exception e) when (TryReport(filter, context.Task, e))
+        {
+            return Rejections.Describe(reason, nodes);
+        }
+    }
+
+    // Returns false if the exception must reach the caller.
+    private bool TryReport(IPlacementPlugin plugin, ClusterTask task, Exception error)
+    {
+        if (_onError is null || plugin.GetType().Assembly == typeof(PluginSet).Assembly)
+        {
+            return false;
+        }
+
+        _onError(NameOf(plugin), task, error);
+        return true;
+    }
+
+    private static string NameOf(IPlacementPlugin plugin) => PluginProperties.Of(plugin).Name;
+
+    private static InvalidOperationException NullReservation(IReservePlugin plugin) =>
+        new($"the placement plugin {NameOf(plugin)} returned a null reservation: return an empty list if the task needs none");
+
+    // The exception's message stays out of the task's status: if it varied, each retry would rewrite all pending tasks.
+    private static FailureCount CountError(IPlacementPlugin plugin, int nodes)
+    {
+        string text = $"placement plugin '{NameOf(plugin)}' failed";
+        return new FailureCount
+        {
+            Plugin = NameOf(plugin),
+            Reason = PlacementReason.PluginFailed,
+            Nodes = nodes,
+            Text = text,
+            NodeText = text,
+        };
     }
 
     private static PlacementReason ReasonOf(IFilterPlugin filter) =>
@@ -134,14 +245,15 @@ internal static class PluginRules
         foreach (IPlacementPlugin plugin in plugins)
         {
             string type = plugin.GetType().Name;
-            if (!IsName(plugin.Name))
+            PluginProperties properties = PluginProperties.Of(plugin);
+            if (!IsName(properties.Name))
             {
-                return $"the plugin {type} has the name \"{plugin.Name}\"; use 1 to {MaxName} lower-case letters, digits and hyphens";
+                return $"the plugin {type} has the name \"{properties.Name}\"; use 1 to {MaxName} lower-case letters, digits and hyphens";
             }
 
-            if (!names.Add(plugin.Name))
+            if (!names.Add(properties.Name))
             {
-                return $"another plugin already has the name \"{plugin.Name}\" of {type}; give each plugin a different name";
+                return $"another plugin already has the name \"{properties.Name}\" of {type}; give each plugin a different name";
             }
 
             if (plugin is not (IFilterPlugin or IScorePlugin or IReservePlugin))
@@ -149,9 +261,9 @@ internal static class PluginRules
                 return $"the plugin {type} has no effect; implement IFilterPlugin, IScorePlugin or IReservePlugin";
             }
 
-            if (plugin is IScorePlugin { Weight: < 1 or > IScorePlugin.MaxWeight } score)
+            if (properties.Weight is < 1 or > IScorePlugin.MaxWeight)
             {
-                return $"the plugin {type} has the weight {score.Weight}; use a weight from 1 to {IScorePlugin.MaxWeight}";
+                return $"the plugin {type} has the weight {properties.Weight}; use a weight from 1 to {IScorePlugin.MaxWeight}";
             }
         }
 

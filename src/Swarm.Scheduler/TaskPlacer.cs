@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
+using Swarm.Api;
 using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
@@ -16,7 +17,7 @@ public sealed class TaskPlacer
     {
         ArgumentNullException.ThrowIfNull(nodes);
         Nodes = nodes;
-        Plugins = new PluginSet(nodes.Options.Plugins);
+        Plugins = new PluginSet(nodes.Options.Plugins, nodes.Options.OnPluginError);
     }
 
     /// <summary>Gets the nodes.</summary>
@@ -155,12 +156,12 @@ public sealed class TaskPlacer
         }
 
         PlacementDecision decision = Decide(task, node, context);
-        if (commit(decision) == PlacementResult.Applied)
+        if (decision.Failure is null && commit(decision) == PlacementResult.Applied)
         {
             Book(decision, now);
         }
 
-        return null;
+        return decision.Failure;
     }
 
     private PlacementFailure? PlaceGroup(
@@ -189,14 +190,21 @@ public sealed class TaskPlacer
         }
 
         ClusterTask task = first;
+        PlacementFailure? reserveFailure = null;
         while (true)
         {
             if (candidates.Take() is not { } node)
             {
-                return only is null ? group.Explain() : null;
+                return reserveFailure ?? (only is null ? group.Explain() : null);
             }
 
             PlacementDecision decision = Decide(task, node, context);
+            if (decision.Failure is not null)
+            {
+                reserveFailure = decision.Failure;
+                continue;
+            }
+
             PlacementResult result = commit(decision);
             if (result == PlacementResult.Stop)
             {
@@ -233,13 +241,13 @@ public sealed class TaskPlacer
         return false;
     }
 
-    private PlacementDecision Decide(ClusterTask task, NodeInfo node, PlacementContext context) =>
-        PlacementDecision.On(
-            task,
-            node,
-            Plugins.Reserve(context, node),
-            Nodes.Volumes.Select(context.Requirements.Volumes, node.Node, out _)
-        );
+    private PlacementDecision Decide(ClusterTask task, NodeInfo node, PlacementContext context)
+    {
+        IReadOnlyList<GenericResource> reservations = Plugins.Reserve(context, node, out PlacementFailure? failure);
+        return failure is null
+            ? PlacementDecision.On(task, node, reservations, Nodes.Volumes.Select(context.Requirements.Volumes, node.Node, out _))
+            : PlacementDecision.None(task, failure);
+    }
 
     internal void Book(PlacementDecision decision, DateTimeOffset now)
     {

@@ -9,6 +9,7 @@ internal sealed class GroupContext
     private readonly PluginSet _plugins;
     private readonly PlacementContext _context;
     private readonly IScorePlugin[] _scores;
+    private readonly int[] _weights;
     private readonly Rejections _rejections = new();
     private readonly string _serviceId;
     private readonly ServiceVersion? _version;
@@ -29,6 +30,7 @@ internal sealed class GroupContext
         _number = nodes.NextGroupNumber();
         IsBinPacked = PlacementLabels.IsBinPacked(context.Task);
         _scores = plugins.ScoresFor(IsBinPacked);
+        _weights = _scores.Length == 0 ? [] : Array.ConvertAll(_scores, static plugin => PluginProperties.Of(plugin).Weight);
     }
 
     public NodeSet Nodes { get; }
@@ -101,14 +103,9 @@ internal sealed class GroupContext
     public int ScoreOf(NodeInfo node)
     {
         int total = 0;
-        foreach (IScorePlugin plugin in _scores)
+        for (int i = 0; i < _scores.Length; i++)
         {
-            int score = plugin.Score(_context, node);
-            total += score is >= 0 and <= IScorePlugin.MaxScore
-                ? score * plugin.Weight
-                : throw new InvalidOperationException(
-                    $"the placement plugin {plugin.Name} returned the score {score}: return a number from 0 to {IScorePlugin.MaxScore}"
-                );
+            total += _plugins.Score(_scores[i], _context, node) * _weights[i];
         }
 
         return total;

@@ -10,7 +10,7 @@ namespace Swarm.Scheduler;
 /// <para>
 /// A plugin is a pure function. It uses no clock, no I/O and no random numbers, it does not modify its arguments, and it keeps no data
 /// between two calls. Register the same plugins on all managers, because each of them can become the leader. One manager calls a plugin
-/// from one thread at a time.
+/// from one thread at a time. Properties are read once, at startup.
 /// </para>
 /// </remarks>
 public interface IPlacementPlugin

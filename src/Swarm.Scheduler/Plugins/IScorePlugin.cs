@@ -29,6 +29,6 @@ public interface IScorePlugin : IPlacementPlugin
     /// <summary>Rates a node for a task. The result must depend only on the task, the node and the objects of the context.</summary>
     /// <param name="context">The task.</param>
     /// <param name="node">A node that all filters accept, and its free resources.</param>
-    /// <returns>0 for the worst node to 100 for the best node. Another value is an error: the task does not get a node.</returns>
+    /// <returns>0 for the worst node to 100 for the best node. Any other value is treated like an exception.</returns>
     int Score(PlacementContext context, NodeInfo node);
 }

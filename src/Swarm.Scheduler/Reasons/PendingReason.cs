@@ -120,6 +120,7 @@ public static class PendingReason
             PlacementReason.NetworkNotReachable => "network-not-reachable",
             PlacementReason.VolumeNotAvailable => "volume-not-available",
             PlacementReason.DataNotAvailable => "data-not-available",
+            PlacementReason.PluginFailed => "plugin-failed",
             _ => null,
         };
 }

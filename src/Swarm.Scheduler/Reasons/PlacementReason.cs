@@ -39,4 +39,7 @@ public enum PlacementReason
 
     /// <summary>The task stays with its local volume, and the node with this volume cannot run it.</summary>
     DataNotAvailable,
+
+    /// <summary>A custom plugin threw an exception. See <see cref="PlacementOptions.OnPluginError"/>.</summary>
+    PluginFailed,
 }

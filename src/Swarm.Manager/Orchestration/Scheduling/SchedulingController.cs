@@ -22,6 +22,7 @@ internal sealed class SchedulingController : IController
     private readonly EndingTasks _ending;
     private readonly WorkQueue<string> _unwanted = new();
     private readonly PluginComparison _plugins = new();
+    private readonly PluginRetries? _retries;
 
     /// <summary>Creates a scheduling controller.</summary>
     /// <param name="options">
@@ -32,6 +33,7 @@ internal sealed class SchedulingController : IController
     {
         _queue = new PlacementQueue((options ?? new OrchestrationOptions()).Placement);
         _ending = new EndingTasks(_queue.Nodes);
+        _retries = options?.PluginRetries;
     }
 
     public string Name => "scheduler";
@@ -43,6 +45,7 @@ internal sealed class SchedulingController : IController
 
     public void Initialize(IControllerInitContext context)
     {
+        _retries?.Reset();
         context.ForEach<Node>(NodeChanged);
         context.ForEach<Volume>(_queue.VolumeChanged);
         context.ForEach<ClusterTask>(task => Enqueue(task, context.Now));
@@ -95,6 +98,7 @@ internal sealed class SchedulingController : IController
             _unwanted.TryTake(out _);
         }
 
+        _retries?.Reconcile(context, _queue);
         _queue.Objects = new ObjectReader(context.Head);
         bool hasWork = _queue.Run(context.Now, decision => Commit(context, decision), context.TrySkip);
         if (_queue.NextRefresh is { } due)

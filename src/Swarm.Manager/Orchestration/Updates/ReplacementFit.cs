@@ -114,6 +114,9 @@ internal sealed class ReplacementFit(PlacementOptions options)
         }
     }
 
+    /// <summary>Checks whether a plugin threw. That says nothing about the new spec, so the update retries instead of failing.</summary>
+    public static bool IsPluginError(PlacementFailure failure) => failure.Counts.Any(static c => c.Reason == PlacementReason.PluginFailed);
+
     // The new tasks of all slots have the same requirements, so one task represents all of them.
     private ClusterTask GetNewTask(Service service, IStoreReader head, DateTimeOffset now)
     {
@@ -156,7 +159,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
         PlacementFailure? failure = _placer.Place([GetNewTask(service, head, now).WithSlot(key.Slot)], now)[0].Failure;
         _placer.Nodes.RemoveTask(NewTask);
         bool dependsOnSlot = LocalVolumes.GetSources(service.Spec?.Task).Count > 0;
-        _rejection = failure is null || dependsOnSlot ? null : (service, failure);
+        _rejection = failure is null || dependsOnSlot || IsPluginError(failure) ? null : (service, failure);
         return failure;
     }
 

@@ -166,7 +166,7 @@ internal sealed class UpdateSupervisor(
                 return new Step(Replace(service, progress, key, slot, rules, head));
             }
 
-            bool waitsForApplication = WaitsForApplication(service, failure);
+            bool waitsForApplication = WaitsForApplication(service, failure) || ReplacementFit.IsPluginError(failure);
             if (!waitsForApplication)
             {
                 progress.Failed.TryAdd(key, new UpdateFailure(failure.Text));
