@@ -32,7 +32,7 @@ public interface IAgentObserver
     void OnManagersChanged(IReadOnlyList<WeightedPeer> managers) { }
 
     /// <summary>
-    /// An executor described its part of the node, or failed to do so. Called only if the problem differs from the previous one.
+    /// An executor described its part of the node, failed, or recovered. Called only if the problem differs from the previous one.
     /// </summary>
     /// <param name="executor">The runtime name of the executor.</param>
     /// <param name="problem">The reason for the failure, in one line, for example that the engine does not respond. Empty if there was no

@@ -105,10 +105,12 @@ public sealed class SwarmAgent : IAsyncDisposable
         var executorMailboxes = new ExecutorMailboxes(options, mailboxes);
         _dependencies = CreateDependencies(options);
         _volumes = CreateVolumes(options, mailboxes);
-        _executors = CreateExecutors(options, executors, executorMailboxes);
+        MonitoredExecutor[] monitored = [.. executors.Select(executor => new MonitoredExecutor(executor, _mailbox.Time, _logger))];
+        _executors = CreateExecutors(options, monitored, executorMailboxes);
+        Array.ForEach(monitored, executor => executor.ProblemChanged += _executors.ReportProblems);
         _networks = CreateNetworks(options, mailboxes, out Mailbox networksMailbox);
         _writer = new StateWriter(store, _mailbox, options.RetryDelay, _logger);
-        _tasks = CreateTasks(options, executors, executorMailboxes);
+        _tasks = CreateTasks(options, monitored, executorMailboxes);
         _reporter = new StatusReporter(options, _mailbox, _logger);
         _logs = new LogPublisher(new LogsMachine(options), _tasks, _mailbox, _logger);
         _requests = CreateRequests(options, executors, connector, mailboxes, networksMailbox, out _load);
@@ -348,7 +350,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         };
     }
 
-    private ExecutorSet CreateExecutors(SwarmAgentOptions options, IReadOnlyList<IExecutor> executors, ExecutorMailboxes mailboxes) =>
+    private ExecutorSet CreateExecutors(SwarmAgentOptions options, MonitoredExecutor[] executors, ExecutorMailboxes mailboxes) =>
         new(options, executors, _mailbox, mailboxes, _logger)
         {
             OnProblemChanged = _observer.OnExecutorDescribed,
@@ -365,7 +367,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         return new AgentNetworks(options, _mailbox, networksMailbox, _logger) { OnReconciled = () => _tasks.ContinueWaiting() };
     }
 
-    private TaskSet CreateTasks(SwarmAgentOptions options, IReadOnlyList<IExecutor> executors, ExecutorMailboxes mailboxes) =>
+    private TaskSet CreateTasks(SwarmAgentOptions options, MonitoredExecutor[] executors, ExecutorMailboxes mailboxes) =>
         new(options, executors, _dependencies, _writer, _mailbox, mailboxes, _logger)
         {
             IsExecutorReady = (executor, task) =>

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Agent.Internal;
 using Swarm.Agent.Sessions;
 using Swarm.Agent.Tasks;
+using Swarm.Agent.Threading;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -91,9 +92,10 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
             {
                 // A task that ended writes no more lines. If it never ran, a reader that follows it could wait forever.
                 LogSubscriptionOptions options = tasks.HasEnded(read.TaskId) ? read.Options.WithFollow(false) : read.Options;
+                using var guard = new CancellationGuard(e => LogReadFailed(logger, read.TaskId, e.Message), publication.End);
                 await executorMailbox!.RunAsync(async () =>
                 {
-                    await foreach (TaskLogLine line in source.ReadLogsAsync(options, publication.End).WithCancellation(publication.End))
+                    await foreach (TaskLogLine line in source.ReadLogsAsync(options, guard.Token).WithCancellation(guard.Token))
                     {
                         await mailbox.RunAsync(() => AddLineAsync(read.SubscriptionId, task, line, publication));
                         publication.End.ThrowIfCancellationRequested();

@@ -17,7 +17,7 @@ namespace Swarm.Agent.Nodes;
 /// </summary>
 internal sealed partial class ExecutorSet(
     SwarmAgentOptions options,
-    IReadOnlyList<IExecutor> executors,
+    IReadOnlyList<MonitoredExecutor> executors,
     Mailbox mailbox,
     ExecutorMailboxes executorMailboxes,
     ILogger logger
@@ -30,8 +30,8 @@ internal sealed partial class ExecutorSet(
     private readonly Entry[] _entries =
     [
         .. executors.Select(executor => new Entry(
-            executor.RuntimeName,
-            new(executor, executorMailboxes.Next(), mailbox.Time, (what, reason) => LogFailed(logger, executor.RuntimeName, what, reason)),
+            executor,
+            new(executor.Executor, executorMailboxes.Next(), mailbox.Time, (what, reason) => LogFailed(logger, executor.Name, what, reason)),
             options.RpcTimeout * DescribeTimeouts
         )),
     ];
@@ -41,8 +41,7 @@ internal sealed partial class ExecutorSet(
     private Node? _stored;
 
     /// <summary>
-    /// Called if the problem of an executor changes when it describes the node. The arguments are the runtime name and the error text, or
-    /// "" for success.
+    /// Called if the problem of an executor changes. The arguments are the runtime name and the error message, or "" for success.
     /// </summary>
     internal Action<string, string> OnProblemChanged { get; init; } = static (_, _) => { };
 
@@ -74,6 +73,8 @@ internal sealed partial class ExecutorSet(
     /// </returns>
     internal async Task<NodeDescription?> DescribeAsync()
     {
+        Array.ForEach(_entries, static entry => entry.Calls.RetryFailedChanges());
+
         // The session also needs a part of this time.
         using var limit = new CancellationTokenSource(options.RpcTimeout / 2, mailbox.Time);
         Task<string?>[] calls = [.. _entries.Select(entry => entry.Describing.GetAsync(limit.Token))];
@@ -88,12 +89,7 @@ internal sealed partial class ExecutorSet(
             }
 
             entry.Problem = error;
-            string problem = error.Length > 0 ? error : entry.Description?.Engine?.Labels.GetValueOrDefault(NodeProblems.Label) ?? "";
-            if (problem != entry.ReportedProblem)
-            {
-                entry.ReportedProblem = problem;
-                OnProblemChanged(entry.Name, problem);
-            }
+            ReportProblems();
         }
 
         NodeDescription?[] parts =
@@ -109,6 +105,19 @@ internal sealed partial class ExecutorSet(
         }
 
         return _stored is null ? null : known.Complete(_stored.Description);
+    }
+
+    /// <summary>Calls <see cref="OnProblemChanged"/> for each executor whose problem has changed.</summary>
+    internal void ReportProblems()
+    {
+        foreach (Entry entry in _entries)
+        {
+            if (entry.FindProblem() is { } problem && problem != entry.ReportedProblem)
+            {
+                entry.ReportedProblem = problem;
+                OnProblemChanged(entry.Name, problem);
+            }
+        }
     }
 
     /// <summary>Stops and removes what unknown tasks left behind. The executors log their errors and try again at the next start.</summary>
@@ -128,7 +137,7 @@ internal sealed partial class ExecutorSet(
         );
 
     /// <summary>Gets whether an executor can get tasks. False while it removes old tasks, because it could also remove new ones.</summary>
-    internal bool IsReady(IExecutor executor) => !_reconciling.Contains(executor.RuntimeName);
+    internal bool IsReady(MonitoredExecutor executor) => !_reconciling.Contains(executor.Name);
 
     /// <summary>
     /// Gives the executors the id and the name of the node before the first task continues, because there may be no session yet.
@@ -196,9 +205,10 @@ internal sealed partial class ExecutorSet(
     private async Task ReconcileAsync(Entry entry, IReadOnlyCollection<string> knownTaskIds, CancellationToken stopping)
     {
         _reconciling.Add(entry.Name);
+        using var guard = new CancellationGuard(e => LogFailed(logger, entry.Name, "cancel its cleanup", e.Message), stopping);
         await entry.Calls.CallAsync(
             "remove leftovers of old tasks",
-            (executor, _) => executor.ReconcileAsync(knownTaskIds, stopping),
+            (executor, _) => executor.ReconcileAsync(knownTaskIds, guard.Token),
             Timeout.InfiniteTimeSpan
         );
         _reconciling.Remove(entry.Name);
@@ -219,9 +229,9 @@ internal sealed partial class ExecutorSet(
     )]
     private static partial void LogFailed(ILogger logger, string executor, string what, string reason);
 
-    private sealed class Entry(string name, PluginCalls<IExecutor> calls, TimeSpan describeTimeout)
+    private sealed class Entry(MonitoredExecutor monitored, PluginCalls<IExecutor> calls, TimeSpan describeTimeout)
     {
-        public string Name => name;
+        public string Name => monitored.Name;
 
         public PluginCalls<IExecutor> Calls => calls;
 
@@ -230,7 +240,7 @@ internal sealed partial class ExecutorSet(
             field ??= new(async () =>
                 await calls.CallAsync(
                     "describe its part of the node",
-                    async (executor, token) => Description = await executor.DescribeAsync(token),
+                    async (executor, token) => Description = await executor.DescribeAsync(token) ?? throw new InvalidOperationException("DescribeAsync returned null"),
                     describeTimeout
                 )
             );
@@ -240,7 +250,14 @@ internal sealed partial class ExecutorSet(
         /// <summary>The last reported value of <see cref="Describing"/>.</summary>
         public string? Problem { get; set; }
 
-        /// <summary>The error, or else the problem in the description. Null before the first call has ended.</summary>
+        /// <summary>The last reported result of <see cref="FindProblem"/>.</summary>
         public string? ReportedProblem { get; set; }
+
+        /// <summary>Gets the most fundamental problem. Empty if there is none, and null if nothing is known yet.</summary>
+        public string? FindProblem()
+        {
+            string? described = Description?.Engine?.Labels.GetValueOrDefault(NodeProblems.Label);
+            return Array.Find([Problem, described, calls.Problem, monitored.Problem], static problem => problem?.Length > 0) ?? Problem;
+        }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent.Threading;
 using Swarm.Core;
 
 namespace Swarm.Agent.Nodes;
@@ -13,6 +14,11 @@ namespace Swarm.Agent.Nodes;
 /// <param name="logFailure">Receives what the call should have done, and the reason why it failed.</param>
 internal sealed class PluginCalls<T>(T plugin, Mailbox pluginMailbox, TimeProvider time, Action<string, string> logFailure)
 {
+    private readonly SortedDictionary<string, (string Reason, Action Retry)> _failed = new(StringComparer.Ordinal);
+
+    /// <summary>Describes a change whose latest attempt failed. Empty if there is none.</summary>
+    internal string Problem => _failed.Select(static failed => $"could not {failed.Key}: {failed.Value.Reason}").FirstOrDefault("");
+
     /// <summary>Completes when the plugin has processed all changes so far.</summary>
     internal Task Changes { get; private set; } = Task.CompletedTask;
 
@@ -20,14 +26,24 @@ internal sealed class PluginCalls<T>(T plugin, Mailbox pluginMailbox, TimeProvid
     internal void Change(string what, Func<T, CancellationToken, Task> call, TimeSpan timeout) =>
         Changes = CallAfterAsync(Changes, what, call, timeout);
 
+    /// <summary>Resends the failed changes, unless newer ones that might supersede them are still queued.</summary>
+    internal void RetryFailedChanges()
+    {
+        if (Changes.IsCompleted)
+        {
+            _failed.Values.ToList().ForEach(static failed => failed.Retry());
+        }
+    }
+
     /// <summary>Calls the plugin now.</summary>
     /// <returns>The error text, or an empty string for success.</returns>
     internal async Task<string> CallAsync(string what, Func<T, CancellationToken, Task> call, TimeSpan timeout)
     {
         using var end = new CancellationTokenSource(timeout, time);
+        using var guard = new CancellationGuard(e => logFailure(what, e.Message), end.Token);
         try
         {
-            await pluginMailbox.RunAsync(() => call(plugin, end.Token));
+            await pluginMailbox.RunAsync(() => call(plugin, guard.Token));
             return "";
         }
         catch (Exception e)
@@ -36,6 +52,7 @@ internal sealed class PluginCalls<T>(T plugin, Mailbox pluginMailbox, TimeProvid
                 e is OperationCanceledException && end.IsCancellationRequested
                     ? $"no response within {timeout.TotalSeconds:0.###} s"
                     : e.Message.ReplaceLineEndings(" ");
+            reason = reason.Length > 0 ? reason : e.GetType().Name;
             logFailure(what, reason);
             return reason;
         }
@@ -44,6 +61,13 @@ internal sealed class PluginCalls<T>(T plugin, Mailbox pluginMailbox, TimeProvid
     private async Task CallAfterAsync(Task before, string what, Func<T, CancellationToken, Task> call, TimeSpan timeout)
     {
         await before;
-        await CallAsync(what, call, timeout);
+        if (await CallAsync(what, call, timeout) is { Length: > 0 } reason)
+        {
+            _failed[what] = (reason, () => Change(what, call, timeout));
+        }
+        else
+        {
+            _failed.Remove(what);
+        }
     }
 }

@@ -16,7 +16,7 @@ namespace Swarm.Agent.Tasks;
 internal sealed class TaskRunner
 {
     private readonly TaskManagerMachine _machine;
-    private readonly Func<ITaskController?> _createController;
+    private readonly Func<OwnedController?> _createController;
     private readonly TaskStepExecutor _steps;
     private readonly Mailbox _mailbox;
     private readonly AsyncAutoResetEvent _signal = new();
@@ -27,7 +27,7 @@ internal sealed class TaskRunner
 
     internal TaskRunner(
         TaskManagerMachine machine,
-        Func<ITaskController?> createController,
+        Func<OwnedController?> createController,
         NodeDependencies node,
         StateWriter writer,
         Mailbox mailbox,
@@ -129,12 +129,7 @@ internal sealed class TaskRunner
     {
         ControllerDecided = CreateControllerAsync();
         await ControllerDecided;
-        var notifier = Controller as ITaskStatusNotifier;
-        if (notifier is not null)
-        {
-            notifier.StatusChanged += OnStatusChanged;
-        }
-
+        _steps.UseNotifier(notifier => notifier.StatusChanged += OnStatusChanged);
         while (!_stopping && _machine.Next(_clock.Stamp) is { Kind: not TaskStepKind.Done } step)
         {
             await (step.Kind == TaskStepKind.Wait ? WaitAsync(step.Until) : _steps.ExecuteAsync(step));
@@ -146,11 +141,7 @@ internal sealed class TaskRunner
 
         _ended?.TrySetResult();
         _timer.Stop();
-        if (notifier is not null)
-        {
-            notifier.StatusChanged -= OnStatusChanged;
-        }
-
+        _steps.UseNotifier(notifier => notifier.StatusChanged -= OnStatusChanged);
         await _steps.DisposeControllerAsync();
     }
 
@@ -161,7 +152,7 @@ internal sealed class TaskRunner
             await _signal.WaitAsync();
         }
 
-        _steps.Controller = _stopping ? null : _createController();
+        _steps.Owned = _stopping ? null : _createController();
         if (Controller is not null)
         {
             _machine.ControllerCreated();

@@ -17,7 +17,7 @@ namespace Swarm.Agent.Tasks;
 internal sealed partial class TaskSet
 {
     private readonly SwarmAgentOptions _options;
-    private readonly IReadOnlyList<IExecutor> _executors;
+    private readonly IReadOnlyList<MonitoredExecutor> _executors;
     private readonly NodeDependencies _dependencies;
     private readonly StateWriter _writer;
     private readonly Mailbox _mailbox;
@@ -30,7 +30,7 @@ internal sealed partial class TaskSet
 
     internal TaskSet(
         SwarmAgentOptions options,
-        IReadOnlyList<IExecutor> executors,
+        IReadOnlyList<MonitoredExecutor> executors,
         NodeDependencies dependencies,
         StateWriter writer,
         Mailbox mailbox,
@@ -60,7 +60,7 @@ internal sealed partial class TaskSet
     /// <summary>
     /// Gets whether an executor can get a task. If not, the task waits. Call <see cref="ContinueWaiting"/> after the result has changed.
     /// </summary>
-    internal Func<IExecutor, ClusterTask, bool> IsExecutorReady { get; init; } = static (_, _) => true;
+    internal Func<MonitoredExecutor, ClusterTask, bool> IsExecutorReady { get; init; } = static (_, _) => true;
 
     /// <summary>Called after the work of a task has ended.</summary>
     internal Action Ended { get; init; } = static () => { };
@@ -341,9 +341,9 @@ internal sealed partial class TaskSet
         return false;
     }
 
-    private ITaskController? CreateController(TaskManagerMachine machine, StoredTask stored)
+    private OwnedController? CreateController(TaskManagerMachine machine, StoredTask stored)
     {
-        ITaskController? controller = CreateController(
+        OwnedController? controller = CreateController(
             stored.Status is null ? stored.Task : stored.Task.WithStatus(stored.Status),
             out string rejection
         );
@@ -356,18 +356,18 @@ internal sealed partial class TaskSet
         return controller;
     }
 
-    private ITaskController? CreateController(ClusterTask task, out string rejection)
+    private OwnedController? CreateController(ClusterTask task, out string rejection)
     {
         rejection = "";
         try
         {
             if (_executors.FirstOrDefault(executor => executor.CanRun(task)) is { } executor)
             {
-                return executor.CreateController(task, new TaskDependencies(_dependencies, task.Id));
+                return new OwnedController(executor.CreateController(task, new TaskDependencies(_dependencies, task.Id)), executor);
             }
 
             string name = RuntimePlugins.NameOf(task);
-            string has = string.Join(", ", _executors.Select(static executor => executor.RuntimeName));
+            string has = string.Join(", ", _executors.Select(static executor => executor.Name));
             rejection =
                 name.Length == 0
                     ? "the task specifies no runtime"

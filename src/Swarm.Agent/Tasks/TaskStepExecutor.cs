@@ -2,6 +2,7 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Assignments;
+using Swarm.Agent.Threading;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -41,7 +42,9 @@ internal sealed class TaskStepExecutor(
     private string _removeProblem = "";
 
     /// <summary>The controller of the task. Null for a rejected task, and while the executor is not ready.</summary>
-    public ITaskController? Controller { get; set; }
+    public ITaskController? Controller => Owned?.Controller;
+
+    public OwnedController? Owned { get; set; }
 
     /// <summary>Called after each status is on disk.</summary>
     public required Action StatusSaved { get; init; }
@@ -83,16 +86,40 @@ internal sealed class TaskStepExecutor(
     public Task<TaskRuntimeStatus> ReadRuntimeStatusAsync() =>
         executorMailbox.RunAsync(() => _statusReader.ReadAsync(Controller, CancellationToken.None));
 
-    /// <summary>Disposes the controller. Errors of the executor are ignored.</summary>
+    /// <summary>Disposes the controller. Never throws.</summary>
     public Task DisposeControllerAsync() =>
-        Controller is { } controller ? CallAsync(async _ => await controller.DisposeAsync()) : Task.CompletedTask;
+        Controller is { } controller ? CallAsync(async _ => await controller.DisposeAsync(), "Dispose") : Task.CompletedTask;
+
+    /// <summary>Calls an event accessor of the controller, if it has the event. Never throws.</summary>
+    public void UseNotifier(Action<ITaskStatusNotifier> use)
+    {
+        try
+        {
+            if (Controller is ITaskStatusNotifier notifier)
+            {
+                use(notifier);
+            }
+        }
+        catch (Exception e)
+        {
+            Record(nameof(ITaskStatusNotifier.StatusChanged), e);
+        }
+    }
+
+    private void Record(string? call, Exception? error)
+    {
+        if (call is not null)
+        {
+            Owned?.Executor.Record(call, Id, error);
+        }
+    }
 
     // Cancels in a separate mailbox turn, because callbacks can run inside the Cancel call.
     private void Cancel()
     {
         if (_callEnd is { } end)
         {
-            mailbox.Post(end.Cancel);
+            mailbox.Post(() => CancellationGuard.Cancel(end, error => Record("a cancellation callback", error)));
         }
     }
 
@@ -108,7 +135,7 @@ internal sealed class TaskStepExecutor(
     private async Task UpdateAsync(ClusterTask task)
     {
         machine.Updated();
-        if (await CallAsync(token => Controller!.UpdateAsync(task, token)) is { } error)
+        if (await CallAsync(token => Controller!.UpdateAsync(task, token), "Update") is { } error)
         {
             TaskRunnerLog.UpdateFailed(logger, Id, error.Message);
         }
@@ -143,7 +170,8 @@ internal sealed class TaskStepExecutor(
                 TaskOperation.Shutdown => token => ShutdownAsync(stopDelay, token),
                 TaskOperation.Terminate => Controller!.TerminateAsync,
                 _ => throw new InvalidOperationException($"operation {operation} is not a call to a controller"),
-            }
+            },
+            operation.ToString()
         );
         TaskOutcome outcome = TaskOutcome.From(operation, error);
         AgentMeter.Record(activity, outcome, mailbox.Time.GetElapsedTime(started));
@@ -184,7 +212,7 @@ internal sealed class TaskStepExecutor(
 
     private async Task RemoveAsync()
     {
-        Exception? error = await CallAsync(Controller!.RemoveAsync);
+        Exception? error = await CallAsync(Controller!.RemoveAsync, "Remove");
         if (error is not null && error.Message != _removeProblem)
         {
             _removeProblem = error.Message;
@@ -229,17 +257,20 @@ internal sealed class TaskStepExecutor(
     }
 
     // Calls the executor's code. If it throws, only this task fails. The agent continues.
-    private async Task<Exception?> CallAsync(Func<CancellationToken, Task> call)
+    // Calls with a name count toward the executor's health.
+    private async Task<Exception?> CallAsync(Func<CancellationToken, Task> call, string? name = null)
     {
         var end = new CancellationTokenSource();
         _callEnd = end;
         try
         {
             await executorMailbox.RunAsync(() => call(end.Token));
+            Record(name, null);
             return null;
         }
         catch (Exception e)
         {
+            Record(name, e);
             return e;
         }
         finally
@@ -248,3 +279,6 @@ internal sealed class TaskStepExecutor(
         }
     }
 }
+
+/// <summary>A task's controller, and the executor that created it.</summary>
+internal readonly record struct OwnedController(ITaskController Controller, MonitoredExecutor Executor);

@@ -4,6 +4,7 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Sessions;
 using Swarm.Agent.Tasks;
+using Swarm.Agent.Threading;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -126,7 +127,8 @@ internal sealed partial class UsageReporter(
         {
             limit.ThrowIfCancellationRequested();
             var source = (ITaskUsageSource)task.Controller!;
-            if (await task.ExecutorMailbox.RunAsync(() => source.MeasureAsync(limit)) is { } value)
+            using var guard = new CancellationGuard(e => LogNotMeasured(logger, task.Id, e.Message), limit);
+            if (await task.ExecutorMailbox.RunAsync(() => source.MeasureAsync(guard.Token)) is { } value)
             {
                 measured[task.Id] = (value, _clock.Now);
             }
