@@ -15,7 +15,7 @@ namespace Swarm.Hosting.Internal;
 /// two managers. Or a service that the program declares cannot be written. Or the host has no lease for its keys and jobs, or
 /// such work hangs in its start or ignores its stop request. Or a shared config or a Data Protection key cannot be used.
 /// Or the host is overloaded: its thread pool, its CPU, its garbage collector or its disk delays work.
-/// Or this manager reaches the leader only by a detour.
+/// Or this manager reaches the leader only by a detour. Or one of the application's extensions is failing.
 /// Or the clock of a manager is wrong. Or the peers have a second cluster, which must stop.
 /// Unhealthy: all other cases.
 /// Quarantined work is named in the description but does not affect the status, so that it cannot block the rollout of its fix.
