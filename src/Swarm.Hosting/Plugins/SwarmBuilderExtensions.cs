@@ -59,8 +59,21 @@ public static class SwarmBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<HostFeature, ControllerCheck>());
-        builder.Services.AddSingleton(new ControllerRegistration(static services => ActivatorUtilities.CreateInstance<T>(services)));
+        builder.Services.AddSingleton(new ControllerRegistration(Create));
         return builder;
+
+        static IController Create(IServiceProvider services)
+        {
+            try
+            {
+                return ActivatorUtilities.CreateInstance<T>(services);
+            }
+            catch (Exception e)
+            {
+                // Without an instance there is no Name, so only this message can identify the controller.
+                throw new InvalidOperationException($"Cannot create the controller {typeof(T).Name}: {e.Message}", e);
+            }
+        }
     }
 
     /// <summary>
