@@ -269,6 +269,7 @@ public sealed class SimulatedCluster
             new InProcessExecutorOptions { NanoCpus = _options.NanoCpus, MemoryBytes = _options.MemoryBytes }
         );
         Workload.RegisterOn(executor, node.Name);
+        IExecutor[] created = _options.CreateExecutors(node.Name, host.Time);
         node.Node = new SwarmNode(
             new SwarmNodeOptions
             {
@@ -284,7 +285,7 @@ public sealed class SimulatedCluster
             },
             new SwarmNodeDependencies
             {
-                Executors = [executor, .. _options.CreateExecutors(node.Name, host.Time)],
+                Executors = _options.PrefersCreatedExecutors ? [.. created, executor] : [executor, .. created],
                 Identity = node.Identity,
                 Tasks = node.Tasks,
                 Transport = new InMemoryNodeTransport(rpcHost, host.Create("services")),
@@ -301,6 +302,8 @@ public sealed class SimulatedCluster
                 Manager = new SwarmManagerOptions
                 {
                     Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },
+                    Controllers = _options.Controllers,
+                    PlacementPlugins = _options.PlacementPlugins,
                     VolumePlugins = _options.Storage?.CreatePlugins(node.Name),
                 },
                 Agent = new SwarmAgentOptions { VolumePlugins = _options.Storage?.CreatePlugins(node.Name), VolumeDirectory = "/volumes" },

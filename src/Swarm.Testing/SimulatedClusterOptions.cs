@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Runtime;
+using Swarm.Scheduler;
+using Swarm.Store;
 
 namespace Swarm.Testing;
 
@@ -47,4 +49,11 @@ public sealed class SimulatedClusterOptions
 
     /// <summary>Creates more executors at each start of a node, from its name and its clock.</summary>
     internal Func<string, TimeProvider, IExecutor[]> CreateExecutors { get; set; } = static (_, _) => [];
+
+    /// <summary>Whether those executors come before the in-process executor, and so are asked about each task first.</summary>
+    internal bool PrefersCreatedExecutors { get; set; }
+
+    internal IReadOnlyList<Func<IController>> Controllers { get; set; } = [];
+
+    internal IReadOnlyList<IPlacementPlugin> PlacementPlugins { get; set; } = [];
 }
