@@ -33,6 +33,8 @@ public sealed class SwarmManager : IAsyncDisposable
     private readonly LeaseRenewals _leases;
     private readonly StateCheck _stateCheck;
     private readonly ClockCheck _clock;
+    private readonly ExtensionFaults _faults;
+    private readonly PluginRetries _pluginRetries;
     private readonly CertificateIssuer _issuer;
     private readonly bool _hasPeers;
     private readonly Mailbox _mailbox;
@@ -80,12 +82,15 @@ public sealed class SwarmManager : IAsyncDisposable
         _hasPeers = options.HasPeers;
         Consensus = consensus;
         loggers ??= NullLoggerFactory.Instance;
+        _faults = new ExtensionFaults(loggers.CreateLogger<SwarmManager>());
+        _pluginRetries = new PluginRetries(_faults, () => Writer!.Wake());
         Mailbox store = options.StoreMailbox(mailboxes.CreateVital("store"));
         _clock = new ClockCheck(consensus, store.Time, mailboxes.CreateVital("clock-check"), loggers.CreateLogger<SwarmManager>());
         _parts.Add(_clock.Start, _clock.DisposeAsync);
 
         ManagerContext context = CreateContext(options, nodeId, store, mailboxes, ids, seed, loggers);
         Writer = context.Writer;
+        Writer.LeadershipChanged += (_, _) => _pluginRetries.Reset();
         _dispatcher = CreateDispatcher(context);
         _group = new ManagerGroup(consensus, context);
 
@@ -124,6 +129,8 @@ public sealed class SwarmManager : IAsyncDisposable
         typeof(SwarmManager).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "";
 
     /// <summary>The writer of this manager's store. All changes go through this writer.</summary>
+    /// <remarks>Only for other Swarm packages: its commands bypass validation. Applications write through a controller or the client.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public StoreWriter Writer { get; }
 
     /// <summary>Gets the replicated log of this manager.</summary>
@@ -162,6 +169,9 @@ public sealed class SwarmManager : IAsyncDisposable
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string ClockProblem => _clock.Problem;
+
+    /// <summary>Gets one line for each of the application's extensions that is failing on this manager. Empty if they all work.</summary>
+    public IReadOnlyList<string> ExtensionProblems => _faults.Problems;
 
     /// <summary>Gets whether a restore of a backup into this cluster has ended.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -332,14 +342,13 @@ public sealed class SwarmManager : IAsyncDisposable
         return controllers.Select(static create => create().Name);
     }
 
-    // Gets a factory for each controller, in the order in which the writer runs them.
+    // Gets a factory for each built-in controller, in the order in which the writer runs them.
     private static Func<IController>[] GetControllers(SwarmManagerOptions options, OrchestrationOptions orchestration)
     {
         return
         [
             .. OrchestrationControllers.Default(options.PlacementPlugins, orchestration),
             .. options.EnabledFeatures.SelectMany(feature => feature.GetControllers(orchestration.Admission)),
-            .. options.Controllers,
         ];
     }
 
@@ -409,7 +418,17 @@ public sealed class SwarmManager : IAsyncDisposable
     {
         var random = new SeededRandom(seed);
         var admission = new ServiceAdmission(options.EnabledFeatures, ManagerStatuses);
-        Func<IController>[] controllers = GetControllers(options, new OrchestrationOptions { Admission = admission });
+        var orchestration = new OrchestrationOptions
+        {
+            Admission = admission,
+            Placement = { OnPluginError = _pluginRetries.OnError },
+            PluginRetries = _pluginRetries,
+        };
+        Func<IController>[] controllers = 
+        [
+            .. GetControllers(options, orchestration),
+            .. options.Controllers.Select(Func<IController> (create, i) => () => new IsolatedController(create, i + 1, admission, _faults)),
+        ];
         ILogger logger = loggers.CreateLogger<StoreWriter>();
         var writer = new StoreWriter(options.Store, Consensus.Proposer, controllers, store, random.NextUInt64())
         {
@@ -421,6 +440,7 @@ public sealed class SwarmManager : IAsyncDisposable
             nodeId,
             writer,
             admission,
+            _faults,
             ManagerStatuses,
             _parts,
             mailboxes,
@@ -439,6 +459,7 @@ public sealed class SwarmManager : IAsyncDisposable
         return new FeatureContext(manager)
         {
             Group = _group,
+            Placement = new PlacementOptions { OnPluginError = _pluginRetries.OnError }.WithPlugins(manager.Options.PlacementPlugins),
             NodeRequests = new NodeRequestsService(Writer, manager.Options.NodeRequests, mailbox, manager.Ids, logger),
         };
     }
