@@ -1,24 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
-using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Manager;
 
 /// <summary>Gives waiting claims to hosts, takes back the claims of ended leases, and deletes what has expired. Not thread-safe.</summary>
 /// <remarks>Each method whose name begins with Try returns false if the turn has no room for more writes.</remarks>
-internal sealed class ClaimController : IController
+internal sealed partial class ClaimController : IController
 {
     private const string SpreadingTimer = "spreading";
     private const int MaxNamedKeys = 3;
-
-    // This many quarantined keys suggest a bug that affects all keys. Trying each of them would be a crash loop of its own.
-    private const int QuarantinesBeforePause = 3;
 
     // A deployment or an outage must not remove work. Work that was removed from the code must not stay for ever.
     private static readonly TimeSpan UnusedWorkTime = TimeSpan.FromDays(1);
@@ -33,9 +28,6 @@ internal sealed class ClaimController : IController
     private static readonly TimeSpan StuckTime = TimeSpan.FromMinutes(5);
 
     private readonly KeySpreading _spreading = new();
-
-    // The leases whose deaths failed or quarantined work has caused. If a new leader loses them, the other suspects only stay isolated.
-    private readonly HashSet<string> _explainedDeaths = new(StringComparer.Ordinal);
     private readonly ClaimIndex _index;
     private readonly SuspectReplicas _replicas;
     private readonly ManagerStatusList _managers;
@@ -201,136 +193,6 @@ internal sealed class ClaimController : IController
 
     private bool TryTellFollowers(IControllerContext context, string id) => JobLinks.TryTellFollowers(context, _index, id);
 
-    private bool TryEndLease(IControllerContext context, string leaseId)
-    {
-        if (!_index.Hosts.TryGetValue(leaseId, out HostIndex? host))
-        {
-            return true;
-        }
-
-        if (!TryMoveLongClaims(context, host))
-        {
-            return false;
-        }
-
-        if (!host.Lease.HasEnded)
-        {
-            return true;
-        }
-
-        LogEnd(context, host);
-        HostLoss loss = host.Loss ??= HostLoss.Of(host);
-        if (!context.TryChangeAll(host.Claims.Where(claim => !claim.IsLong || host.Lease.HasLongEnded), TakeBack))
-        {
-            return false;
-        }
-
-        Fate fate = FindFate(host);
-        if (fate != Fate.Unknown && !context.TryChangeAll(host.Lost, Settle))
-        {
-            return false;
-        }
-
-        if (host.Claims.Count + host.Lost.Count > 0)
-        {
-            return true;
-        }
-
-        if (ClaimRecords.FindLease(context.Head, leaseId) is not null && !context.TryUpdate(tx => ClaimRecords.RemoveLease(tx, leaseId)))
-        {
-            return false;
-        }
-
-        _index.Hosts.Remove(leaseId);
-        return true;
-
-        void TakeBack(ClaimTransaction claims, Claim claim)
-        {
-            if (host.Fate == Fate.Survived)
-            {
-                claims.Release(claim);
-            }
-            else
-            {
-                claims.ReleaseFromLostHost(claim, loss);
-            }
-        }
-
-        void Settle(ClaimTransaction claims, Claim claim)
-        {
-            if (fate == Fate.Died && claim.DeadLeaseIds.Count + 1 == ClaimLimits.MaxDeaths)
-            {
-                // A new poison job can cause the crash that quarantines a key, so that crash acquits nobody.
-                _explainedDeaths.UnionWith(ClaimRules.Of(claim.Work).IsJob ? [.. claim.DeadLeaseIds, leaseId] : claim.DeadLeaseIds);
-            }
-
-            claims.Settle(claim, leaseId, hasDied: fate == Fate.Died);
-        }
-    }
-
-    // If the node continues with an earlier lease, this one belonged to a copy of its directory. No later lease would tell its fate.
-    private Fate FindFate(HostIndex host) =>
-        host.Fate == Fate.Unknown
-        && _index.Hosts.Values.Any(other =>
-            other.Lease is { HasEnded: false, IsReplaced: false } && other.Lease.NodeId == host.Lease.NodeId
-        )
-            ? Fate.Survived
-            : host.Fate;
-
-    private bool TryAcquit(IControllerContext context)
-    {
-        if (_replicas.HasNewCulprit)
-        {
-            // A replica does not know the leases of its hosts. Acquitting too many jobs is safe, because each is acquitted only once.
-            _explainedDeaths.UnionWith(_index.WithDeaths.SelectMany(static claim => claim.DeadLeaseIds));
-            _replicas.HasNewCulprit = false;
-        }
-
-        if (_explainedDeaths.Count == 0)
-        {
-            return true;
-        }
-
-        IEnumerable<ClaimEntry> innocent = _index.WithDeaths.Where(claim => _explainedDeaths.Overlaps(claim.DeadLeaseIds));
-        if (!context.TryChangeAll(innocent, (claims, claim) => claims.Acquit(claim, _explainedDeaths)))
-        {
-            return false;
-        }
-
-        _explainedDeaths.Clear();
-        return true;
-    }
-
-    // The process has returned. It still runs these jobs, or reports their end.
-    private bool TryMoveLongClaims(IControllerContext context, HostIndex host)
-    {
-        HostLease lost = host.Lease;
-        HostLease? next = _index
-            .Hosts.Values.Select(static other => other.Lease)
-            .Where(lease =>
-                lease is { HasEnded: false, IsStarting: false }
-                && lease.NodeId == lost.NodeId
-                && lease.ProcessId == lost.ProcessId
-                && lease.Number > lost.Number
-            )
-            .MaxBy(static lease => lease.Number);
-        return next is null
-            || context.TryChangeAll(host.Claims.Where(static claim => claim.IsLong), (claims, claim) =>
-                claims.Write(claim.WithLeaseId(next.Id))
-            );
-    }
-
-    private static void LogEnd(IControllerContext context, HostIndex host)
-    {
-        if (!host.IsEndKnown && !host.Lease.IsReleased && host.Lost.Count == 0 && !(host.Lease.IsStopping && host.Claims.Count == 0))
-        {
-            string node = ForeignText.Clean(context.Head.Get<Node>(host.Lease.NodeId)?.Description?.Hostname ?? host.Lease.NodeId);
-            context.Log($"a lease of the host {node} has expired. Its keys, jobs and locks get new holders");
-        }
-
-        host.IsEndKnown = true;
-    }
-
     private bool TrySpread(IControllerContext context)
     {
         while (_spreading.GetMoves(_index.Work.Values, _index.Hosts.Values, context.Now) is { Count: > 0 } moves)
@@ -430,28 +292,6 @@ internal sealed class ClaimController : IController
         return TryWriteStatus(context, work, next) && !hasMoreSchedules;
     }
 
-    // Suspect jobs and trials exclude each other. Jobs go first, because most finish at once, while trials follow each other without a gap.
-    private bool TryStartSuspectJobs(IControllerContext context) =>
-        _index
-            .Work.Values.Where(static work => work is { Rules.IsJob: true, Suspects.Count: > 0 })
-            .ToList()
-            .TrueForAll(work => TryCheck(context, work.Id));
-
-    private bool TryEndQuarantines(IControllerContext context, WorkIndex work)
-    {
-        return work.Quarantined.Count == 0
-            || context.TryChangeAll(work.Quarantined.Where(IsOver), static (claims, claim) => claims.EndQuarantine(claim));
-
-        bool IsOver(ClaimEntry claim) =>
-            claim.Due <= context.Now
-            || (
-                CrashPolicy.IsReplaced(ClaimRecords.FindClaim(context.Head, claim.Id)?.SuspectBuild ?? "", context.Head.All<Node>())
-                && _index.Hosts.Values.Any(host =>
-                    host.Offers(work) && CrashPolicy.GetBuild(context.Head.Get<Node>(host.Lease.NodeId)).Length > 0
-                )
-            );
-    }
-
     private bool TryPrepareJobs(IControllerContext context, WorkIndex work, bool hasSpace)
     {
         work.Ready.SetLimits(ClaimPlacement.FindLimits(work, _index.Hosts.Values));
@@ -474,21 +314,6 @@ internal sealed class ClaimController : IController
 
     private bool IsOverfull(IControllerContext context, WorkIndex work) =>
         ClaimRecords.GetSpace(context.Head, _managers.Members).IsOverfull(work.Bytes, _index.JobBytes);
-
-    private SuspectPlacement? CreateSuspectPlacement(IControllerContext context, WorkIndex work) =>
-        work.Suspects.Count == 0
-            ? null
-            : new SuspectPlacement(_index.Hosts.Values, _replicas.OnProbation, context.Head, _managers.Members)
-            {
-                HasOtherNodes = _index
-                    .Hosts.Values.Where(host => host.HasCode(work))
-                    .DistinctBy(static host => host.Lease.NodeId)
-                    .Skip(1)
-                    .Any(),
-                AreTrialsPaused =
-                    work.Quarantined.Count >= QuarantinesBeforePause
-                    && work.Quarantined.Any(claim => CrashPolicy.IsRecent(claim.SinceMs, context.Now.ToUnixTimeMilliseconds())),
-            };
 
     private void SetWaitReasons(IControllerContext context, WorkIndex work, WorkStatus status)
     {
