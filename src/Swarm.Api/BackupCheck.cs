@@ -8,7 +8,7 @@ namespace Swarm.Api.Ext;
 public sealed class BackupCheck : IDisposable
 {
     /// <summary>The version of the content that this program writes and reads.</summary>
-    public const uint ContentVersion = 1;
+    public const uint ContentVersion = 2;
 
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
 
@@ -47,7 +47,7 @@ public sealed class BackupCheck : IDisposable
                 return Head.ContentVersion == ContentVersion
                     ? null
                     : $"its content has version {Head.ContentVersion}, but this program supports version {ContentVersion}; "
-                        + "use the program that created the backup, or a newer version";
+                        + "use the program that created the backup";
             case BackupPart.PartOneofCase.Objects:
                 return CheckObjects(part.Objects, out slice);
             case BackupPart.PartOneofCase.End:

@@ -60,16 +60,16 @@ public class JobOutbox
 
         public override Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
         {
-            if (command.Claim.Batch.Length > 0)
+            if (command.Enqueue.Batch.Length > 0)
             {
                 throw new InvalidOperationException(
                     "The batch could end while this job waits in the outbox. Put one job into the outbox, and let its handler add the jobs of the batch."
                 );
             }
 
-            command.Claim.KeepMs = Math.Max(command.Claim.KeepMs, MinKeepMs);
-            command.Claim.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : "";
-            var row = new OutboxRow { Queue = ClaimIds.GetName(command.Claim.Work), Command = command.ToByteArray() };
+            command.Enqueue.Job.KeepMs = Math.Max(command.Enqueue.Job.KeepMs, MinKeepMs);
+            command.Enqueue.Job.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : "";
+            var row = new OutboxRow { Queue = ClaimIds.GetName(command.Work), Command = command.ToByteArray() };
             context.Add(row);
             if (cluster.IsFake)
             {

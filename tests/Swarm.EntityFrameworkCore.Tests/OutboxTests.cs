@@ -107,6 +107,23 @@ public abstract class OutboxTests : IAsyncLifetime
         await WaitForHealthAsync(null);
     }
 
+    [Fact]
+    public async Task RowFromAnIncompatibleVersion_StaysAndIsReported()
+    {
+        await UseAsync(
+            static async (db, _) =>
+            {
+                db.Add(new OutboxRow { Queue = "mail", Command = [0x08, 1, 0x12, 15, 0x0a, 10, .. "queue/mail"u8, 0x12, 1, .. "a"u8] });
+                await db.SaveChangesAsync();
+            }
+        );
+
+        await _host.StartAsync();
+
+        await WaitForHealthAsync("incompatible version");
+        await WaitForRowsAsync(1);
+    }
+
     // MassTransit#6216 and #5641
     [Fact]
     public async Task RejectedRow_AndAFullQueue_StayAndAreReported_ButHoldUpNoOtherJob()

@@ -62,13 +62,13 @@ internal static class JobHistoryCommands
                         TextTable.Of(
                             jobs,
                             ("ID", static job => job.Key),
-                            ("Partition", static job => job.Partition),
-                            ("Added", static job => FormatTime(job.AddedMs)),
+                            ("Partition", static job => job.Job.Partition),
+                            ("Added", static job => FormatTime(job.Job.AddedMs)),
                             ("Since", static job => FormatTime(job.SinceMs)),
                             ("Duration", static job =>
-                                job.LastRun is { EndedMs: > 0, StartedMs: > 0 } last ? FormatSpan(last.DurationMs) : ""
+                                job.Job.LastRun is { EndedMs: > 0, StartedMs: > 0 } last ? FormatSpan(last.DurationMs) : ""
                             ),
-                            ("Host", static job => job.LastRun?.Host ?? ""),
+                            ("Host", static job => job.Job.LastRun?.Host ?? ""),
                             ("Error", static job => job.Error)
                         )
                 );
@@ -224,7 +224,7 @@ internal static class JobHistoryCommands
                         TextTable.Of(
                             all,
                             ("ID", static s => s.Id),
-                            ("Queue", static s => ClaimIds.GetName(s.Job.Work)),
+                            ("Queue", static s => ClaimIds.GetName(s.Work)),
                             ("Rule", static s => $"{s.Rule.Expression} ({s.Rule.TimeZone})"),
                             ("Next", static s => s.IsPaused ? "paused" : Human.FormatTime(s.Status.Next)),
                             ("Last Run", static s =>
@@ -275,22 +275,22 @@ internal static class JobHistoryCommands
         bool isDeleted =
             !details.IsStored && details.Runs[0].Outcome is not (JobRun.Types.Outcome.Succeeded or JobRun.Types.Outcome.Cancelled);
         fields.Add("State", isDeleted ? "DELETED" : Wire.Name(job.State));
-        fields.AddIfSet("Waits For", WaitReasons.Describe(job.WaitReason));
-        fields.Add("Added", FormatTime(job.AddedMs));
-        fields.AddIfSet("Partition", job.Partition);
+        fields.AddIfSet("Waits For", WaitReasons.Describe(job.Explanation.WaitReason));
+        fields.Add("Added", FormatTime(job.Job.AddedMs));
+        fields.AddIfSet("Partition", job.Job.Partition);
         fields.AddIfSet(
             "Not Before",
-            job.State == Claim.Types.State.Waiting ? FormatTime(job.DelayMs > 0 ? job.SinceMs + job.DelayMs : job.RunAtMs) : ""
+            job.State == Claim.Types.State.Waiting ? FormatTime(job.DelayMs > 0 ? job.SinceMs + job.DelayMs : job.Job.RunAtMs) : ""
         );
-        fields.AddIfSet("Follows", job.After);
-        fields.AddIfSet("Batch", job.Batch);
-        fields.Add("Arguments", details.HasData ? job.Data.ToStringUtf8() : "not known");
-        foreach ((string name, string value) in JobHeaders.Parser.ParseFrom(job.Headers).Values)
+        fields.AddIfSet("Follows", job.Job.After);
+        fields.AddIfSet("Batch", job.Job.Batch);
+        fields.Add("Arguments", details.HasData ? job.Job.Arguments.ToStringUtf8() : "not known");
+        foreach ((string name, string value) in JobHeaders.Parser.ParseFrom(job.Job.Headers).Values)
         {
             fields.Add("Header", $"{name}={value}");
         }
 
-        fields.AddIfSet("Result", details.Result.ToStringUtf8());
+        fields.AddIfSet("Result", job.Job.Result.ToStringUtf8());
         fields.WriteTo(output);
         foreach (JobRun attempt in details.Runs)
         {

@@ -16,7 +16,7 @@ internal static class WorkCommands
     private const int DefaultLimit = 100;
     private const int MaxLimit = 1_000_000;
 
-    private static readonly State[] StateOrder = [State.Failed, State.Running, State.Waiting, State.Cancelled, State.Succeeded];
+    private static readonly State[] StateOrder = [State.Failed, State.Running, State.Waiting, State.Cancelled, State.Succeeded, State.Busy];
 
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The environment of the run.</param>
@@ -332,8 +332,8 @@ internal static class WorkCommands
             .AddColumn("Not Before", claims.Select(GetEndOfDelay), claims.Any(static c => c.DelayMs > 0))
             .AddColumn(
                 "Waits For",
-                claims.Select(static c => WaitReasons.Describe(c.WaitReason)),
-                claims.Any(static c => c.WaitReason != WaitReason.None)
+                claims.Select(static c => WaitReasons.Describe(c.Explanation.WaitReason)),
+                claims.Any(static c => c.Explanation.WaitReason != WaitReason.None)
             );
 
     private static string GetEndOfDelay(Claim claim) =>
@@ -364,7 +364,7 @@ internal static class WorkCommands
     private static string GetKey(WorkSummary work, Claim claim) =>
         work.Kind switch
         {
-            WorkKind.Lock => claim.Group,
+            WorkKind.Lock => claim.Lock.Name,
             WorkKind.LeaderOnly => "",
             _ => claim.Key,
         };

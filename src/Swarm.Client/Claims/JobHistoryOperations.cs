@@ -84,7 +84,7 @@ public class JobHistoryOperations
     /// <summary>Gets a job with its data, its last attempts and their stack traces. This also works after its end, while the history has it.</summary>
     /// <param name="queue">The queue.</param>
     /// <param name="id">The id of the job.</param>
-    /// <param name="addedMs">Selects one of several jobs that had this id, by <see cref="Claim.AddedMs"/>. Default: 0, which means the newest.</param>
+    /// <param name="addedMs">Selects one of several jobs that had this id, by <see cref="JobRecord.AddedMs"/>. Default: 0, which means the newest.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The job. A client that may only read gets no data.</returns>
     /// <exception cref="SwarmException">NotFound: neither the queue nor the history has the job.</exception>

@@ -5,7 +5,6 @@ using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
-using Action = Swarm.Api.Ext.ClaimCommand.Types.Action;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Client;
@@ -108,7 +107,7 @@ public class WorkOperations
     /// <param name="limit">The maximum number of claims. Default: 0, which means all.</param>
     /// <param name="after">The key after which the list begins. Default: empty, which means the first.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The claims, in the order of their keys. The name of a lock is in <see cref="Claim.Group"/>.</returns>
+    /// <returns>The claims, in the order of their keys. The name of a lock is in <see cref="Claim.Lock"/>.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public virtual async Task<IReadOnlyList<Claim>> ListClaimsAsync(
         string work,
@@ -166,9 +165,9 @@ public class WorkOperations
     /// <exception cref="SwarmException">NotFound: the schedule does not exist. ResourceExhausted: its queue is full.</exception>
     public virtual async Task<string> TriggerScheduleAsync(string id, CancellationToken cancellationToken = default)
     {
-        var job = new Claim { Key = SystemIdGenerator.Instance.NewId() };
-        await ChangeScheduleAsync(Action.TriggerSchedule, id, job, cancellationToken);
-        return job.Key;
+        var command = new ClaimCommand { ScheduleId = id, Key = SystemIdGenerator.Instance.NewId(), TriggerSchedule = new() };
+        await ExecuteAsync(command, cancellationToken);
+        return command.Key;
     }
 
     /// <summary>Pauses a schedule: its planned times are skipped.</summary>
@@ -177,7 +176,7 @@ public class WorkOperations
     /// <returns>Completes when the change is stored.</returns>
     /// <exception cref="SwarmException">NotFound: the schedule does not exist.</exception>
     public virtual Task PauseScheduleAsync(string id, CancellationToken cancellationToken = default) =>
-        ChangeScheduleAsync(Action.PauseSchedule, id, job: null, cancellationToken);
+        ExecuteAsync(new ClaimCommand { ScheduleId = id, PauseSchedule = new() }, cancellationToken);
 
     /// <summary>Ends the pause of a schedule.</summary>
     /// <param name="id">The id of the schedule. It is case-sensitive.</param>
@@ -185,7 +184,7 @@ public class WorkOperations
     /// <returns>Completes when the change is stored.</returns>
     /// <exception cref="SwarmException">NotFound: the schedule does not exist.</exception>
     public virtual Task ResumeScheduleAsync(string id, CancellationToken cancellationToken = default) =>
-        ChangeScheduleAsync(Action.ResumeSchedule, id, job: null, cancellationToken);
+        ExecuteAsync(new ClaimCommand { ScheduleId = id, ResumeSchedule = new() }, cancellationToken);
 
     /// <summary>Starts a failed or cancelled job again, or ends the delay of a job or key. A running one does not change.</summary>
     /// <param name="work">The id or the name of the work.</param>
@@ -196,7 +195,7 @@ public class WorkOperations
     public virtual async Task RetryAsync(string work, string key, CancellationToken cancellationToken = default)
     {
         Claim claim = await ReadClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
-        await ExecuteAsync(Action.Retry, claim.Work, claim.Key, cancellationToken);
+        await ExecuteAsync(Target(claim).WithRetry(new()), cancellationToken);
     }
 
     /// <summary>Starts all failed jobs of a queue again, in their original order.</summary>
@@ -205,7 +204,7 @@ public class WorkOperations
     /// <returns>The number of these jobs.</returns>
     /// <exception cref="SwarmException">A call failed. Some jobs can already have started.</exception>
     public virtual Task<int> RetryFailedAsync(string work, CancellationToken cancellationToken = default) =>
-        ChangeFailedAsync(Action.Retry, work, cancellationToken);
+        ChangeFailedAsync(new ClaimCommand { Retry = new() }, work, cancellationToken);
 
     /// <summary>Deletes all failed jobs of a queue. One that is retried meanwhile stays.</summary>
     /// <param name="work">The id or the name of the work.</param>
@@ -213,7 +212,7 @@ public class WorkOperations
     /// <returns>The number of jobs that were failed at the time of the call.</returns>
     /// <exception cref="SwarmException">A call failed. Some jobs can already be deleted.</exception>
     public virtual Task<int> DeleteFailedAsync(string work, CancellationToken cancellationToken = default) =>
-        ChangeFailedAsync(Action.Delete, work, cancellationToken);
+        ChangeFailedAsync(new ClaimCommand { DeleteIfFailed = new() }, work, cancellationToken);
 
     /// <summary>Starts failed jobs again, or ends the delays of their retries. It skips the jobs that have succeeded or are gone.</summary>
     /// <param name="work">The id or the name of the queue.</param>
@@ -222,7 +221,7 @@ public class WorkOperations
     /// <returns>The number of jobs that it has not skipped.</returns>
     /// <exception cref="SwarmException">A call failed. Some jobs can already have started.</exception>
     public virtual async Task<int> RetryJobsAsync(string work, IEnumerable<string> ids, CancellationToken cancellationToken = default) =>
-        await ChangeJobsAsync(Action.Retry, await ResolveQueueAsync(work, cancellationToken), [.. ids], cancellationToken);
+        await ChangeJobsAsync(new ClaimCommand { Retry = new() }, await ResolveQueueAsync(work, cancellationToken), [.. ids], cancellationToken);
 
     /// <summary>Deletes some failed jobs. One that is not failed stays.</summary>
     /// <param name="work">The id or the name of the queue.</param>
@@ -234,7 +233,7 @@ public class WorkOperations
         string work,
         IEnumerable<string> ids,
         CancellationToken cancellationToken = default
-    ) => await ChangeJobsAsync(Action.Delete, await ResolveQueueAsync(work, cancellationToken), [.. ids], cancellationToken);
+    ) => await ChangeJobsAsync(new ClaimCommand { DeleteIfFailed = new() }, await ResolveQueueAsync(work, cancellationToken), [.. ids], cancellationToken);
 
     /// <summary>Cancels a job, or removes a key with its checkpoint. The holder is requested to stop first.</summary>
     /// <param name="work">The id or the name of the work.</param>
@@ -247,12 +246,12 @@ public class WorkOperations
     public virtual async Task CancelAsync(string work, string key, CancellationToken cancellationToken = default)
     {
         Claim claim = await ReadClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
-        if (claim is { State: State.Failed or State.Succeeded, Quarantines: 0 })
+        if (claim is { State: State.Failed or State.Succeeded, Job: not null })
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{ClaimIds.Describe(claim)} has already ended. You can delete it");
         }
 
-        await ExecuteAsync(Action.Cancel, claim.Work, claim.Key, cancellationToken);
+        await ExecuteAsync(Target(claim).WithCancel(new()), cancellationToken);
     }
 
     /// <summary>Deletes a job that does not run.</summary>
@@ -264,7 +263,7 @@ public class WorkOperations
     public virtual async Task DeleteAsync(string work, string key, CancellationToken cancellationToken = default)
     {
         Claim claim = await ReadClaimAsync(await ResolveAsync(work, cancellationToken), key, cancellationToken);
-        await ExecuteAsync(Action.Delete, claim.Work, claim.Key, cancellationToken);
+        await ExecuteAsync(Target(claim).WithDelete(new()), cancellationToken);
     }
 
     /// <summary>
@@ -292,13 +291,7 @@ public class WorkOperations
     public virtual Task RevokeClaimAsync(Claim claim, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(claim);
-        var held = new Claim
-        {
-            Work = claim.Work,
-            Key = claim.Key,
-            FencingToken = claim.FencingToken,
-        };
-        return ExecuteAsync(Action.Revoke, held, cancellationToken);
+        return ExecuteAsync(Target(claim).WithFencingToken(claim.FencingToken).WithRevoke(new()), cancellationToken);
     }
 
     /// <summary>Pauses a queue: no job starts. Running jobs continue.</summary>
@@ -307,7 +300,7 @@ public class WorkOperations
     /// <returns>Completes when the change is stored.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public virtual Task PauseAsync(string work, CancellationToken cancellationToken = default) =>
-        ChangeWorkAsync(Action.Pause, work, cancellationToken);
+        ChangeWorkAsync(new ClaimCommand { Pause = new() }, work, cancellationToken);
 
     /// <summary>Ends the pause of a queue.</summary>
     /// <param name="work">The id or the name of the work.</param>
@@ -315,7 +308,7 @@ public class WorkOperations
     /// <returns>Completes when the change is stored.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public virtual Task ResumeAsync(string work, CancellationToken cancellationToken = default) =>
-        ChangeWorkAsync(Action.Resume, work, cancellationToken);
+        ChangeWorkAsync(new ClaimCommand { Resume = new() }, work, cancellationToken);
 
     /// <summary>Removes work that no host has. This deletes all its jobs, keys and checkpoints.</summary>
     /// <param name="work">The id or the name of the work.</param>
@@ -323,7 +316,9 @@ public class WorkOperations
     /// <returns>Completes when the change is stored.</returns>
     /// <exception cref="SwarmException">FailedPrecondition: a running host has the work. PermissionDenied: the caller is a worker.</exception>
     public virtual Task RemoveAsync(string work, CancellationToken cancellationToken = default) =>
-        ChangeWorkAsync(Action.RemoveWork, work, cancellationToken);
+        ChangeWorkAsync(new ClaimCommand { RemoveWork = new() }, work, cancellationToken);
+
+    private static ClaimCommand Target(Claim claim) => new() { Work = claim.Work, Key = claim.Key };
 
     private static void RequireSuccess(ClaimResult result)
     {
@@ -344,18 +339,7 @@ public class WorkOperations
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(found.Id)} has no jobs. Select a queue");
     }
 
-    private async Task ChangeScheduleAsync(Action action, string id, Claim? job, CancellationToken cancellationToken)
-    {
-        var command = new ClaimCommand
-        {
-            Action = action,
-            ScheduleId = id,
-            Claim = job,
-        };
-        RequireSuccess((await WriteAsync(new ClaimCommands { Commands = { command } }, cancellationToken)).Results[0]);
-    }
-
-    private async Task<int> ChangeFailedAsync(Action action, string work, CancellationToken cancellationToken)
+    private async Task<int> ChangeFailedAsync(ClaimCommand action, string work, CancellationToken cancellationToken)
     {
         WorkSummary queue = await ResolveQueueAsync(work, cancellationToken);
         List<Claim> failed = await ReadClaimsAsync(queue, State.Failed, limit: 0, after: "", cancellationToken);
@@ -367,22 +351,15 @@ public class WorkOperations
         );
     }
 
-    private async Task<int> ChangeJobsAsync(Action action, WorkSummary queue, List<string> ids, CancellationToken cancellationToken)
+    private async Task<int> ChangeJobsAsync(ClaimCommand action, WorkSummary queue, List<string> ids, CancellationToken cancellationToken)
     {
         int done = 0;
         int changed = 0;
         while (done < ids.Count)
         {
             // The leader executes only the commands that fit into one transaction.
-            IEnumerable<Claim> batch = ids.Skip(done)
-                .Take(ClaimLimits.MaxBatch)
-                .Select(id => new Claim
-                {
-                    Work = queue.Id,
-                    Key = id,
-                    State = State.Failed,
-                });
-            ClaimResults response = await WriteAsync(action, batch, cancellationToken);
+            IEnumerable<ClaimCommand> batch = ids.Skip(done).Take(ClaimLimits.MaxBatch).Select(action.WithWork(queue.Id).WithKey);
+            ClaimResults response = await WriteAsync(new ClaimCommands { Commands = { batch } }, cancellationToken);
             done += response.Results.Count;
             foreach (ClaimResult result in response.Results)
             {
@@ -435,7 +412,7 @@ public class WorkOperations
     private async Task<Claim> GetHeldLockAsync(WorkSummary locks, string name, CancellationToken cancellationToken)
     {
         List<Claim> held = await ReadClaimsAsync(locks, State.Running, limit: 0, after: "", cancellationToken);
-        return held.Find(c => c.Group == name) ?? throw NotFound(locks, $"nobody holds the lock '{name}'");
+        return held.Find(c => c.Lock.Name == name) ?? throw NotFound(locks, $"nobody holds the lock '{name}'");
     }
 
     // The leader ignores some commands for an unknown key, so that they are idempotent. But an operator must notice a wrong key.
@@ -449,36 +426,23 @@ public class WorkOperations
 
         // Leader-only work is stored as one shard.
         string storedKey = work.Kind == WorkKind.LeaderOnly && key.Length == 0 ? "0" : key;
-        ClaimResult result = await ExecuteAsync(Action.Get, work.Id, storedKey, cancellationToken);
+        var command = new ClaimCommand { Work = work.Id, Key = storedKey, Get = new() };
+        ClaimResult result = await ExecuteAsync(command, cancellationToken);
         string noun = work.Kind == WorkKind.Queue ? "job" : "key";
         return result.Claim ?? throw NotFound(work, $"{ClaimIds.Describe(work.Id)} has no {noun} '{key}'");
     }
 
-    private async Task ChangeWorkAsync(Action action, string work, CancellationToken cancellationToken)
+    private async Task ChangeWorkAsync(ClaimCommand action, string work, CancellationToken cancellationToken)
     {
         WorkSummary found = await ResolveAsync(work, cancellationToken);
-        await ExecuteAsync(action, found.Id, "", cancellationToken);
+        await ExecuteAsync(action.WithWork(found.Id), cancellationToken);
     }
 
-    private Task<ClaimResult> ExecuteAsync(Action action, string workId, string key, CancellationToken cancellationToken) =>
-        ExecuteAsync(action, new Claim { Work = workId, Key = key }, cancellationToken);
-
-    private async Task<ClaimResult> ExecuteAsync(Action action, Claim claim, CancellationToken cancellationToken)
+    private async Task<ClaimResult> ExecuteAsync(ClaimCommand command, CancellationToken cancellationToken)
     {
-        ClaimResults response = await WriteAsync(action, [claim], cancellationToken);
+        ClaimResults response = await WriteAsync(new ClaimCommands { Commands = { command } }, cancellationToken);
         RequireSuccess(response.Results[0]);
         return response.Results[0];
-    }
-
-    private Task<ClaimResults> WriteAsync(Action action, IEnumerable<Claim> claims, CancellationToken cancellationToken)
-    {
-        var request = new ClaimCommands();
-        foreach (Claim claim in claims)
-        {
-            request.Commands.Add(new ClaimCommand { Action = action, Claim = claim });
-        }
-
-        return WriteAsync(request, cancellationToken);
     }
 
     private Task<ClaimResults> WriteAsync(ClaimCommands request, CancellationToken cancellationToken) =>

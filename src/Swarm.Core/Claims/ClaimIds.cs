@@ -29,6 +29,9 @@ public static class ClaimIds
     /// <summary>Gets the id of a claim.</summary>
     public static string Of(Claim claim) => Of(claim.Work, claim.Key);
 
+    /// <summary>Gets the id of the claim that a command targets.</summary>
+    public static string Of(ClaimCommand command) => Of(command.Work, command.Key);
+
     /// <summary>Gets the kind of work from its id. Null if the id is not valid.</summary>
     public static WorkKind? GetKind(string work)
     {
@@ -62,7 +65,7 @@ public static class ClaimIds
         {
             WorkKind.Queue => $"the job '{claim.Key}' of {Describe(claim.Work)}",
             WorkKind.Keyed => $"the key '{claim.Key}' of {Describe(claim.Work)}",
-            WorkKind.Lock => $"the lock '{claim.Group}'",
+            WorkKind.Lock => $"the lock '{claim.Lock?.Name}'",
             _ => Describe(claim.Work),
         };
 

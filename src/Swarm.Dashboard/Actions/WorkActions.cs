@@ -95,7 +95,7 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
 
     private async Task<WorkPlan> TriggerAsync(JobSchedule schedule, CancellationToken cancellationToken)
     {
-        string[] obstacles = FindObstacles(await client.ResolveAsync(schedule.Job.Work, cancellationToken));
+        string[] obstacles = FindObstacles(await client.ResolveAsync(schedule.Work, cancellationToken));
         bool waits = schedule.Rule.Overlap != ScheduleRule.Types.Overlap.Allow;
         string effect = waits ? "Adds one run. It starts after the earlier runs have ended." : "Adds one run.";
         ActionPreview preview = Preview(schedule, $"Run {schedule.Id} now?", "Run now", effect, obstacles);
@@ -186,7 +186,7 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
     {
         Require(claim.State is not (State.Running or State.Succeeded), claim, "retry");
         string effect = claim.State == State.Waiting ? "Ends its delay." : "Adds it to the end of the queue, with all its retries.";
-        if (claim is { State: State.Failed, Quarantines: > 0 })
+        if (claim is { State: State.Failed, Crashes.Quarantines: > 0 })
         {
             effect = "Ends its quarantine. Unless the cause is fixed, it will crash another host.";
         }
@@ -216,7 +216,7 @@ internal sealed class WorkActions(WorkOperations client, JobHistoryOperations hi
         string effect =
             claim.State == State.Succeeded
                 ? "Frees its id. The history keeps its attempts, and can keep its arguments and its result."
-                : $"Deletes the job with its arguments. The history keeps its attempts.{(claim.HasFollowers ? " Jobs that follow it are cancelled." : "")}";
+                : $"Deletes the job with its arguments. The history keeps its attempts.{(claim.Job.HasFollowers ? " Jobs that follow it are cancelled." : "")}";
         ActionPreview preview = Preview(claim, "Delete", "Delete", effect, "You cannot retry it later.");
         return new WorkPlan(preview, cancel => client.DeleteAsync(claim.Work, claim.Key, cancel), $"Deleted {ClaimIds.Describe(claim)}.");
     }

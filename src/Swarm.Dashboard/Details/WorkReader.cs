@@ -45,9 +45,7 @@ internal sealed class WorkReader(WorkOperations client, JobPrivacy privacy)
 
     private WorkRow CreateRow(WorkSummary work)
     {
-        // A lock that was not free is no failure.
-        long failed = work.Kind == WorkKind.Lock ? 0 : work.Failed;
-        return new WorkRow(work.Id, Texts.Of(work.Kind), work.Name, work.Hosts, work.Waiting, work.Running, failed, work.IsPaused)
+        return new WorkRow(work.Id, Texts.Of(work.Kind), work.Name, work.Hosts, work.Waiting, work.Running, work.Failed, work.IsPaused)
         {
             Problem = Texts.OrNull(work.Problem),
             Schedules = work.Schedules,

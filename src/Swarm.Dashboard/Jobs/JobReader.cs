@@ -109,17 +109,16 @@ internal sealed class JobReader(HttpContext http, JobHistoryOperations client, J
     public async Task<JobPage> ReadJobAsync()
     {
         JobDetails details = await client.GetJobAsync(Work, http.GetText("key"), http.GetNumber("added"), Cancel);
-        Claim job = details.Job;
+        JobRecord job = details.Job.Job;
         JobBatch.Types.Counts? ended = job.BatchCounts ?? details.Batch?.Ended;
         JobBatch? open = job.BatchCounts is null ? details.Batch : null;
-        return new JobPage(
-            ClaimRows.Create(job, privacy),
+        return new JobPage(ClaimRows.Create(details.Job, privacy),
             details.IsStored,
             [.. details.Runs.Select(run => CreateRow(run, details))],
             details.HasData && privacy.CanRead ? ReadData(job) : null
         )
         {
-            Result = privacy.Data(details.Result),
+            Result = privacy.Data(job.Result),
             Group = job.Planned is null ? Texts.OrNull(job.Group) : null,
             Priority = job.Priority,
             Schedule = job.Planned?.ScheduleId,
@@ -177,9 +176,9 @@ internal sealed class JobReader(HttpContext http, JobHistoryOperations client, J
     private static PeriodRow CreateRow(JobPeriod p, long startMs) =>
         new(ToTime(startMs), p.Succeeded, p.Failed, p.Retried, p.MaxWaiting, p.Attempts, p.WaitedMs, p.DurationMs, p.MaxDurationMs);
 
-    private JobData ReadData(Claim job) =>
+    private JobData ReadData(JobRecord job) =>
         new(
-            privacy.Data(job.Data) ?? "",
+            privacy.Data(job.Arguments) ?? "",
             JobHeaders.Parser.ParseFrom(job.Headers).Values.ToDictionary(static h => h.Key, h => privacy.Header(h.Key, h.Value)),
             privacy.Data(job.Checkpoint)
         );
@@ -209,7 +208,7 @@ internal sealed class JobReader(HttpContext http, JobHistoryOperations client, J
             ));
         return new ScheduleRow(
             schedule.Id,
-            schedule.Job.Work,
+            schedule.Work,
             schedule.Rule.Expression,
             schedule.Rule.TimeZone,
             [.. schedule.LastRuns.Select(run => ClaimRows.Create(run, privacy))],

@@ -15,7 +15,7 @@ internal static class ClaimRows
     {
         string key = ClaimIds.GetKind(claim.Work) switch
         {
-            WorkKind.Lock => claim.Group,
+            WorkKind.Lock => claim.Lock.Name,
             WorkKind.LeaderOnly => "",
             _ => claim.Key,
         };
@@ -27,20 +27,20 @@ internal static class ClaimRows
             { State: State.Failed } => claim.FailedNodeId,
             _ => "",
         };
-        long notBefore = claim.DelayMs > 0 ? claim.SinceMs + claim.DelayMs : claim.RunAtMs;
+        long notBefore = claim.DelayMs > 0 ? claim.SinceMs + claim.DelayMs : claim.Job?.RunAtMs ?? 0;
         return new ClaimRow(claim.Key, key, Texts.Of(claim.State), DateTimeOffset.FromUnixTimeMilliseconds(claim.SinceMs))
         {
             Node = Texts.OrNull(node),
             NotBefore = claim.State == State.Waiting ? ToTime(notBefore) : null,
-            WaitsFor = Texts.OrNull(WaitReasons.Describe(claim.WaitReason)),
+            WaitsFor = Texts.OrNull(WaitReasons.Describe(claim.Explanation.WaitReason)),
             IsStopping = claim is { State: State.Running, Stop: not Claim.Types.Stop.None },
             Failures = claim.Failures,
             Error = privacy.Error(claim.Error),
-            AddedMs = claim.AddedMs,
-            Partition = Texts.OrNull(claim.Partition),
-            Run = claim.LastRun is null ? null : Create(claim.LastRun, privacy),
-            Progress = claim.Progress is { Fraction: var fraction } && double.IsFinite(fraction) ? fraction : null,
-            ProgressText = privacy.CanRead ? Texts.OrNull(claim.Progress?.Text) : null,
+            AddedMs = claim.Job?.AddedMs ?? claim.SinceMs,
+            Partition = Texts.OrNull(claim.Job?.Partition),
+            Run = claim.Job?.LastRun is { } run ? Create(run, privacy) : null,
+            Progress = claim.Explanation.Progress is { Fraction: var fraction } && double.IsFinite(fraction) ? fraction : null,
+            ProgressText = privacy.CanRead ? Texts.OrNull(claim.Explanation.Progress?.Text) : null,
         };
     }
 

@@ -4,7 +4,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Hosting;
 
@@ -48,8 +48,8 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     /// <summary>Gets the number of finished job attempts that the leader has not confirmed.</summary>
     public int UnreportedJobs =>
         _waiting.Count(static pending =>
-            pending.Command.Action is ClaimAction.Succeeded or ClaimAction.Failed
-            && ClaimIds.GetKind(pending.Command.Claim.Work) == WorkKind.Queue
+            pending.Command.ActionCase is ClaimAction.Succeeded or ClaimAction.Failed
+            && ClaimIds.GetKind(pending.Command.Work) == WorkKind.Queue
         );
 
     public static SwarmException Stopped() =>
@@ -102,7 +102,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
 
     // Reads need a fresh result, and the other two carry a fencing token.
     private static bool IsIdempotent(ClaimCommand command) =>
-        command.Action is ClaimAction.Get or ClaimAction.Watch or ClaimAction.Checkpoint or ClaimAction.Progress;
+        command.ActionCase is ClaimAction.Get or ClaimAction.Watch or ClaimAction.Checkpoint or ClaimAction.Progress;
 
     private static void Complete(Pending pending, ClaimResult result)
     {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 
 namespace Swarm.Hosting;
 
@@ -81,31 +80,24 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     /// <summary>Notes that the claim no longer belongs to this run.</summary>
     public void SetGone() => _isGone = true;
 
-    /// <summary>Creates a command that only this holder can send. Thread-safe.</summary>
-    public ClaimCommand CreateReport(ClaimAction action) =>
-        new()
-        {
-            Action = action,
-            Run = Measured?.Clone(),
-            Claim = new Claim
-            {
-                Work = claim.Work,
-                Key = claim.Key,
-                FencingToken = claim.FencingToken,
-                Failures = claim.Failures,
-                Error = claim.Error,
-                ErrorType = claim.ErrorType,
-            },
-        };
+    /// <summary>Creates a command that identifies this holder. The caller adds the action. Thread-safe.</summary>
+    public ClaimCommand CreateReport() => new() { Work = claim.Work, Key = claim.Key, FencingToken = claim.FencingToken };
+
+    /// <summary>Creates the report that gives the claim back without counting a failure.</summary>
+    public ClaimCommand CreateRelease(long delayMs = 0) => CreateReport().WithReleased(new() { DelayMs = delayMs, Run = Measured });
 
     /// <summary>Creates the report of a failed attempt.</summary>
     public ClaimCommand CreateFailure(Exception error, uint failures, TimeSpan delay)
     {
-        ClaimCommand report = CreateReport(ClaimAction.Failed);
-        report.Claim.Error = ExceptionText.Summarize(error);
-        report.Claim.ErrorType = error.GetType().ToString() is { Length: <= ClaimLimits.MaxKeyLength } type ? type : "";
-        report.Claim.Failures = failures;
-        report.Claim.DelayMs = (long)delay.TotalMilliseconds;
+        ClaimCommand report = CreateReport();
+        report.Failed = new()
+        {
+            Error = ExceptionText.Summarize(error),
+            ErrorType = error.GetType().ToString() is { Length: <= ClaimLimits.MaxKeyLength } type ? type : "",
+            Failures = failures,
+            DelayMs = (long)delay.TotalMilliseconds,
+            Run = Measured?.Clone(),
+        };
         return report;
     }
 }

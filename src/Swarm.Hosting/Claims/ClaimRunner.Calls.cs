@@ -3,7 +3,6 @@ using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 
 namespace Swarm.Hosting;
 
@@ -53,7 +52,7 @@ internal sealed partial class ClaimRunner
     }
 
     /// <summary>Sends a command of the application. Thread-safe.</summary>
-    /// <returns>The claim, for the action GET.</returns>
+    /// <returns>The claim, if the command reads one.</returns>
     /// <exception cref="SwarmException">The leader has rejected the command, or did not respond.</exception>
     public async Task<Claim?> CallAsync(ClaimCommand command, CancellationToken cancellationToken) =>
         (await SendAsync(command, cancellationToken)).Claim;
@@ -68,17 +67,6 @@ internal sealed partial class ClaimRunner
         return await response.Task;
     }
 
-    /// <summary>Sends a command that needs only a key. Thread-safe.</summary>
-    public Task<Claim?> CallAsync(ClaimAction action, string work, string key, CancellationToken cancellationToken) =>
-        CallAsync(
-            new ClaimCommand
-            {
-                Action = action,
-                Claim = new Claim { Work = work, Key = key },
-            },
-            cancellationToken
-        );
-
     /// <summary>Waits until a claim neither waits nor runs, or the caller has seen enough. The leader tells this host when to read it again. Thread-safe.</summary>
     /// <returns>The claim. Null if it does not exist.</returns>
     /// <exception cref="SwarmException">No leader has responded.</exception>
@@ -92,7 +80,7 @@ internal sealed partial class ClaimRunner
             while (true)
             {
                 using ClaimWatchers.Watcher watcher = _watchers.Add(ClaimIds.Of(work, key));
-                Claim? claim = await CallAsync(ClaimAction.Watch, work, key, cancellationToken);
+                Claim? claim = await CallAsync(new ClaimCommand { Work = work, Key = key, Watch = new() }, cancellationToken);
                 if (claim is not { State: Claim.Types.State.Waiting or Claim.Types.State.Running } || isEnough(claim))
                 {
                     return claim;

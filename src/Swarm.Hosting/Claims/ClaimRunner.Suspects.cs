@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Hosting;
 
@@ -15,28 +15,28 @@ internal sealed partial class ClaimRunner
     private static bool IsQuarantine(WorkProblem problem) => problem.Kind == WorkProblem.Types.Kind.Quarantined;
 
     private Task<ClaimCommand> RunWorkAsync(ClaimRun run) =>
-        run.Claim.IsOnProbation || run.Claim.MustConfirmStart ? RunSuspectAsync(run) : run.Work.RunAsync(run, this);
+        run.Claim.Crashes is { IsOnProbation: true } or { MustConfirmStart: true } ? RunSuspectAsync(run) : run.Work.RunAsync(run, this);
 
     private async Task<ClaimCommand> RunSuspectAsync(ClaimRun run)
     {
-        if (run.Claim.MustConfirmStart && !await ConfirmStartAsync(run))
+        if (run.Claim.Crashes.MustConfirmStart && !await ConfirmStartAsync(run))
         {
-            return run.CreateReport(ClaimAction.Released);
+            return run.CreateRelease();
         }
 
         // The host measures the probation, because the leader notices a crash only seconds later.
         bool isJob = run.Work.Rules.IsJob;
-        using ITimer probation = ReportAfter(CrashPolicy.GetProbation(run.Claim.ProbationDoublings), isFinal: !isJob);
+        using ITimer probation = ReportAfter(CrashPolicy.GetProbation(run.Claim.Crashes.ProbationDoublings), isFinal: !isJob);
         using ITimer? stable = isJob ? ReportAfter(CrashPolicy.StableJobTime, isFinal: true) : null;
         ClaimCommand report = await run.Work.RunAsync(run, this);
-        if (report.Action == ClaimAction.Returned)
+        if (report.ActionCase == ClaimAction.Returned)
         {
             Reports.Report(CreateSurvival(isFinal: true));
         }
 
         return report;
 
-        ClaimCommand CreateSurvival(bool isFinal) => run.CreateReport(ClaimAction.Survived).WithIsFinal(isFinal);
+        ClaimCommand CreateSurvival(bool isFinal) => isFinal ? run.CreateReport().WithClearCrashes(new()) : run.CreateReport().WithSurvived(new());
 
         ITimer ReportAfter(TimeSpan time, bool isFinal) =>
             Mailbox.Time.CreateTimer(_ => Report(CreateSurvival(isFinal)), null, time, Timeout.InfiniteTimeSpan);
@@ -46,7 +46,7 @@ internal sealed partial class ClaimRunner
     {
         var response = new TaskCompletionSource<ClaimResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         using CancellationTokenRegistration stop = run.Cancellation.Token.Register(() => response.TrySetResult(new ClaimResult()));
-        Reports.Report(run.CreateReport(ClaimAction.Starting), response);
+        Reports.Report(run.CreateReport().WithStarting(new()), response);
         return (await response.Task).Code == 0 && run.Stop is null;
     }
 }

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Hosting;
 
@@ -444,11 +444,11 @@ internal sealed partial class ClaimRunner
                     _mailboxes.PostCancellation(() => CancelToken(run));
                     break;
                 case RunOutput.Report report:
-                    bool canWait = report.Command.Action == ClaimAction.Succeeded && run.Claim.IsIndependent();
+                    bool canWait = report.Command.ActionCase == ClaimAction.Succeeded && run.Claim.IsIndependent();
                     Reports.Report(report.Command, run.Reported, isUrgent: !canWait);
                     break;
                 case RunOutput.Extend:
-                    Reports.Report(run.CreateReport(ClaimAction.Extend));
+                    Reports.Report(run.CreateReport().WithExtend(new()));
                     break;
                 case RunOutput.Extended:
                     run.Lease = _longDeadline;
@@ -497,18 +497,18 @@ internal sealed partial class ClaimRunner
         try
         {
             // The lease can have expired since the decision to start.
-            report = run.Stop is null ? await RunWorkAsync(run) : run.CreateReport(ClaimAction.Released);
+            report = run.Stop is null ? await RunWorkAsync(run) : run.CreateRelease();
         }
         catch (ClaimLostException)
         {
-            report = run.CreateReport(ClaimAction.Released);
+            report = run.CreateRelease();
         }
         catch (Exception e)
         {
             // The text of an exception and the loggers are code of the application, too. One job must not stop all hosts in turn.
             var error = new InvalidOperationException($"{e.GetType().Name} was thrown while its error was read or logged");
             report = run.CreateFailure(error, run.Claim.Failures + 1, SwarmDefaults.RestartDelay);
-            report.IsFinal = true;
+            report.Failed.IsFinal = true;
         }
 
         _runs.OnEnded(run, report, _clock.Now);

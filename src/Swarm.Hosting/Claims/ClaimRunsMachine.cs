@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Hosting;
 
@@ -242,7 +242,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         _kept.Remove(run);
         run.KeptUntil = null;
         _stopping.Remove(run);
-        run.Stage = report.Action == ClaimAction.Returned ? RunStage.Returned : RunStage.Ended;
+        run.Stage = report.ActionCase == ClaimAction.Returned ? RunStage.Returned : RunStage.Ended;
         if (run.Stage == RunStage.Ended)
         {
             run.SetGone();
@@ -377,7 +377,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     {
         run.SetGone();
         run.Stage = RunStage.Ended;
-        Outputs.Enqueue(new RunOutput.Report(run, run.CreateReport(ClaimAction.Released)));
+        Outputs.Enqueue(new RunOutput.Report(run, run.CreateRelease()));
     }
 
     private sealed class StartQueue(ClaimWork work)

@@ -33,7 +33,7 @@ internal sealed class LongWaits
         (ClaimRun? Caller, Claim Wanted)[] all = [.. _waits.Values];
         if (
             isStarting
-            && all.Select(static w => w.Wanted).Where(static c => c.WaitReason == WaitReason.NoReadyHost).MinBy(ClaimIds.Of) is { } early
+            && all.Select(static w => w.Wanted).Where(static c => c.Explanation?.WaitReason == WaitReason.NoReadyHost).MinBy(ClaimIds.Of) is { } early
         )
         {
             yield return (
@@ -80,11 +80,11 @@ internal sealed class LongWaits
         if (wanted.Work != ClaimIds.Locks)
         {
             bool hasOnlyPlace =
-                wanted.WaitReason == WaitReason.Limit
+                wanted.Explanation.WaitReason == WaitReason.Limit
                 && caller.Work.Offer.Limits is { } limits
-                && (limits.Total == 1 || (limits.PerPartition == 1 && wanted.Partition == own.Partition));
-            bool isInSameGroup = own.Group.Length > 0 && wanted.Group == own.Group;
-            return wanted.After == ClaimIds.Of(own)
+                && (limits.Total == 1 || (limits.PerPartition == 1 && wanted.Job.Partition == own.Job.Partition));
+            bool isInSameGroup = own.Job.Group.Length > 0 && wanted.Job.Group == own.Job.Group;
+            return wanted.Job.After == ClaimIds.Of(own)
                 || (wanted.Work == own.Work && (wanted.Key == own.Key || isInSameGroup || hasOnlyPlace));
         }
 
@@ -97,7 +97,7 @@ internal sealed class LongWaits
         return seen.Contains(caller);
 
         ClaimRun? FindHolder(Claim waiter) =>
-            executing.FirstOrDefault(run => run.Work.Rules.IsHeldByCaller && run.Claim.Group == waiter.Group)?.Caller;
+            executing.FirstOrDefault(run => run.Work.Rules.IsHeldByCaller && run.Claim.Lock.Name == waiter.Lock.Name)?.Caller;
     }
 
     // All places of such a queue wait, and its handlers wait for a free place of it, perhaps through the handlers of other queues.
@@ -121,7 +121,7 @@ internal sealed class LongWaits
 
             return reached
                 .SelectMany(other => wantedBy[other])
-                .Any(claim => claim.Work == queue && claim.WaitReason == WaitReason.NoFreePlace);
+                .Any(claim => claim.Work == queue && claim.Explanation.WaitReason == WaitReason.NoFreePlace);
         }
     }
 }

@@ -104,9 +104,8 @@ public sealed class JobAttempt
         ByteString data = ClaimArguments.ToData(checkpoint);
         if (Holder is var (run, runner))
         {
-            ClaimCommand command = run.CreateReport(ClaimCommand.Types.Action.Checkpoint);
-            command.Claim.Data = data;
-            command.Claim.CheckpointNumber = Interlocked.Increment(ref _lastCheckpoint);
+            ulong number = Interlocked.Increment(ref _lastCheckpoint);
+            ClaimCommand command = run.CreateReport().WithCheckpoint(new() { Data = data, Number = number });
             await runner.CallAsync(command, cancellationToken);
         }
     }
@@ -122,20 +121,20 @@ public sealed class JobAttempt
         }
     }
 
-    internal static JobAttempt Of(Claim job, (ClaimRun, ClaimRunner)? holder) =>
+    internal static JobAttempt Of(Claim claim, (ClaimRun, ClaimRunner)? holder) =>
         new()
         {
-            JobId = job.Key,
-            Queue = ClaimIds.GetName(job.Work),
-            Number = (int)job.Failures + 1,
-            FencingToken = job.FencingToken,
+            JobId = claim.Key,
+            Queue = ClaimIds.GetName(claim.Work),
+            Number = (int)claim.Failures + 1,
+            FencingToken = claim.FencingToken,
             Holder = holder,
-            ScheduleId = job.Planned?.ScheduleId,
-            PlannedTime = job.Planned is { TimeMs: > 0 and var time } ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null,
-            Partition = job.Partition.Length == 0 ? null : job.Partition,
-            Headers = HeaderCodec.Read(job.Headers),
-            Batch = job.Batch.Length == 0 ? null : JobReference.Parse(job.Batch),
-            BatchResult = job.BatchCounts is null ? null : JobBatchResult.Of(job.BatchCounts),
-            Checkpoint = job.Checkpoint.ToStringUtf8(),
+            ScheduleId = claim.Job.Planned?.ScheduleId,
+            PlannedTime = claim.Job.Planned is { TimeMs: > 0 and var time } ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null,
+            Partition = claim.Job.Partition.Length == 0 ? null : claim.Job.Partition,
+            Headers = HeaderCodec.Read(claim.Job.Headers),
+            Batch = claim.Job.Batch.Length == 0 ? null : JobReference.Parse(claim.Job.Batch),
+            BatchResult = claim.Job.BatchCounts is null ? null : JobBatchResult.Of(claim.Job.BatchCounts),
+            Checkpoint = claim.Job.Checkpoint.ToStringUtf8(),
         };
 }

@@ -36,7 +36,7 @@ public sealed class JobCatalog
     public IJobClient CreateClient(IServiceProvider scope, JobSink sink) => new JobClient(this, scope, sink);
 
     /// <summary>Reads the arguments of a job, as its handler would get them.</summary>
-    public object ReadArguments(Claim job) => _byId[job.Work].Read(job);
+    public object ReadArguments(Claim job) => _byId[job.Work].Read(job.Job);
 
     /// <summary>Runs a job in a new scope, with the middleware and the handler, but without a cluster.</summary>
     public async Task<JobAttempt> RunAsync(Claim job, CancellationToken cancellationToken)
@@ -48,7 +48,7 @@ public sealed class JobCatalog
 
     /// <summary>Creates the job of a schedule of the code. Returns null if there is no such schedule.</summary>
     public Claim? CreateScheduledJob(string id) =>
-        FindQueue(id) is { Offer.Schedule: not null } queue ? new Claim { Work = queue.Offer.Work } : null;
+        FindQueue(id) is { Offer.Schedule: not null } queue ? new Claim { Work = queue.Offer.Work, Job = new() } : null;
 
     internal TypedQueueWork<TJob> GetQueue<TJob>()
     {

@@ -41,14 +41,14 @@ public sealed class JobInfo
         {
             Id = claim.Key,
             State = (JobState)claim.State,
-            WaitReason = (JobWaitReason)claim.WaitReason,
-            AddedAt = DateTimeOffset.FromUnixTimeMilliseconds(claim.AddedMs),
-            StartedAt = claim.LastRun is { StartedMs: > 0 and var start } ? DateTimeOffset.FromUnixTimeMilliseconds(start) : null,
+            WaitReason = (JobWaitReason)claim.Explanation.WaitReason,
+            AddedAt = DateTimeOffset.FromUnixTimeMilliseconds(claim.Job.AddedMs),
+            StartedAt = claim.Job.LastRun is { StartedMs: > 0 and var start } ? DateTimeOffset.FromUnixTimeMilliseconds(start) : null,
             EndedAt = claim.State > Claim.Types.State.Running ? DateTimeOffset.FromUnixTimeMilliseconds(claim.SinceMs) : null,
-            Host = claim.LastRun is { Host: { Length: > 0 } host } ? host : null,
+            Host = claim.Job.LastRun is { Host: { Length: > 0 } host } ? host : null,
             Failures = (int)claim.Failures,
-            Error = claim.Error.Length == 0 ? null : JobError.Of(claim.Error, claim.ErrorType),
-            Progress = claim.Progress is { } progress ? new JobProgress { Fraction = progress.Fraction, Text = progress.Text } : null,
+            Error = claim.Error.Length == 0 ? null : JobError.Of(claim.Error, claim.Job.ErrorType),
+            Progress = claim.Explanation.Progress is { } progress ? new JobProgress { Fraction = progress.Fraction, Text = progress.Text } : null,
         };
 }
 

@@ -3,7 +3,6 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Hosting;
@@ -68,7 +67,7 @@ public class JobQueue
             {
                 Reason = ClaimReasons.ClaimNotFound,
             },
-            { State: State.Succeeded } => new JobResult { Text = job.Data.ToStringUtf8() },
+            { State: State.Succeeded } => new JobResult { Text = job.Job.Result.ToStringUtf8() },
             { State: State.Cancelled } => throw new SwarmException(SwarmErrorCode.Aborted, $"{ClaimIds.Describe(job)} was cancelled"),
             { State: State.Failed } => throw new JobFailedException($"{ClaimIds.Describe(job)} has failed: {job.Error}", JobInfo.Of(job)),
             _ when GivesUp(job) => throw new JobFailedException(
@@ -80,7 +79,7 @@ public class JobQueue
 
         bool GivesUp(Claim job) => until == JobWaitUntil.FirstFailure && job.Failures > 0;
 
-        static bool IsFleeting(Claim job) => job.KeepMs < TimeSpan.MillisecondsPerSecond;
+        static bool IsFleeting(Claim claim) => claim.Job.KeepMs < TimeSpan.MillisecondsPerSecond;
     }
 
     /// <summary>Finds a job.</summary>
@@ -88,7 +87,7 @@ public class JobQueue
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>The job. Null if it does not exist.</returns>
     public virtual async Task<JobInfo?> FindAsync(string id, CancellationToken cancellationToken = default) =>
-        await CallAsync(ClaimAction.Get, id, cancellationToken) is { } claim ? JobInfo.Of(claim) : null;
+        (await _sink.SendAsync(Target(id).WithGet(new()), cancellationToken)).Claim is { } claim ? JobInfo.Of(claim) : null;
 
     /// <summary>Lists jobs.</summary>
     /// <param name="options">Selects the jobs. Default: the first 1,000.</param>
@@ -121,7 +120,7 @@ public class JobQueue
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
     public virtual Task CancelAsync(string id, CancellationToken cancellationToken = default) =>
-        CallAsync(ClaimAction.Cancel, id, cancellationToken);
+        _sink.SendAsync(Target(id).WithCancel(new()), cancellationToken);
 
     /// <summary>Puts a failed or cancelled job at the end of the queue, with all its retries. Ends the delay of a waiting job.</summary>
     /// <param name="id">The id of the job.</param>
@@ -132,13 +131,8 @@ public class JobQueue
     public virtual Task RetryAsync(string id, CancellationToken cancellationToken = default)
     {
         // Retain the job briefly, so that the caller can wait for its result.
-        var job = new Claim
-        {
-            Work = _work,
-            Key = ClaimArguments.CheckKey(id),
-            KeepMs = (long)JobClient.ShortRetention.TotalMilliseconds,
-        };
-        return _sink.SendAsync(new ClaimCommand { Action = ClaimAction.Retry, Claim = job }, cancellationToken);
+        ClaimCommand command = Target(id).WithRetry(new() { KeepMs = (long)JobClient.ShortRetention.TotalMilliseconds });
+        return _sink.SendAsync(command, cancellationToken);
     }
 
     /// <summary>Deletes a job, if it exists. Its id can then be used again.</summary>
@@ -147,7 +141,7 @@ public class JobQueue
     /// <returns>Completes when a quorum has stored the change.</returns>
     /// <exception cref="SwarmException">FailedPrecondition: the job is running.</exception>
     public virtual Task DeleteAsync(string id, CancellationToken cancellationToken = default) =>
-        CallAsync(ClaimAction.Delete, id, cancellationToken);
+        _sink.SendAsync(Target(id).WithDelete(new()), cancellationToken);
 
     /// <summary>Deletes all failed jobs.</summary>
     /// <param name="cancellationToken">Ends the wait. Some jobs can already be deleted.</param>
@@ -168,16 +162,7 @@ public class JobQueue
 
         Task DeleteIfFailedAsync(Claim claim) =>
             _sink.SendAsync(
-                new ClaimCommand
-                {
-                    Action = ClaimAction.Delete,
-                    Claim = new Claim
-                    {
-                        Work = claim.Work,
-                        Key = claim.Key,
-                        State = State.Failed,
-                    },
-                },
+                new ClaimCommand { Work = _work, Key = claim.Key, DeleteIfFailed = new() },
                 cancellationToken
             );
     }
@@ -185,25 +170,12 @@ public class JobQueue
     /// <summary>Pauses the queue on all hosts. Running jobs continue, and new jobs wait. The schedule of <c>AddSchedule</c> skips its planned times.</summary>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
-    public virtual Task PauseAsync(CancellationToken cancellationToken = default) => SendAsync(ClaimAction.Pause, "", cancellationToken);
+    public virtual Task PauseAsync(CancellationToken cancellationToken = default) => _sink.SendAsync(new ClaimCommand { Work = _work, Pause = new() }, cancellationToken);
 
     /// <summary>Ends the pause of the queue.</summary>
     /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
     /// <returns>Completes when a quorum has stored the change.</returns>
-    public virtual Task ResumeAsync(CancellationToken cancellationToken = default) => SendAsync(ClaimAction.Resume, "", cancellationToken);
+    public virtual Task ResumeAsync(CancellationToken cancellationToken = default) => _sink.SendAsync(new ClaimCommand { Work = _work, Resume = new() }, cancellationToken);
 
-    private Task<Claim?> CallAsync(ClaimAction action, string id, CancellationToken cancellationToken) =>
-        SendAsync(action, ClaimArguments.CheckKey(id), cancellationToken);
-
-    private async Task<Claim?> SendAsync(ClaimAction action, string key, CancellationToken cancellationToken) =>
-        (
-            await _sink.SendAsync(
-                new ClaimCommand
-                {
-                    Action = action,
-                    Claim = new Claim { Work = _work, Key = key },
-                },
-                cancellationToken
-            )
-        ).Claim;
+    private ClaimCommand Target(string id) => new() { Work = _work, Key = ClaimArguments.CheckKey(id) };
 }

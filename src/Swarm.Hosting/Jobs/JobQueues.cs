@@ -68,14 +68,14 @@ public class JobQueues
     {
         // A program that cannot wait must fail before it enqueues.
         ClaimRunner runner = _client.Sink.Runner;
-        Claim? onlyForThisCall = null;
+        ClaimCommand? deletion = null;
         EnqueueResult added = await _client.EnqueueAsync(job, options, Keep, cancellationToken);
         try
         {
             JobResult result = await GetQueue<TJob>().WaitAsync(added.Id, until, cancellationToken);
-            if (onlyForThisCall is not null)
+            if (deletion is not null)
             {
-                runner.Report(new ClaimCommand { Action = ClaimCommand.Types.Action.Delete, Claim = onlyForThisCall });
+                runner.Report(deletion);
             }
 
             return result;
@@ -89,10 +89,10 @@ public class JobQueues
 
         void Keep(ClaimCommand command)
         {
-            if (command.Claim.KeepMs == 0)
+            if (command.Enqueue.Job.KeepMs == 0)
             {
-                command.Claim.KeepMs = (long)JobClient.ShortRetention.TotalMilliseconds;
-                onlyForThisCall = new Claim { Work = command.Claim.Work, Key = command.Claim.Key };
+                command.Enqueue.Job.KeepMs = (long)JobClient.ShortRetention.TotalMilliseconds;
+                deletion = command.WithDelete(new());
             }
         }
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api.Ext;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 
 namespace Swarm.Hosting;
 
@@ -48,9 +47,7 @@ public sealed class KeyContext(string key, long fencingToken = 1, string checkpo
         ulong number = Interlocked.Increment(ref _lastNumber);
         if (Holder is { } holder)
         {
-            ClaimCommand command = holder.Run.CreateReport(ClaimAction.Checkpoint);
-            command.Claim.Data = data;
-            command.Claim.CheckpointNumber = number;
+            ClaimCommand command = holder.Run.CreateReport().WithCheckpoint(new() { Data = data, Number = number });
             await holder.Runner.CallAsync(command, cancellationToken);
         }
 

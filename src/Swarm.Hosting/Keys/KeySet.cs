@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 
 namespace Swarm.Hosting;
 
@@ -13,10 +12,10 @@ internal sealed class KeySet<TWork>(string work, ClaimRunner runner, SwarmNode n
     private const int MaxCallsInFlight = 5 * ClaimLimits.MaxBatch;
 
     public Task AddAsync(string key, CancellationToken cancellationToken = default) =>
-        runner.CallAsync(ClaimAction.Add, work, ClaimArguments.CheckKey(key), cancellationToken);
+        runner.CallAsync(Target(key).WithAddKey(new()), cancellationToken);
 
     public Task RemoveAsync(string key, CancellationToken cancellationToken = default) =>
-        runner.CallAsync(ClaimAction.Cancel, work, ClaimArguments.CheckKey(key), cancellationToken);
+        runner.CallAsync(Target(key).WithCancel(new()), cancellationToken);
 
     public async Task SetAsync(IEnumerable<string> keys, CancellationToken cancellationToken = default)
     {
@@ -65,4 +64,6 @@ internal sealed class KeySet<TWork>(string work, ClaimRunner runner, SwarmNode n
         ArgumentNullException.ThrowIfNull(pathAndQuery);
         return KeyAddress.Create(ClaimIds.Of(work, ClaimArguments.CheckKey(key)), pathAndQuery);
     }
+
+    private ClaimCommand Target(string key) => new() { Work = work, Key = ClaimArguments.CheckKey(key) };
 }

@@ -4,7 +4,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 
 namespace Swarm.Hosting;
 
@@ -84,9 +83,6 @@ internal sealed class KeyedWork(string id, KeyedWorkOptions options, Func<ClaimR
             });
         }
 
-        ClaimCommand report = run.CreateReport(run.Stop is null ? ClaimAction.Returned : ClaimAction.Released);
-        report.Claim.Failures = 0;
-        report.Claim.Error = "";
-        return report;
+        return run.Stop is null ? run.CreateReport().WithReturned(new()) : run.CreateReport().WithReleased(new() { ClearsFailures = true });
     }
 }

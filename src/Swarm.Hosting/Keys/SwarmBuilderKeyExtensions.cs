@@ -54,5 +54,5 @@ public static class SwarmBuilderKeyExtensions
     }
 
     private static KeyContext CreateKey(ClaimRun run, ClaimRunner runner) =>
-        new(run.Claim.Key, run.Claim.FencingToken, run.Claim.Data.ToStringUtf8()) { Holder = (run, runner) };
+        new(run.Claim.Key, run.Claim.FencingToken, run.Claim.Keyed.Checkpoint.ToStringUtf8()) { Holder = (run, runner) };
 }

@@ -2,7 +2,6 @@
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 
 namespace Swarm.Hosting;
 
@@ -60,9 +59,7 @@ internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : ICluster
             {
                 Work = ClaimIds.Locks,
                 Key = $"{leaseId}/{_lastNumber:x8}",
-                Group = name,
-                LeaseId = leaseId,
-                OnlyIfFree = left <= TimeSpan.Zero,
+                Lock = new() { Name = name, OnlyIfFree = left <= TimeSpan.Zero },
             };
             IClusterLock? held = await WaitInQueueAsync(claim, new LockWaiter(caller, lost), left, cancellationToken);
             if (held is not null || (timeout is not null && !lost.IsCancellationRequested))
@@ -85,7 +82,8 @@ internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : ICluster
         using CancellationTokenRegistration onLoss = waiter.LeaseLost.Register(GiveUp);
         using CancellationTokenRegistration onCancellation = cancellationToken.Register(GiveUp);
         work.Waiters.Add(claim.Key, waiter);
-        runner.Reports.Add(new ClaimCommand { Action = ClaimAction.Add, Claim = claim }, stored);
+        var target = new ClaimCommand { Work = claim.Work, Key = claim.Key };
+        runner.Reports.Add(target.WithAcquireLock(claim.Lock), stored);
         try
         {
             await stored.Task;
@@ -117,7 +115,7 @@ internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : ICluster
             runner.Waits.Remove(waiter.Result);
             if (work.Waiters.Remove(claim.Key))
             {
-                runner.Reports.Report(new ClaimCommand { Action = ClaimAction.Cancel, Claim = claim });
+                runner.Reports.Report(target.WithCancel(new()));
             }
         }
 

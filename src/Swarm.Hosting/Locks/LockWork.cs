@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Hosting;
@@ -28,7 +27,7 @@ internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Loc
         var disposed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         if (TryGrant(run, disposed) is not { } held)
         {
-            return run.CreateReport(ClaimAction.Released);
+            return run.CreateRelease();
         }
 
         // It stays held, because its work can still run with only its token. A finalizer would disturb simulations.
@@ -38,16 +37,16 @@ internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Loc
             await disposed.Task;
         }
 
-        _abandoned.Remove(run.Claim.Group);
-        return run.CreateReport(ClaimAction.Released);
+        _abandoned.Remove(run.Claim.Lock.Name);
+        return run.CreateRelease();
 
         void Check()
         {
             if (!isAbandoned && !disposed.Task.IsCompleted && !held.TryGetTarget(out _))
             {
                 isAbandoned = true;
-                _abandoned.Add(run.Claim.Group);
-                ClaimLog.LockNotDisposed(runner.Logger, DescribeAbandoned(run.Claim.Group));
+                _abandoned.Add(run.Claim.Lock.Name);
+                ClaimLog.LockNotDisposed(runner.Logger, DescribeAbandoned(run.Claim.Lock.Name));
 
                 // Nobody else can end it, for example at the stop of the host.
                 run.Cancellation.Token.Register(() => disposed.TrySetResult());

@@ -3,13 +3,14 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
+using Enqueue = Swarm.Api.Ext.ClaimCommand.Types.Enqueue;
 using IfExists = Swarm.Api.Ext.ClaimCommand.Types.IfExists;
 using State = Swarm.Api.Ext.Claim.Types.State;
 using Stop = Swarm.Api.Ext.Claim.Types.Stop;
 
 namespace Swarm.Manager;
 
-// The command ADD for jobs: unique ids, jobs that follow others, and batches.
+// Enqueueing: unique ids, jobs that follow others, and batches.
 internal sealed partial class ClaimCommandBatch
 {
     private const int MaxTraceParentLength = 64;
@@ -17,21 +18,24 @@ internal sealed partial class ClaimCommandBatch
 
     private static readonly ClaimResult Replaced = new() { HasReplaced = true };
 
-    // Copies what a caller can select. The other fields belong to the leader.
-    private static Claim ReadJob(Claim sent)
+    // Returns a copy without unknown fields, so that a caller cannot store more than was checked.
+    private static JobSpec ValidateJob(JobSpec? sent)
     {
+        LabelValues.Require(sent is not null, "the command has no job");
+        LabelValues.Require(sent.Arguments.Length <= ClaimLimits.MaxArgumentBytes, "the data is too large");
+        LabelValues.Require(sent.Group.Length == 0 || ClaimIds.IsValidKey(sent.Group), "the group is too long, or has a control character");
+        ValidateDelay(sent.DelayMs);
+        ValidateDelay(sent.KeepMs);
         LabelValues.Require(sent.Partition.Length == 0 || ClaimIds.IsValidKey(sent.Partition), "the partition is not valid");
         LabelValues.Require(sent.Priority is >= -1 and <= 1, "the priority is not valid");
         LabelValues.Require(sent.Headers.Length <= ClaimLimits.MaxHeaderBytes, "the headers are too large");
         LabelValues.Require(sent.RunAtMs >= 0 && sent.RunAtMs <= ClaimLimits.MaxRunAt.ToUnixTimeMilliseconds(), "the time is out of range");
-        return new Claim
+        return new JobSpec
         {
-            Work = sent.Work,
-            Key = sent.Key,
             Group = sent.Group,
             Partition = sent.Partition,
             Priority = sent.Priority,
-            Data = sent.Data,
+            Arguments = sent.Arguments,
             Headers = sent.Headers,
             DelayMs = sent.DelayMs,
             RunAtMs = sent.RunAtMs,
@@ -45,7 +49,7 @@ internal sealed partial class ClaimCommandBatch
     private static State GetEffectiveState(Claim job) =>
         job switch
         {
-            { Next: not null } => State.Waiting,
+            { Job.Next: not null } => State.Waiting,
             { Stop: Stop.Cancel } => State.Cancelled,
             _ => job.State,
         };
@@ -62,16 +66,15 @@ internal sealed partial class ClaimCommandBatch
 
     private ClaimResult AddJob(ClaimCommand command, Claim? stored)
     {
-        Claim sent = command.Claim;
-        LabelValues.Require(sent.Key.Length > 0, "the key is empty");
-        LabelValues.Require(Enum.IsDefined(command.IfExists), "the leader does not know this value of IfExists. Upgrade all managers");
-        Claim job = ReadJob(sent);
-        WorkStatus work = GetQueue(command);
+        Enqueue sent = command.Enqueue;
+        LabelValues.Require(command.Key.Length > 0, "the key is empty");
+        LabelValues.Require(Enum.IsDefined(sent.IfExists), "the leader does not know this value of IfExists. Upgrade all managers");
+        JobSpec job = ValidateJob(sent.Job);
+        WorkStatus work = GetQueue(command.Work);
         bool hasReplaced = false;
         if (stored is not null)
         {
-            Claim newest = stored.Next ?? stored;
-            if (sent.AddId != 0 && newest.AddId == sent.AddId)
+            if (job.AddId != 0 && job.AddId == (stored.Job.Next?.AddId ?? stored.Job.AddId))
             {
                 return Success;
             }
@@ -79,26 +82,26 @@ internal sealed partial class ClaimCommandBatch
             State state = GetEffectiveState(stored);
 
             // A deleted job stays for a moment, until its followers know of its end.
-            bool isDeleted = stored is { KeepMs: 0, State: State.Succeeded or State.Cancelled };
-            if (!isDeleted && Keeps(command.IfExists, state))
+            bool isDeleted = stored is { Job.KeepMs: 0, State: State.Succeeded or State.Cancelled };
+            if (!isDeleted && Keeps(sent.IfExists, state))
             {
-                if (state is State.Waiting or State.Running && sent.WaitsForBatch && stored is { WaitsForBatch: false, BatchCounts: null })
+                if (state is State.Waiting or State.Running && sent.WaitsForBatch && stored.Job is { WaitsForBatch: false, BatchCounts: null })
                 {
                     throw WrongState(stored, "exists, and is not the job of a batch. Use another id");
                 }
 
-                if (state is State.Waiting or State.Running && sent.Batch.Length > 0 && sent.Batch != stored.Batch)
+                if (state is State.Waiting or State.Running && sent.Batch.Length > 0 && sent.Batch != stored.Job.Batch)
                 {
-                    AddToBatch(stored, sent);
+                    AddToBatch(stored, command);
                 }
 
-                return Keep(stored, state, command.IfExists);
+                return Keep(stored, state, sent.IfExists);
             }
 
             hasReplaced = state != State.Running && !isDeleted;
         }
 
-        work.Limit = command.Limit > 0 && caller.Role != CallerRole.JobClient ? command.Limit : work.Limit;
+        work.Limit = sent.Limit > 0 && caller.Role != CallerRole.JobClient ? sent.Limit : work.Limit;
         bool isOneMore = stored?.State is null or State.Succeeded or State.Cancelled;
         if ((isOneMore ? FindLimit(work, ClaimRules.Of(work.Work)) : FindLimitOfChange(work, stored!, job)) is { } limit)
         {
@@ -111,17 +114,16 @@ internal sealed partial class ClaimCommandBatch
         }
         else
         {
-            AddNewJob(work, command, job, stored);
+            AddNewJob(work, command, JobClaims.Create(command.Work, command.Key, job), stored);
             work.Waiting += isOneMore ? 1U : 0;
         }
 
         return hasReplaced ? Replaced : Success;
     }
 
-    private WorkStatus GetQueue(ClaimCommand command)
+    private WorkStatus GetQueue(string id)
     {
-        string id = command.Claim.Work;
-        if (command.CreatesQueue && FindWork(id) is null)
+        if ( FindWork(id) is null)
         {
             _work.Add(id, LeaseWrites.CreateQueue(claims.Store, id, caller.NodeId));
         }
@@ -132,23 +134,24 @@ internal sealed partial class ClaimCommandBatch
     private ClaimResult Keep(Claim stored, State state, IfExists rule)
     {
         // This caller needs a whole attempt that begins after its call.
-        if (rule == IfExists.KeepWhileWaiting && stored.State == State.Waiting && stored.NodeId.Length + stored.Checkpoint.Length > 0)
+        if (rule == IfExists.KeepWhileWaiting && stored.State == State.Waiting && stored.NodeId.Length + stored.Job.Checkpoint.Length > 0)
         {
             ClaimTransaction.ForgetAttempts(stored);
             claims.Write(stored);
         }
 
-        return new ClaimResult { Claim = new Claim { State = state } };
+        return new ClaimResult { ExistingState = state };
     }
 
-    private SwarmException? FindLimitOfChange(WorkStatus work, Claim stored, Claim job)
+    private SwarmException? FindLimitOfChange(WorkStatus work, Claim stored, JobSpec job)
     {
-        Claim? replaced = stored.State == State.Running ? stored.Next : stored;
-        bool grows = replaced is null || job.Data.Length + job.Headers.Length > replaced.Data.Length + replaced.Headers.Length;
+        JobRecord old = stored.Job;
+        int? replacedBytes = stored.State == State.Running ? old.Next?.Arguments.Length + old.Next?.Headers.Length : old.Arguments.Length + old.Headers.Length;
+        bool grows = replacedBytes is null || job.Arguments.Length + job.Headers.Length > replacedBytes;
         return grows ? FindByteLimit(work, ClaimRules.Of(work.Work)) : null;
     }
 
-    private void ReplaceOpenJob(WorkStatus work, Claim stored, Claim job, Claim sent)
+    private void ReplaceOpenJob(WorkStatus work, Claim stored, JobSpec job, Enqueue sent)
     {
         if (sent.After.Length + sent.Batch.Length > 0 || sent.WaitsForBatch)
         {
@@ -158,7 +161,7 @@ internal sealed partial class ClaimCommandBatch
         int before = stored.CalculateSize();
         if (stored.State == State.Running)
         {
-            stored.Next = job;
+            stored.Job.Next = job;
             claims.Write(stored);
         }
         else
@@ -171,13 +174,13 @@ internal sealed partial class ClaimCommandBatch
         AddBytes(work, stored.CalculateSize() - before);
     }
 
-    private void AddNewJob(WorkStatus work, ClaimCommand command, Claim job, Claim? ended)
+    private void AddNewJob(WorkStatus work, ClaimCommand command, Claim claim, Claim? ended)
     {
-        Claim sent = command.Claim;
-        job.HasFollowers = ended?.HasFollowers == true;
-        job.FencingToken = ended?.FencingToken ?? 0;
-        Claim? predecessor = FindPredecessor(command, job);
-        JobBatch? batch = FindOpenBatch(sent);
+        Enqueue sent = command.Enqueue;
+        claim.Job.HasFollowers = ended?.Job.HasFollowers == true;
+        claim.FencingToken = ended?.FencingToken ?? 0;
+        Claim? predecessor = FindPredecessor(command, claim);
+        JobBatch? batch = FindOpenBatch(command);
         if (batch is not null)
         {
             RequireNoCycle(batch.Job, predecessor);
@@ -185,17 +188,18 @@ internal sealed partial class ClaimCommandBatch
 
         if (predecessor is not null)
         {
-            job.After = sent.After;
-            if (!predecessor.HasFollowers)
+            claim.Job.After = sent.After;
+            if (!predecessor.Job.HasFollowers)
             {
-                claims.Write(predecessor.WithHasFollowers(true));
+                predecessor.Job.HasFollowers = true;
+                claims.Write(predecessor);
             }
         }
 
         if (batch is not null)
         {
-            job.Batch = batch.Job;
-            if (ended is { State: State.Failed or State.Cancelled } && ended.Batch == batch.Job && batch.Position < ended.Position)
+            claim.Job.Batch = batch.Job;
+            if (ended is { State: State.Failed or State.Cancelled } && ended.Job.Batch == batch.Job && batch.Position < ended.Position)
             {
                 // It counts instead of the job that it replaces.
                 claims.ReturnToBatch(ended);
@@ -208,33 +212,33 @@ internal sealed partial class ClaimCommandBatch
             batch.SinceMs = claims.NowMs;
         }
 
-        job.WaitsForBatch = sent.WaitsForBatch;
-        AddBytes(work, claims.Enqueue(job));
-        if (job.WaitsForBatch)
+        claim.Job.WaitsForBatch = sent.WaitsForBatch;
+        AddBytes(work, claims.Enqueue(claim));
+        if (claim.Job.WaitsForBatch)
         {
-            claims.OpenBatch(job);
+            claims.OpenBatch(claim);
         }
     }
 
     // Returns null if the job need not wait.
-    private Claim? FindPredecessor(ClaimCommand command, Claim job)
+    private Claim? FindPredecessor(ClaimCommand command, Claim claim)
     {
-        Claim sent = command.Claim;
+        Enqueue sent = command.Enqueue;
         if (sent.After.Length == 0)
         {
             return null;
         }
 
         LabelValues.Require(
-            !job.HasFollowers && sent.After != ClaimIds.Of(job) && sent.After != sent.Batch && !sent.WaitsForBatch,
+            !claim.Job.HasFollowers && sent.After != ClaimIds.Of(claim) && sent.After != sent.Batch && !sent.WaitsForBatch,
             "this job cannot follow another one, because it could wait for itself"
         );
         Claim? predecessor = claims.Find(sent.After);
-        if (predecessor is null ? !command.HasPredecessorExisted : !ClaimRules.Of(predecessor.Work).IsJob)
+        if (predecessor is null ? !sent.HasPredecessorExisted : !ClaimRules.Of(predecessor.Work).IsJob)
         {
             throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"{ClaimIds.Describe(job)} cannot follow '{ForeignText.Clean(sent.After)}': there is no such job. It was not added yet, was deleted, or is older than its retention"
+                $"{ClaimIds.Describe(claim)} cannot follow '{ForeignText.Clean(sent.After)}': there is no such job. It was not added yet, was deleted, or is older than its retention"
             );
         }
 
@@ -248,22 +252,23 @@ internal sealed partial class ClaimCommandBatch
 
     private void FollowAgain(Claim cancelled)
     {
-        if (cancelled.After.Length == 0)
+        if (cancelled.Job.After.Length == 0)
         {
             return;
         }
 
-        Claim predecessor = claims.Find(cancelled.After)
+        Claim predecessor = claims.Find(cancelled.Job.After)
             ?? throw WrongState(cancelled, "follows a job that no longer exists. To run it anyway, delete it and enqueue it");
         switch (predecessor.State)
         {
             case State.Cancelled:
                 throw WrongState(predecessor, "was cancelled, so no job can follow it. Retry it first");
             case State.Succeeded:
-                cancelled.After = "";
+                cancelled.Job.After = "";
                 break;
             default:
-                claims.Write(predecessor.WithHasFollowers(true));
+                predecessor.Job.HasFollowers = true;
+                claims.Write(predecessor);
                 break;
         }
     }
@@ -278,34 +283,35 @@ internal sealed partial class ClaimCommandBatch
             );
 
             // The predecessors of a job of this batch were checked when it was added.
-            predecessor = predecessor.After.Length == 0 || predecessor.Batch == batch ? null : claims.Find(predecessor.After);
+            predecessor = predecessor.Job.After.Length == 0 || predecessor.Job.Batch == batch ? null : claims.Find(predecessor.Job.After);
         }
     }
 
     // Otherwise the batch would end before a job that its creator has put into it.
-    private void AddToBatch(Claim existing, Claim sent)
+    private void AddToBatch(Claim existing, ClaimCommand command)
     {
-        if (existing.Batch.Length > 0)
+        if (existing.Job.Batch.Length > 0)
         {
             throw WrongState(existing, "is in another batch, and has not ended. Use another id");
         }
 
-        JobBatch batch = FindOpenBatch(sent)!;
+        JobBatch batch = FindOpenBatch(command)!;
         RequireNoCycle(batch.Job, existing);
-        existing.Batch = batch.Job;
+        existing.Job.Batch = batch.Job;
         batch.Open++;
         batch.SinceMs = claims.NowMs;
         claims.Write(existing);
     }
 
-    private JobBatch? FindOpenBatch(Claim sent)
+    private JobBatch? FindOpenBatch(ClaimCommand command)
     {
+        Enqueue sent = command.Enqueue;
         if (sent.Batch.Length == 0)
         {
             return null;
         }
 
-        LabelValues.Require(sent.Batch != ClaimIds.Of(sent), "a job cannot be in the batch for which it waits");
+        LabelValues.Require(sent.Batch != ClaimIds.Of(command), "a job cannot be in the batch for which it waits");
         if (claims.FindBatch(sent.Batch) is { IsClosed: false } or { Open: > 0 })
         {
             return claims.FindBatch(sent.Batch);

@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
-using Action = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 using State = Swarm.Api.Ext.Claim.Types.State;
 using Stop = Swarm.Api.Ext.Claim.Types.Stop;
 
@@ -71,108 +71,90 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             Reason = error.Reason ?? "",
         };
 
-    private static ClaimRules Validate(ClaimCommand command)
+    private static ClaimRules ValidateTarget(ClaimCommand command)
     {
-        Claim? sent = command.Claim;
-        LabelValues.Require(sent is not null && ClaimIds.IsValidWork(sent.Work), "the name of the work is not valid");
-        LabelValues.Require(sent.Key.Length == 0 || ClaimIds.IsValidKey(sent.Key), "the key is too long, or has a control character");
-        LabelValues.Require(sent.Group.Length == 0 || ClaimIds.IsValidKey(sent.Group), "the group is too long, or has a control character");
-        LabelValues.Require(IsValidDelay(sent.DelayMs) && IsValidDelay(sent.KeepMs), "a time is negative, or longer than a year");
-        int maxBytes = command.Action is Action.Add or Action.SetSchedule ? ClaimLimits.MaxArgumentBytes : ClaimLimits.MaxResultBytes;
-        LabelValues.Require(sent.Data.Length <= maxBytes && sent.Error.Length <= ClaimLimits.MaxErrorLength, "the data is too large");
-        LabelValues.Require(sent.Progress is not { Text.Length: > ClaimLimits.MaxKeyLength }, "the text of the progress is too long");
-        LabelValues.Require(sent.ErrorType.Length <= ClaimLimits.MaxKeyLength, "the type of the error is too long");
-        LabelValues.Require(
-            command
-                is { Run: not { Error.Length: > ClaimLimits.MaxMessagesLength }, StackTrace.Length: <= ClaimLimits.MaxStackTraceLength },
-            "the exception is too large"
-        );
-        return ClaimRules.Of(sent.Work);
+        LabelValues.Require(ClaimIds.IsValidWork(command.Work), "the name of the work is not valid");
+        LabelValues.Require(command.Key.Length == 0 || ClaimIds.IsValidKey(command.Key), "the key is too long, or has a control character");
+        return ClaimRules.Of(command.Work);
     }
+
+    private static void ValidateDelay(long milliseconds) => LabelValues.Require(IsValidDelay(milliseconds), "a time is negative, or longer than a year");
 
     private static bool IsValidDelay(long milliseconds) => milliseconds >= 0 && milliseconds <= ClaimLimits.MaxDelay.TotalMilliseconds;
 
     private static SwarmException WrongState(Claim claim, string problem) =>
         new(SwarmErrorCode.FailedPrecondition, $"{ClaimIds.Describe(claim)} {problem}");
 
-    private static Claim Require(Claim? stored, Claim sent) =>
+    private static string DescribeTarget(ClaimCommand command) => ClaimIds.Describe(new Claim { Work = command.Work, Key = command.Key });
+
+    private static Claim Require(Claim? stored, ClaimCommand command) =>
         stored
-        ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{ClaimIds.Describe(sent)} does not exist")
+        ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{DescribeTarget(command)} does not exist")
         {
             Reason = ClaimReasons.ClaimNotFound,
         };
 
     private ClaimResult Apply(ClaimCommand command)
     {
+        Action action = command.ActionCase;
+        LabelValues.Require(
+            action != Action.None,
+            "the command has no action, or was created by an incompatible version. Create it again with the version that the managers run"
+        );
         if (caller.Role == CallerRole.JobClient)
         {
             RequireEnqueueOrRead(command);
         }
 
-        if (command.Action is >= Action.SetSchedule and <= Action.TriggerSchedule)
+        if (action is >= Action.SetSchedule and <= Action.TriggerSchedule)
         {
             return ChangeSchedule(command);
         }
 
-        ClaimRules rules = Validate(command);
-        Claim sent = command.Claim;
-        Claim? stored = claims.Find(ClaimIds.Of(sent));
-        switch (command.Action)
+        ClaimRules rules = ValidateTarget(command);
+        if (!rules.Has(action))
         {
-            case Action.Get:
-            case Action.Watch when rules.Has(command.Action):
+            string advice = ClaimRules.Queue.Has(action) ? "Select a queue" : "Select another kind of work";
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(command.Work)} has no action {action}. {advice}");
+        }
+
+        Claim? stored = claims.Find(ClaimIds.Of(command));
+        switch (action)
+        {
+            case Action.Get or Action.Watch:
                 return new ClaimResult { Claim = stored is null ? null : Read(stored) };
-            case Action.Add:
-                return rules.IsJob ? AddJob(command, stored) : Add(command, stored, rules);
+            case Action.Enqueue:
+                return AddJob(command, stored);
+            case Action.AddKey or Action.AcquireLock:
+                return Add(command, stored, rules);
             case Action.Cancel:
-                Cancel(sent, stored, rules);
+                Cancel(command.Work, stored, rules);
                 break;
-            case Action.Delete when rules.Has(command.Action):
-                Delete(sent.State == State.Failed && stored?.State != State.Failed ? null : stored);
+            case Action.Delete:
+                Delete(stored);
                 break;
-            case Action.Retry when rules.Has(command.Action):
-                Retry(sent, Require(stored, sent));
+            case Action.DeleteIfFailed:
+                Delete(stored?.State == State.Failed ? stored : null);
+                break;
+            case Action.Retry:
+                ValidateDelay(command.Retry.KeepMs);
+                Retry(Require(stored, command), command.Retry.KeepMs);
                 break;
             case Action.Revoke:
-                Revoke(sent, Require(stored, sent), rules);
+                Revoke(Require(stored, command), command.FencingToken, rules);
                 break;
-            case Action.Pause or Action.Resume when rules.Has(command.Action):
-                GetWork(sent.Work).IsPaused = command.Action == Action.Pause;
+            case Action.Pause or Action.Resume:
+                GetWork(command.Work).IsPaused = action == Action.Pause;
                 break;
             case Action.RemoveWork:
-                RemoveWork(GetWork(sent.Work));
+                RemoveWork(GetWork(command.Work));
                 break;
-            case Action.Checkpoint when rules.Has(command.Action):
-                SaveCheckpoint(sent, stored);
-                break;
-            case Action.Extend when rules.Has(command.Action):
-                Extend(sent, stored);
-                break;
-            case Action.Started when rules.Has(command.Action):
-                OnStarted(sent, stored);
-                break;
-            case Action.Starting or Action.Survived when rules.Has(command.Action):
-                UpdateSuspect(command, stored);
-                break;
-            case Action.Progress when rules.Has(command.Action):
-                // ClaimService keeps it in memory.
-                break;
-            case Action.CloseBatch when rules.Has(command.Action):
-                claims.CloseBatch(ClaimIds.Of(sent));
-                break;
-            case Action.Returned or Action.Succeeded or Action.Failed or Action.Released or Action.Unreadable:
-                // A report can arrive twice, or after another host has got the claim.
-                if (IsLastHolder(stored, sent))
-                {
-                    Report(command, stored, rules);
-                }
-
+            case Action.CloseBatch:
+                claims.CloseBatch(ClaimIds.Of(command));
                 break;
             default:
-                throw new SwarmException(
-                    SwarmErrorCode.InvalidArgument,
-                    $"{ClaimIds.Describe(sent.Work)} has no action {command.Action}. Select a queue"
-                );
+                ApplyReport(command, stored);
+                break;
         }
 
         return Success;
@@ -181,12 +163,9 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
     private static void RequireEnqueueOrRead(ClaimCommand command)
     {
         if (
-            command.Action is not (Action.Add or Action.Get)
-            || command
-                is { IfExists: >= ClaimCommand.Types.IfExists.KeepWhileWaiting }
-                    or { Claim.WaitsForBatch: true }
-                    or { Claim.Batch.Length: > 0 }
-            || ClaimIds.GetKind(command.Claim?.Work ?? "") != WorkKind.Queue
+            command.ActionCase is not (Action.Enqueue or Action.Get)
+            || command.Enqueue is { IfExists: >= ClaimCommand.Types.IfExists.KeepWhileWaiting } or { WaitsForBatch: true } or { Batch.Length: > 0 }
+            || ClaimIds.GetKind(command.Work) != WorkKind.Queue
         )
         {
             throw new SwarmException(
@@ -239,14 +218,13 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
 
     private ClaimResult Add(ClaimCommand command, Claim? stored, ClaimRules rules)
     {
-        Claim sent = command.Claim;
-        LabelValues.Require(sent.Key.Length > 0, "the key is empty");
-        WorkStatus work = GetWorkWithFreeKeys(sent.Work, rules);
+        LabelValues.Require(command.Key.Length > 0, "the key is empty");
+        WorkStatus work = GetWorkWithFreeKeys(command.Work, rules);
         if (stored is { Stop: Stop.Cancel } && rules.IsKeySet)
         {
             // The owner of the removed key is still stopping. The new key starts after that, without its checkpoints.
             stored.Stop = Stop.Move;
-            stored.Data = ByteString.Empty;
+            stored.Keyed.Checkpoint = ByteString.Empty;
             stored.CheckpointNumber = ulong.MaxValue;
             claims.Write(stored);
         }
@@ -256,39 +234,38 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             return Success;
         }
 
-        work.Limit = command.Limit > 0 ? command.Limit : work.Limit;
         if (FindLimit(work, rules) is { } limit)
         {
             return ToResult(limit);
         }
 
-        AddBytes(work, claims.Enqueue(CreateClaim(sent, rules)));
+        Claim claim = rules.IsHeldByCaller ? CreateLock(command) : new Claim { Work = command.Work, Key = command.Key, Keyed = new() };
+        AddBytes(work, claims.Enqueue(claim));
         work.Waiting++;
         return Success;
     }
 
-    private Claim CreateClaim(Claim sent, ClaimRules rules)
+    private Claim CreateLock(ClaimCommand command)
     {
-        var claim = new Claim { Work = sent.Work, Key = sent.Key };
-        if (rules.IsHeldByCaller)
+        LockRecord sent = command.AcquireLock;
+        LabelValues.Require(ClaimIds.IsValidKey(sent.Name), "the lock name is empty, too long, or has a control character");
+        int slash = command.Key.LastIndexOf('/');
+        LabelValues.Require(slash > 0, "the key of a lock begins with its lease");
+        if (ClaimRecords.FindLease(claims.Store, command.Key[..slash]) is not { HasEnded: false } lease || lease.NodeId != caller.NodeId)
         {
-            LabelValues.Require(sent.Group.Length > 0, "the name of the lock is empty");
-            LabelValues.Require(
-                sent.Key.StartsWith(sent.LeaseId + "/", StringComparison.Ordinal),
-                "the key of a lock begins with its lease"
-            );
-            if (ClaimRecords.FindLease(claims.Store, sent.LeaseId) is not { HasEnded: false } lease || lease.NodeId != caller.NodeId)
-            {
-                throw new SwarmException(SwarmErrorCode.Unavailable, "this host has lost its lease. Try again in a moment");
-            }
-
-            claim.Group = sent.Group;
-            claim.LeaseId = lease.Id;
-            claim.NodeId = lease.NodeId;
-            claim.OnlyIfFree = sent.OnlyIfFree;
+            throw new SwarmException(SwarmErrorCode.Unavailable, "this host has lost its lease. Try again in a moment");
         }
 
-        return claim;
+        return new Claim
+        {
+            Work = command.Work,
+            Key = command.Key,
+            LeaseId = lease.Id,
+            NodeId = lease.NodeId,
+
+            // The copy has no unknown fields, so a host cannot store more than this.
+            Lock = new() { Name = sent.Name, OnlyIfFree = sent.OnlyIfFree },
+        };
     }
 
     private SwarmException? FindLimit(WorkStatus work, ClaimRules rules)
@@ -340,9 +317,9 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
         }
     }
 
-    private void Cancel(Claim sent, Claim? stored, ClaimRules rules)
+    private void Cancel(string work, Claim? stored, ClaimRules rules)
     {
-        GetWorkWithFreeKeys(sent.Work, rules);
+        GetWorkWithFreeKeys(work, rules);
         if (stored is not null && rules.IsHeldByCaller && stored.NodeId != caller.NodeId)
         {
             // Its caller would not be notified, and would wait for ever.
@@ -371,7 +348,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
         }
     }
 
-    private void Retry(Claim sent, Claim stored)
+    private void Retry(Claim stored, long keepMs)
     {
         if (stored.State == State.Succeeded)
         {
@@ -383,17 +360,21 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             throw WrongState(stored, "was cancelled, but still runs. Retry it after its end");
         }
 
-        stored.KeepMs = Math.Max(stored.KeepMs, sent.KeepMs);
-        stored.UnreadableBy.Clear();
+        if (stored.Job is { } job)
+        {
+            job.KeepMs = Math.Max(job.KeepMs, keepMs);
+            job.RunAtMs = 0;
+            job.UnreadableBy.Clear();
+        }
+
         if (stored.State == State.Waiting)
         {
             if (stored.CountLostHosts() >= ClaimLimits.MaxDeaths)
             {
                 // The hosts may never return. Without the oldest one, the job stays a suspect, and gets one further attempt.
-                stored.LostLeaseIds.RemoveAt(0);
+                stored.Crashes.LostLeaseIds.RemoveAt(0);
             }
 
-            stored.RunAtMs = 0;
             claims.Release(stored);
         }
         else if (stored.State == State.Failed && ClaimRules.Of(stored.Work).IsEndless)
@@ -404,16 +385,15 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
         {
             FollowAgain(stored);
             claims.ReturnToBatch(stored);
-            stored.RunAtMs = 0;
             stored.Failures = 0;
-            stored.Deaths = 0;
+            stored.Crashes?.Deaths = 0;
             stored.Error = "";
-            stored.ErrorType = "";
+            stored.Job?.ErrorType = "";
             claims.Enqueue(stored);
         }
     }
 
-    private void Revoke(Claim sent, Claim stored, ClaimRules rules)
+    private void Revoke(Claim stored, long fencingToken, ClaimRules rules)
     {
         RequireOperator();
         if (stored.State != State.Running)
@@ -421,7 +401,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             throw WrongState(stored, "has no holder");
         }
 
-        if (stored.FencingToken != sent.FencingToken)
+        if (stored.FencingToken != fencingToken)
         {
             throw WrongState(stored, "has just got another holder. Check whether you still need to revoke it");
         }

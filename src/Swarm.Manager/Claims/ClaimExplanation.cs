@@ -13,11 +13,11 @@ internal static class ClaimExplanation
     /// <summary>Changes a copy of a stored claim.</summary>
     public static Claim AddTo(Claim claim, WorkStatus? work, DateTimeOffset now)
     {
-        claim.AddedMs = GetAddedMs(claim);
-        claim.Cause = JobCauses.Of(claim);
+        claim.Job?.AddedMs = GetAddedMs(claim);
+        claim.Explanation = new() { Cause = JobCauses.Of(claim) };
         if (claim.State == State.Waiting && work is not null)
         {
-            claim.WaitReason = FindWaitReason(claim, work, now);
+            claim.Explanation.WaitReason = FindWaitReason(claim, work, now);
         }
 
         if (claim is { Failures: > 0, Error: "", State: State.Waiting or State.Failed })
@@ -31,10 +31,16 @@ internal static class ClaimExplanation
     /// <summary>Removes the data of the application from a copy of a stored claim. Lists do not contain it, so each reader may see them.</summary>
     public static Claim RemoveData(Claim claim)
     {
-        claim.Data = ByteString.Empty;
-        claim.Headers = ByteString.Empty;
-        claim.Checkpoint = ByteString.Empty;
-        claim.Next = null;
+        claim.Keyed?.Checkpoint = ByteString.Empty;
+        if (claim.Job is { } job)
+        {
+            job.Arguments = ByteString.Empty;
+            job.Headers = ByteString.Empty;
+            job.Checkpoint = ByteString.Empty;
+            job.Result = ByteString.Empty;
+            job.Next = null;
+        }
+
         return claim;
     }
 
@@ -51,12 +57,13 @@ internal static class ClaimExplanation
     /// <summary>Prepares a copy of a stored schedule for a list.</summary>
     public static JobSchedule RemoveData(JobSchedule schedule, IEnumerable<JobRun> lastRuns)
     {
-        RemoveData(schedule.Job);
+        schedule.Job.Arguments = ByteString.Empty;
+        schedule.Job.Headers = ByteString.Empty;
         schedule.LastRuns.Add(lastRuns);
         return schedule;
     }
 
-    public static long GetAddedMs(Claim job) => job.AddedMs > 0 ? job.AddedMs : job.SinceMs;
+    public static long GetAddedMs(Claim claim) => claim.Job.AddedMs > 0 ? claim.Job.AddedMs : claim.SinceMs;
 
     public static Outcome ToOutcome(State end) =>
         end switch
@@ -74,9 +81,9 @@ internal static class ClaimExplanation
             return WaitReason.LostHosts;
         }
 
-        if (claim.After.Length > 0 || claim.WaitsForBatch)
+        if (claim.Job is { After.Length: > 0 } or { WaitsForBatch: true })
         {
-            return claim.WaitsForBatch ? WaitReason.Batch : WaitReason.Predecessor;
+            return claim.Job.WaitsForBatch ? WaitReason.Batch : WaitReason.Predecessor;
         }
 
         if (work.IsPaused)
@@ -84,7 +91,7 @@ internal static class ClaimExplanation
             return WaitReason.Paused;
         }
 
-        if (claim.RunAtMs > now.ToUnixTimeMilliseconds())
+        if (claim.Job?.RunAtMs > now.ToUnixTimeMilliseconds())
         {
             return WaitReason.Delay;
         }
@@ -96,6 +103,6 @@ internal static class ClaimExplanation
 
         // If no claim of its kind lacks a host, only its group can hold it up.
         WaitReason shared = suspicions > 0 ? work.SuspectWaitReason : work.WaitReason;
-        return shared == WaitReason.None && claim is { Group.Length: > 0, Failures: 0 } ? WaitReason.Group : shared;
+        return shared == WaitReason.None && claim.Failures == 0 && ClaimRecords.GetGroup(claim).Length > 0 ? WaitReason.Group : shared;
     }
 }

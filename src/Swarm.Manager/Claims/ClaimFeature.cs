@@ -42,13 +42,13 @@ internal sealed class ClaimFeature : ManagerFeature
         }
 
         // Other jobs can still depend on the end of a cancelled one.
-        bool mustEnd = claim.Batch.Length > 0 || claim.HasFollowers || claim.Next is not null;
+        bool mustEnd = claim.Job is { Batch.Length: > 0 } or { HasFollowers: true } or { Next: not null };
         if (!ClaimRules.Of(claim.Work).IsInBackups || (claim.Stop == Stop.Cancel && !mustEnd))
         {
             return null;
         }
 
-        if (claim.State != State.Running && claim.LostLeaseIds.Count == 0)
+        if (claim.State != State.Running && claim.Crashes is not { LostLeaseIds.Count: > 0 })
         {
             return resource;
         }
@@ -56,10 +56,14 @@ internal sealed class ClaimFeature : ManagerFeature
         claim.State = State.Waiting;
         claim.LeaseId = "";
         claim.Stop = claim.Stop == Stop.Cancel ? Stop.Cancel : Stop.None;
-        claim.Permit = null;
         claim.IsLong = false;
-        claim.LastRun = claim.LastRun is { Outcome: JobRun.Types.Outcome.Running } ? null : claim.LastRun;
-        claim.LostLeaseIds.Clear();
+        claim.Crashes?.LostLeaseIds.Clear();
+        if (claim.Job is { } job)
+        {
+            job.Permit = null;
+            job.LastRun = job.LastRun is { Outcome: JobRun.Types.Outcome.Running } ? null : job.LastRun;
+        }
+
         return resource.WithPayload(Payloads.Pack(claim));
     }
 

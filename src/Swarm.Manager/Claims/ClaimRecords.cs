@@ -7,6 +7,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
@@ -32,7 +33,13 @@ internal static class ClaimRecords
     // Each job can have a group and a partition of its own. The leader needs about 350 bytes of memory for each of them.
     private const int IndexBytes = 128;
 
-    public static Claim? ReadClaim(Resource? resource) => Read(resource, ClaimKind, Claim.Parser);
+    /// <summary>Parses a private copy of a claim. Null if the resource is not a claim.</summary>
+    /// <exception cref="SwarmException">An incompatible version stored it.</exception>
+    public static Claim? ReadClaim(Resource? resource)
+    {
+        Claim? claim = Read(resource, ClaimKind, Claim.Parser);
+        return claim is null || HasMatchingRecord(claim) ? claim : throw Incompatible(resource!);
+    }
 
     public static WorkStatus? ReadWork(Resource? resource) => Read(resource, WorkKind, WorkStatus.Parser);
 
@@ -40,7 +47,12 @@ internal static class ClaimRecords
 
     public static HostSession? ReadSession(Resource? resource) => Read(resource, SessionKind, HostSession.Parser);
 
-    public static JobSchedule? ReadSchedule(Resource? resource) => Read(resource, ScheduleKind, JobSchedule.Parser);
+    /// <exception cref="SwarmException">An incompatible version stored the schedule.</exception>
+    public static JobSchedule? ReadSchedule(Resource? resource)
+    {
+        JobSchedule? schedule = Read(resource, ScheduleKind, JobSchedule.Parser);
+        return schedule is { Job: null } ? throw Incompatible(resource!) : schedule;
+    }
 
     public static JobBatch? ReadBatch(Resource? resource) => Read(resource, BatchKind, JobBatch.Parser);
 
@@ -80,9 +92,15 @@ internal static class ClaimRecords
 
     /// <summary>Gets the bytes with which a claim counts for the limits.</summary>
     public static int GetSize(Resource resource, Claim claim) =>
-        GetSize(resource) + (claim.Group.Length > 0 ? IndexBytes : 0) + (claim.Partition.Length > 0 ? IndexBytes : 0);
+        GetSize(resource) + (GetGroup(claim).Length > 0 ? IndexBytes : 0) + (claim.Job is { Partition.Length: > 0 } ? IndexBytes : 0);
 
-    public static Resource Write(IStoreTransaction tx, Claim claim) => Write(tx, ClaimKind, ClaimIds.Of(claim), claim);
+    /// <summary>Gets the name shared by claims that run one at a time: a job's group or a lock's name. Empty if there is none.</summary>
+    public static string GetGroup(Claim claim) => claim.Job?.Group ?? claim.Lock?.Name ?? "";
+
+    public static Resource Write(IStoreTransaction tx, Claim claim) =>
+        HasMatchingRecord(claim) && claim.Explanation is null
+            ? Write(tx, ClaimKind, ClaimIds.Of(claim), claim)
+            : throw new ArgumentException("A stored claim needs the record for its kind of work, and no explanation.", nameof(claim));
 
     public static void Write(IStoreTransaction tx, WorkStatus work) => Write(tx, WorkKind, GetWorkId(work.Work), work);
 
@@ -108,6 +126,21 @@ internal static class ClaimRecords
     public static string GetScheduleId(string scheduleId) => "schedule/" + scheduleId;
 
     public static string GetBatchId(string job) => "batch/" + job;
+
+    private static bool HasMatchingRecord(Claim claim) =>
+        ClaimRules.Of(claim.Work) switch
+        {
+            { IsJob: true } => claim.Job is not null,
+            { IsEndless: true } => claim.Keyed is not null,
+            _ => claim.Lock is not null,
+        };
+
+    private static SwarmException Incompatible(Resource resource) =>
+        new(
+            SwarmErrorCode.FailedPrecondition,
+            $"'{ForeignText.Clean(resource.Id)}' was stored by an incompatible version. "
+                + "Run that version to drain its queues, and then start this one with empty state directories"
+        );
 
     private static string GetWorkId(string work) => "work/" + work;
 

@@ -21,13 +21,13 @@ internal static class ClaimRestore
     {
         if (ClaimRecords.ReadClaim(resource) is { } claim)
         {
-            return claim.After.Length > 0 || claim.WaitsForBatch ? 1 : claim.Position;
+            return claim.Job is { After.Length: > 0 } or { WaitsForBatch: true } ? 1 : claim.Position;
         }
 
         return resource.Kind switch
         {
             ClaimRecords.BatchKind => 2,
-            ClaimRecords.ScheduleKind => long.MaxValue,
+            ClaimRecords.ScheduleKind when ClaimRecords.ReadSchedule(resource) is not null => long.MaxValue,
             _ => 0,
         };
     }
@@ -83,10 +83,10 @@ internal static class ClaimRestore
     private static RestoreMerge Merge(JobSchedule stored, JobSchedule restored)
     {
         JobSchedule merged =
-            stored.Runs == 0 ? ScheduledJobs.Change(restored, stored.Id, stored.Rule, stored.Job, stored.ChangedMs) : stored.Clone();
+            stored.Runs == 0 ? ScheduledJobs.Change(restored, stored.Id, stored.Rule, stored.Work, stored.Job, stored.ChangedMs) : stored.Clone();
         merged.IsDeclared = stored.IsDeclared;
         merged.IsPaused = stored.IsPaused || restored.IsPaused;
-        bool isSame = stored.IsDeclared || (stored.Rule.Equals(restored.Rule) && stored.Job.Equals(restored.Job));
+        bool isSame = stored.IsDeclared || (stored.Rule.Equals(restored.Rule) && stored.Work == restored.Work && stored.Job.Equals(restored.Job));
         return new RestoreMerge(
             merged.Equals(stored) ? null : tx => ClaimRecords.Write(tx, merged),
             isSame ? null : $"the schedule '{stored.Id}' has another rule or another job"
@@ -95,22 +95,22 @@ internal static class ClaimRestore
 
     private static RestoreMerge Merge(Claim stored, Claim restored)
     {
-        if (stored.Data == restored.Data)
-        {
-            return default;
-        }
-
-        if (!ClaimRules.Of(stored.Work).IsKeySet)
+        if (stored.Job?.Arguments != restored.Job?.Arguments || stored.Job?.Result != restored.Job?.Result)
         {
             return new RestoreMerge(Difference: $"{ClaimIds.Describe(stored)} has another argument, or a result");
         }
 
-        if (!stored.Data.IsEmpty)
+        if (stored.Keyed is not { } key || restored.Keyed is not { } restoredKey || key.Checkpoint == restoredKey.Checkpoint)
+        {
+            return default;
+        }
+
+        if (!key.Checkpoint.IsEmpty)
         {
             return new RestoreMerge(Difference: $"{ClaimIds.Describe(stored)} has saved another checkpoint");
         }
 
-        Claim merged = stored.WithData(restored.Data);
+        Claim merged = stored.WithKeyed(key.WithCheckpoint(restoredKey.Checkpoint));
         if (merged is { State: Claim.Types.State.Running, Stop: Claim.Types.Stop.None })
         {
             merged.Stop = Claim.Types.Stop.Move;

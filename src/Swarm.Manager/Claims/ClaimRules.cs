@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Action = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Manager;
 
 /// <summary>Everything in which the kinds of work differ on the leader. <c>RunRules</c> of the host has the other side. Immutable.</summary>
 internal sealed class ClaimRules
 {
-    private static readonly ClaimRules Queue = new(
+    public static readonly ClaimRules Queue = new(
         WorkKind.Queue,
-        Action.Delete,
+        Action.Enqueue, Action.Succeeded, Action.Unreadable, Action.Delete, Action.DeleteIfFailed,
         Action.Retry,
         Action.Pause,
         Action.Resume,
@@ -19,7 +19,7 @@ internal sealed class ClaimRules
         Action.Checkpoint,
         Action.Started,
         Action.Starting,
-        Action.Survived,
+        Action.Survived, Action.ClearCrashes,
         Action.Progress,
         Action.CloseBatch
     )
@@ -28,20 +28,20 @@ internal sealed class ClaimRules
         IsInBackups = true,
     };
 
-    private static readonly ClaimRules Keyed = new(WorkKind.Keyed, Action.Retry, Action.Checkpoint, Action.Starting, Action.Survived)
+    private static readonly ClaimRules Keyed = new(WorkKind.Keyed, Action.AddKey, Action.Retry, Action.Checkpoint, Action.Starting, Action.Survived, Action.ClearCrashes)
     {
         IsKeySet = true,
         Spreads = true,
         IsInBackups = true,
     };
 
-    private static readonly ClaimRules LeaderOnly = new(WorkKind.LeaderOnly, Action.Retry, Action.Starting, Action.Survived)
+    private static readonly ClaimRules LeaderOnly = new(WorkKind.LeaderOnly, Action.Returned, Action.Retry, Action.Starting, Action.Survived, Action.ClearCrashes)
     {
         IsSingleton = true,
         Spreads = true,
     };
 
-    private static readonly ClaimRules Lock = new(WorkKind.Lock) { IsHeldByCaller = true };
+    private static readonly ClaimRules Lock = new(WorkKind.Lock, Action.AcquireLock) { IsHeldByCaller = true };
 
     private readonly Action[] _ownActions;
 
@@ -87,6 +87,7 @@ internal sealed class ClaimRules
             _ => Lock,
         };
 
-    /// <summary>Gets whether this kind has an action that not all kinds have.</summary>
-    public bool Has(Action action) => _ownActions.Contains(action);
+    /// <summary>Gets whether this kind of work supports an action.</summary>
+    public bool Has(Action action) =>
+        action is Action.Get or Action.Cancel or Action.Revoke or Action.RemoveWork or Action.Failed or Action.Released || _ownActions.Contains(action);
 }

@@ -8,7 +8,7 @@ using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
-using Action = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Manager;
 
@@ -133,7 +133,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
                     Results =
                     {
                         request.Commands.Zip(earlier.Results, (command, result) =>
-                            command.Action == Action.Get && !claims.IsFull ? batch.Execute(command) : result
+                            command.ActionCase == Action.Get && !claims.IsFull ? batch.Execute(command) : result
                         ),
                     },
                 };
@@ -233,14 +233,14 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IStartab
 
     private void UpdateStreams(ClaimCommand command, Claim? read, ICallerIdentity caller)
     {
-        if (command.Action == Action.Progress)
+        if (command.ActionCase == Action.Progress)
         {
-            _streams.SetProgress(caller.NodeId, command.Claim);
+            _streams.SetProgress(caller.NodeId, command);
         }
-        else if (read is not null && command.Action is Action.Get or Action.Watch)
+        else if (read is not null && command.ActionCase is Action.Get or Action.Watch)
         {
             _streams.Explain(read);
-            if (command.Action == Action.Watch && read.State is Claim.Types.State.Waiting or Claim.Types.State.Running)
+            if (command.ActionCase == Action.Watch && read.State is Claim.Types.State.Waiting or Claim.Types.State.Running)
             {
                 _runner.Step(_ => _streams.Watch(caller.NodeId, read));
             }

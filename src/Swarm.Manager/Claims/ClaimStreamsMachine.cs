@@ -79,7 +79,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
     public ulong GetAssignedIndex(string leaseId) => _unloaded is null ? _assignedAt.GetValueOrDefault(leaseId) : 0;
 
     /// <summary>Keeps the progress that the holder of a job has sent, until the attempt ends.</summary>
-    public void SetProgress(string nodeId, Claim sent)
+    public void SetProgress(string nodeId, ClaimCommand sent)
     {
         string id = ClaimIds.Of(sent);
         if (
@@ -104,13 +104,13 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
     {
         if (claim.State == State.Running && _progress.Count > 0)
         {
-            claim.Progress = _progress.GetValueOrDefault(ClaimIds.Of(claim));
+            claim.Explanation.Progress = _progress.GetValueOrDefault(ClaimIds.Of(claim));
         }
 
         // A free host would not help a claim that waits for a running one of its group.
-        if (claim.WaitReason is WaitReason.NoFreePlace or WaitReason.Limit && _heldOfGroup.ContainsKey((claim.Work, claim.Group)))
+        if (claim.Explanation.WaitReason is WaitReason.NoFreePlace or WaitReason.Limit && _heldOfGroup.ContainsKey((claim.Work, ClaimRecords.GetGroup(claim))))
         {
-            claim.WaitReason = WaitReason.Group;
+            claim.Explanation.WaitReason = WaitReason.Group;
         }
 
         return claim;
@@ -245,8 +245,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
     private static bool IsOpen(Claim? claim) => claim is { State: State.Waiting or State.Running };
 
     private bool IsPlainSuccess(ClaimCommand command) =>
-        command is { Action: ClaimCommand.Types.Action.Succeeded, Claim: { } sent }
-        && _held.GetValueOrDefault(ClaimIds.Of(sent)) is { } held
+        command.Succeeded is not null && _held.GetValueOrDefault(ClaimIds.Of(command)) is { } held
         && held.IsIndependent();
 
     private void OnWork(WorkStatus work, ChangeAction action)
@@ -340,8 +339,8 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
 
         CountInGroup(before, -1);
         CountInGroup(after, 1);
-        _heldWithFollowers -= before is { HasFollowers: true } ? 1 : 0;
-        _heldWithFollowers += after is { HasFollowers: true } ? 1 : 0;
+        _heldWithFollowers -= before is { Job.HasFollowers: true } ? 1 : 0;
+        _heldWithFollowers += after is { Job.HasFollowers: true } ? 1 : 0;
 
         // The holder need not receive its own checkpoints.
         if (
@@ -376,9 +375,9 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
 
     private void CountInGroup(Claim? claim, int change)
     {
-        if (claim is { Group.Length: > 0 })
+        if (claim is not null && ClaimRecords.GetGroup(claim) is { Length: > 0 } name)
         {
-            (string, string) group = (claim.Work, claim.Group);
+            (string, string) group = (claim.Work, name);
             _heldOfGroup[group] = _heldOfGroup.GetValueOrDefault(group) + change;
             if (_heldOfGroup[group] == 0)
             {

@@ -19,33 +19,24 @@ internal sealed partial class ClaimTransaction
     private SortedDictionary<string, RateUse>? _rateUses;
 
     /// <summary>Gives a waiting job all that a caller has selected for a later one with the same key.</summary>
-    public static void TakeOver(Claim job, Claim later)
+    public static void TakeOver(Claim claim, JobSpec later)
     {
-        job.Data = later.Data;
-        job.Headers = later.Headers;
-        job.TraceParent = later.TraceParent;
-        job.Group = later.Group;
-        job.Partition = later.Partition;
-        job.Priority = later.Priority;
-        job.DelayMs = later.DelayMs;
-        job.RunAtMs = later.RunAtMs;
-        job.KeepMs = later.KeepMs;
-        job.AddId = later.AddId;
-        job.Next = null;
-        job.LastRun = null;
-        job.Failures = 0;
-        job.FailingSinceMs = 0;
-        job.Error = "";
-        job.ErrorType = "";
-        job.UnreadableBy.Clear();
-        ForgetAttempts(job);
+        JobClaims.Apply(claim, later);
+        claim.Job.Next = null;
+        claim.Job.LastRun = null;
+        claim.Failures = 0;
+        claim.Job.FailingSinceMs = 0;
+        claim.Error = "";
+        claim.Job.ErrorType = "";
+        claim.Job.UnreadableBy.Clear();
+        ForgetAttempts(claim);
     }
 
     /// <summary>Lets a waiting job begin anew. Neither a checkpoint nor the late result of a lost host may replace its next attempt.</summary>
-    public static void ForgetAttempts(Claim job)
+    public static void ForgetAttempts(Claim claim)
     {
-        job.NodeId = "";
-        job.Checkpoint = ByteString.Empty;
+        claim.NodeId = "";
+        claim.Job.Checkpoint = ByteString.Empty;
     }
 
     /// <summary>Finds a batch. Its changes are written at the end of the transaction.</summary>
@@ -91,27 +82,27 @@ internal sealed partial class ClaimTransaction
     }
 
     /// <summary>Counts a job as open again, before it is retried. If its batch has ended, the job leaves it.</summary>
-    public void ReturnToBatch(Claim job)
+    public void ReturnToBatch(Claim claim)
     {
-        if (job.Batch.Length > 0 && FindBatch(job.Batch) is { } batch && batch.Position < job.Position)
+        if (claim.Job.Batch.Length > 0 && FindBatch(claim.Job.Batch) is { } batch && batch.Position < claim.Position)
         {
             batch.Open++;
-            Count(batch.Ended, job.State, -1);
+            Count(batch.Ended, claim.State, -1);
         }
         else
         {
-            job.Batch = "";
+            claim.Job.Batch = "";
         }
     }
 
     /// <summary>Notes that the attempt with a permit has started, or never will. From now on, it counts for one period.</summary>
-    public void UsePermit(Claim job)
+    public void UsePermit(Claim claim)
     {
-        if (job.Permit is { } permit)
+        if (claim.Job is { Permit: { } permit })
         {
-            job.Permit = null;
-            AddRateUse(job.Work, partition: null, permit.PeriodMs);
-            AddRateUse(job.Work, job.Partition, permit.PartitionPeriodMs);
+            claim.Job.Permit = null;
+            AddRateUse(claim.Work, partition: null, permit.PeriodMs);
+            AddRateUse(claim.Work, claim.Job.Partition, permit.PartitionPeriodMs);
         }
     }
 
@@ -137,7 +128,7 @@ internal sealed partial class ClaimTransaction
     public void RemoveSchedule(JobSchedule schedule)
     {
         RemoveRecord(ClaimRecords.GetScheduleId(schedule.Id));
-        if (Store.Get<Resource>(HistoryRecords.GetScheduleId(schedule.Job.Work, schedule.Id)) is { } runs)
+        if (Store.Get<Resource>(HistoryRecords.GetScheduleId(schedule.Work, schedule.Id)) is { } runs)
         {
             RemoveRecord(runs.Id);
         }
@@ -163,9 +154,9 @@ internal sealed partial class ClaimTransaction
 
     private JobBatch? ReadBatch(string job) => ClaimRecords.ReadBatch(Store.Get<Resource>(ClaimRecords.GetBatchId(job)));
 
-    private void CountInBatch(Claim job, State end)
+    private void CountInBatch(Claim claim, State end)
     {
-        if (job.Batch.Length > 0 && FindBatch(job.Batch) is { Open: > 0 } batch)
+        if (claim.Job is { Batch.Length: > 0 } && FindBatch(claim.Job.Batch) is { Open: > 0 } batch)
         {
             batch.Open--;
             Count(batch.Ended, end, 1);
@@ -210,16 +201,15 @@ internal sealed partial class ClaimTransaction
                 {
                     Work = queue.Work,
                     Key = NextNumber(above: 0).ToString(CultureInfo.InvariantCulture),
-                    Data = failed.Data,
-                    Headers = failed.Headers,
-                    TraceParent = failed.TraceParent,
-                    Partition = failed.Partition,
+                    Job = new() { Arguments = failed.Job.Arguments,
+                    Headers = failed.Job.Headers,
+                    TraceParent = failed.Job.TraceParent,
+                    Partition = failed.Job.Partition,
                     Failure = new()
                     {
                         Key = failed.Key,
                         Error = failed.Error,
-                        ErrorType = failed.ErrorType,
-                    },
+                        ErrorType = failed.Job.ErrorType, }, },
                 }
             );
         }

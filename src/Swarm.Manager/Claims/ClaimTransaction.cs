@@ -62,6 +62,11 @@ internal sealed partial class ClaimTransaction
     /// <returns>Its size in bytes.</returns>
     public int Write(Claim claim)
     {
+        if (claim.Crashes?.CalculateSize() == 0)
+        {
+            claim.Crashes = null;
+        }
+
         int size = ClaimRecords.GetSize(ClaimRecords.Write(Store, claim), claim);
         _bytes += size;
         HasWrites = true;
@@ -96,7 +101,7 @@ internal sealed partial class ClaimTransaction
     /// <summary>Removes a job that does not run. If other jobs follow it, it first ends for them.</summary>
     public void Delete(Claim claim)
     {
-        if (!claim.HasFollowers)
+        if (!claim.Job.HasFollowers)
         {
             Remove(claim);
             return;
@@ -107,16 +112,16 @@ internal sealed partial class ClaimTransaction
             CountInBatch(claim, State.Cancelled);
         }
 
-        claim.KeepMs = 0;
-        claim.Next = null;
+        claim.Job.KeepMs = 0;
+        claim.Job.Next = null;
         WriteEnded(claim, claim.State == State.Succeeded ? State.Succeeded : State.Cancelled);
     }
 
     /// <summary>Ends a waiting claim, or requests the holder of a running one to stop.</summary>
     public void Cancel(Claim claim)
     {
-        bool hadNext = claim.Next is not null;
-        claim.Next = null;
+        bool hadNext = claim.Job?.Next is not null;
+        claim.Job?.Next = null;
         if (claim.State == State.Waiting || (claim.State == State.Failed && ClaimRules.Of(claim.Work).IsEndless))
         {
             End(claim, State.Cancelled);
@@ -144,11 +149,11 @@ internal sealed partial class ClaimTransaction
         if (ClaimRules.Of(claim.Work).IsJob)
         {
             StartRun(claim, lease);
+            claim.Job.Permit = permit;
+            claim.Job.RunAtMs = 0;
         }
 
         PrepareSuspect(claim, lease);
-        claim.Permit = permit;
-        claim.RunAtMs = 0;
         SetState(claim, State.Running);
         claim.DelayMs = 0;
         claim.LeaseId = lease.Id;
@@ -171,7 +176,7 @@ internal sealed partial class ClaimTransaction
         EndRun(claim, Outcome.Released);
         ClearHolder(claim, State.Waiting);
         claim.DelayMs = delayMs;
-        if (claim.Next is { } next)
+        if (claim.Job?.Next is { } next)
         {
             // Only one job with this key may wait. It keeps its place and its suspicions.
             TakeOver(claim, next);
@@ -185,17 +190,23 @@ internal sealed partial class ClaimTransaction
     public void Fail(Claim claim, string reason)
     {
         claim.Error = reason;
-        claim.ErrorType = "";
+        claim.Job.ErrorType = "";
         claim.IsFailedByLeader = true;
         End(claim, State.Failed);
     }
 
-    /// <summary>Ends a claim. A failed job stays. Other jobs stay for the time that their caller has selected.</summary>
+    /// <summary>Ends a claim. Keys and locks are removed, failed jobs stay, and other jobs stay for their retention.</summary>
     /// <param name="claim">The claim.</param>
     /// <param name="state">Its last state.</param>
     /// <param name="details">As for <see cref="EndRun"/>.</param>
     public void End(Claim claim, State state, JobRun? details = null)
     {
+        if (claim.Job is not { } job)
+        {
+            RemoveRecord(ClaimIds.Of(claim));
+            return;
+        }
+
         EndRun(claim, ClaimExplanation.ToOutcome(state), details);
         UsePermit(claim);
         CountInBatch(claim, state);
@@ -204,21 +215,22 @@ internal sealed partial class ClaimTransaction
             AddFailureJob(claim);
         }
 
-        if (claim.Next is { } next)
+        if (job.Next is not null)
         {
-            next.HasFollowers = claim.HasFollowers;
+            Claim next = JobClaims.Create(claim.Work, claim.Key, job.Next);
+            next.Job.HasFollowers = job.HasFollowers;
             next.FencingToken = claim.FencingToken;
             Enqueue(next);
             return;
         }
 
-        if (state == State.Cancelled && ClaimRules.Of(claim.Work).IsJob)
+        if (state == State.Cancelled)
         {
             // A job that is about to follow it must not take its absence for a success.
-            claim.KeepMs = Math.Max(claim.KeepMs, MinCancelledKeepMs);
+            job.KeepMs = Math.Max(job.KeepMs, MinCancelledKeepMs);
         }
 
-        if (state != State.Failed && claim.KeepMs == 0 && !claim.HasFollowers)
+        if (state != State.Failed && job.KeepMs == 0 && !job.HasFollowers)
         {
             RemoveRecord(ClaimIds.Of(claim));
             return;
@@ -233,15 +245,15 @@ internal sealed partial class ClaimTransaction
         claim.NodeId = "";
         claim.DelayMs = 0;
         ForgetLostHosts(claim);
-        claim.UnreadableBy.Clear();
+        claim.Job.UnreadableBy.Clear();
         if (state != State.Cancelled)
         {
             // A cancelled job waits for them again after a retry.
-            claim.After = "";
-            claim.WaitsForBatch = false;
+            claim.Job.After = "";
+            claim.Job.WaitsForBatch = false;
         }
 
-        claim.FailingSinceMs = 0;
+        claim.Job.FailingSinceMs = 0;
         Write(claim);
     }
 
@@ -251,9 +263,9 @@ internal sealed partial class ClaimTransaction
         SetState(claim, state);
         claim.LeaseId = "";
         claim.Stop = Stop.None;
-        claim.HasReturned = false;
+        claim.Keyed?.HasReturned = false;
         claim.IsLong = false;
-        claim.MustConfirmStart = false;
+        claim.Crashes?.MustConfirmStart = false;
     }
 
     // A job that has only waited so far needs no second time.
@@ -261,7 +273,7 @@ internal sealed partial class ClaimTransaction
     {
         if (ClaimRules.Of(claim.Work).IsJob)
         {
-            claim.AddedMs = ClaimExplanation.GetAddedMs(claim);
+            claim.Job.AddedMs = ClaimExplanation.GetAddedMs(claim);
         }
 
         claim.State = state;

@@ -110,8 +110,19 @@ internal static class HostSessions
     /// <summary>Reduces a result to what is stored for a resend. Claims can be large and confidential.</summary>
     public static ClaimResult Summarize(ClaimResult result) =>
         result
-            .WithClaim(result.Claim is { } claim ? new Claim { Work = claim.Work, State = claim.State } : null)
+            .WithClaim(result.Claim is { } claim ? Summarize(claim) : null)
             .WithError(result.Error[..Math.Min(result.Error.Length, MaxErrorLength)]);
+
+    private static Claim Summarize(Claim claim)
+    {
+        var summary = new Claim { Work = claim.Work, State = claim.State, Explanation = new() };
+        return claim.KindCase switch
+        {
+            Claim.KindOneofCase.Job => summary.WithJob(new()),
+            Claim.KindOneofCase.Keyed => summary.WithKeyed(new()),
+            _ => summary.WithLock(new()),
+        };
+    }
 
     private static Dictionary<ulong, ClaimResult> TakeResults(HostSession session)
     {

@@ -4,7 +4,7 @@ using Swarm.Api.Ext;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Testing;
 
@@ -45,14 +45,14 @@ public sealed class FakeJobs
         {
             foreach (ClaimCommand command in _commands)
             {
-                if (Catalog.ReadArguments(command.Claim) is TJob job)
+                if (Catalog.ReadArguments(CreateJob(command)) is TJob job)
                 {
                     jobs.Add(
                         new()
                         {
                             Job = job,
                             Options = ReadOptions(command),
-                            Cron = command.Rule?.Expression,
+                            Cron = command.SetSchedule?.Rule.Expression,
                         }
                     );
                 }
@@ -104,52 +104,68 @@ public sealed class FakeJobs
         return count;
     }
 
+    private static JobSpec GetSpec(ClaimCommand command) => command.Enqueue?.Job ?? command.SetSchedule.Job;
+
+    private static Claim CreateJob(ClaimCommand command)
+    {
+        Claim claim = JobClaims.Create(command.Work, command.Key, GetSpec(command));
+        if (command.Enqueue is { } enqueue)
+        {
+            claim.Job.After = enqueue.After;
+            claim.Job.Batch = enqueue.Batch;
+            claim.Job.WaitsForBatch = enqueue.WaitsForBatch;
+        }
+
+        return claim;
+    }
+
     private static EnqueueOptions ReadOptions(ClaimCommand command)
     {
-        Claim job = command.Claim;
+        JobSpec job = GetSpec(command);
+        ClaimCommand.Types.Enqueue enqueue = command.Enqueue ?? new();
         return new EnqueueOptions
         {
-            Id = command.Rule is null ? job.Key : command.ScheduleId,
-            IfExists = (ExistingJob)command.IfExists,
+            Id = command.SetSchedule is null ? command.Key : command.ScheduleId,
+            IfExists = (ExistingJob)enqueue.IfExists,
             Group = job.Group.Length == 0 ? null : job.Group,
             Partition = job.Partition.Length == 0 ? null : job.Partition,
             Priority = (JobPriority)job.Priority,
             Delay = TimeSpan.FromMilliseconds(job.DelayMs),
             RunAt = job.RunAtMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(job.RunAtMs),
-            After = ReadReference(job.After),
-            Batch = ReadReference(job.Batch),
+            After = ReadReference(enqueue.After),
+            Batch = ReadReference(enqueue.Batch),
             Headers = JobHeaders.Parser.ParseFrom(job.Headers).Values,
         };
     }
 
     private static JobReference? ReadReference(string claimId) => claimId.Split('/', 3) is [_, var queue, var id] ? new(queue, id) : null;
 
-    private static uint Count(List<Claim> jobs, Claim batch) => (uint)jobs.Count(job => job.Batch == ClaimIds.Of(batch));
+    private static uint Count(List<Claim> jobs, Claim batch) => (uint)jobs.Count(claim => claim.Job.Batch == ClaimIds.Of(batch));
 
     private Claim Trigger(string scheduleId, string jobId)
     {
-        Claim job = _commands.Find(command => command.ScheduleId == scheduleId)?.Claim.Clone()
+        Claim claim = _commands.Where(command => command.ScheduleId == scheduleId).Select(CreateJob).FirstOrDefault()
             ?? Catalog.CreateScheduledJob(scheduleId)
             ?? throw new Core.SwarmException(Core.SwarmErrorCode.NotFound, $"there is no schedule '{scheduleId}'");
-        job.Key = jobId;
-        job.Planned = new() { ScheduleId = scheduleId };
-        _waiting.Add(job);
-        return job;
+        claim.Key = jobId;
+        claim.Job.Planned = new() { ScheduleId = scheduleId };
+        _waiting.Add(claim);
+        return claim;
     }
 
     private Claim? TakeNext()
     {
         lock (_commands)
         {
-            Claim? next = _waiting.Find(job =>
-                (!job.WaitsForBatch || _closedBatches.Contains(ClaimIds.Of(job)))
-                && !_failed.Exists(other => job.After == ClaimIds.Of(other))
-                && !_waiting.Exists(other => other.Batch == ClaimIds.Of(job) || (job.After.Length > 0 && job.After == ClaimIds.Of(other)))
+            Claim? next = _waiting.Find(claim =>
+                (!claim.Job.WaitsForBatch || _closedBatches.Contains(ClaimIds.Of(claim)))
+                && !_failed.Exists(other => claim.Job.After == ClaimIds.Of(other))
+                && !_waiting.Exists(other => other.Job.Batch == ClaimIds.Of(claim) || (claim.Job.After.Length > 0 && claim.Job.After == ClaimIds.Of(other)))
             );
             if (next is not null)
             {
                 _waiting.Remove(next);
-                next.BatchCounts = next.WaitsForBatch ? new() { Succeeded = Count(_succeeded, next), Failed = Count(_failed, next) } : null;
+                next.Job.BatchCounts = next.Job.WaitsForBatch ? new() { Succeeded = Count(_succeeded, next), Failed = Count(_failed, next) } : null;
             }
 
             return next;
@@ -164,9 +180,9 @@ public sealed class FakeJobs
         {
             lock (jobs._commands)
             {
-                switch (command.Action)
+                switch (command.ActionCase)
                 {
-                    case ClaimAction.Add when jobs._succeeded.Concat(jobs._failed).Any(job => ClaimIds.Of(job) == command.Claim.Batch):
+                    case ClaimAction.Enqueue when jobs._succeeded.Concat(jobs._failed).Any(job => ClaimIds.Of(job) == command.Enqueue.Batch):
                         throw new Core.SwarmException(
                             Core.SwarmErrorCode.FailedPrecondition,
                             "the batch has ended, so it accepts no more jobs"
@@ -176,9 +192,9 @@ public sealed class FakeJobs
                             Core.SwarmErrorCode.FailedPrecondition,
                             $"the code has the schedule '{command.ScheduleId}'. Use another id"
                         );
-                    case ClaimAction.Add:
+                    case ClaimAction.Enqueue:
                         jobs._commands.Add(command);
-                        jobs._waiting.Add(command.Claim.WithFencingToken(jobs._commands.Count));
+                        jobs._waiting.Add(CreateJob(command).WithFencingToken(jobs._commands.Count));
                         break;
                     case ClaimAction.SetSchedule:
                         jobs._commands.RemoveAll(other => other.ScheduleId == command.ScheduleId);
@@ -188,9 +204,9 @@ public sealed class FakeJobs
                         jobs._commands.RemoveAll(other => other.ScheduleId == command.ScheduleId);
                         break;
                     case ClaimAction.TriggerSchedule:
-                        return Task.FromResult(new ClaimResult { Claim = jobs.Trigger(command.ScheduleId, command.Claim.Key) });
+                        return Task.FromResult(new ClaimResult { Work = jobs.Trigger(command.ScheduleId, command.Key).Work });
                     case ClaimAction.CloseBatch:
-                        jobs._closedBatches.Add(ClaimIds.Of(command.Claim));
+                        jobs._closedBatches.Add(ClaimIds.Of(command));
                         break;
                     default:
                         throw new InvalidOperationException($"The call cannot work, because {NeedsCluster}.");

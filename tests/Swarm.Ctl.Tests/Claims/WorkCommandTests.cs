@@ -90,7 +90,7 @@ public sealed class WorkCommandTests
                 new Claim
                 {
                     Work = "queue/mail",
-                    Key = "d",
+                    Key = "d", Job = new(),
                     DelayMs = TimeSpan.MillisecondsPerDay,
                 }
             )
@@ -120,7 +120,7 @@ public sealed class WorkCommandTests
             Id = "report",
             IsDeclared = true,
             Rule = new() { Expression = "0 0 29 2 *", TimeZone = "UTC" },
-            Job = new() { Work = "queue/report", KeepMs = 3_600_000 },
+            Work = "queue/report", Job = new() { KeepMs = 3_600_000 },
             Status = new(),
             ChangedMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
         };
@@ -131,7 +131,7 @@ public sealed class WorkCommandTests
 
         Assert.NotEqual(first, second);
         Claim request = await manager.Client.Work.GetClaimAsync("report", second, TestContext.Current.CancellationToken);
-        Assert.Equal(("schedule/report", 3_600_000L, 0), (request.Group, request.KeepMs, request.Data.Length));
+        Assert.Equal(("schedule/report", 3_600_000L, 0), (request.Job.Group, request.Job.KeepMs, request.Job.Arguments.Length));
     }
 
     [Theory]
@@ -187,7 +187,7 @@ public sealed class WorkCommandTests
                 Work = "queue/mail",
                 Key = $"large-{i}",
                 State = State.Failed,
-                Data = data,
+                Job = new() { Arguments = data },
             };
             await manager.WriteAsync(tx => ClaimRecords.Write(tx, claim));
         }
@@ -242,7 +242,7 @@ public sealed class WorkCommandTests
                     Running = 1,
                 }
             );
-            ClaimRecords.Write(tx, new Claim { Work = "queue/mail", Key = "a" });
+            ClaimRecords.Write(tx, new Claim { Work = "queue/mail", Key = "a", Job = new() });
             ClaimRecords.Write(tx, Failed("b"));
             ClaimRecords.Write(tx, Failed("c"));
             ClaimRecords.Write(tx, OfHost("leader/billing", "0", State.Running));
@@ -275,21 +275,23 @@ public sealed class WorkCommandTests
         new()
         {
             Work = "queue/mail",
-            Key = id,
+            Key = id, Job = new(),
             State = State.Failed,
             FailedNodeId = "n1",
             Failures = 4,
             Error = "no\nserver",
         };
 
-    private static Claim OfHost(string work, string key, State state, string group = "") =>
-        new()
+    private static Claim OfHost(string work, string key, State state, string lockName = "")
+    {
+        var claim = new Claim
         {
             Work = work,
             Key = key,
             State = state,
-            Group = group,
             LeaseId = "l1",
             NodeId = "n1",
         };
+        return work.Split('/')[0] switch { "queue" => claim.WithJob(new()), "lock" => claim.WithLock(new() { Name = lockName }), _ => claim.WithKeyed(new()), };
+    }
 }

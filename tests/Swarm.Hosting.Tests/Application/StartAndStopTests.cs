@@ -144,7 +144,7 @@ public sealed class StartAndStopTests : IDisposable
         _world.Await(stopped);
         _world.RunFor(0.1);
         Assert.DoesNotContain(ClaimRecords.GetAllLeases(_world.State), lease => lease.NodeId == host.Node.NodeId);
-        Assert.True(_world.Claims("queue/mail") is [{ State: Claim.Types.State.Waiting, Failures: 0, Deaths: 0, LostLeaseIds: [] }]);
+        Assert.True(_world.Claims("queue/mail") is [{ State: Claim.Types.State.Waiting, Failures: 0, Crashes: null }]);
     }
 
     [Fact]

@@ -161,7 +161,7 @@ public sealed class CrashLoopTests
             world.RunFor(14);
             Assert.Equal(all, world.Running);
             world.RunFor(610);
-            Assert.All(world.Claims, static claim => Assert.True(claim is { Deaths: 0, IsOnProbation: false, ProbationDoublings: 0 }));
+            Assert.All(world.Claims, static claim => Assert.True(claim.Crashes is null or { Deaths: 0, IsOnProbation: false, ProbationDoublings: 0 }));
         }
     }
 
@@ -220,7 +220,7 @@ public sealed class CrashLoopTests
             world.RunFor(10);
             world.StopFaults();
             world.Until(() => world.IsHealthy && world.Running.Contains(Key));
-            Assert.All(world.Claims, static claim => Assert.Equal(0u, claim.Deaths));
+            Assert.All(world.Claims, static claim => Assert.Equal(0u, claim.Crashes?.Deaths ?? 0));
         }
 
         world.RunFor(10);
@@ -267,7 +267,7 @@ public sealed class CrashLoopTests
             world.Start(worker);
             world.RunFor(15);
             Claim job = world.Claims("queue/mail")[0];
-            Assert.Equal((0u, 1), (job.Deaths, job.CountLostHosts()));
+            Assert.Equal((0u, 1), (job.Crashes.Deaths, job.CountLostHosts()));
         }
 
         world.Call(0, static c => c.Mails.ResumeAsync());

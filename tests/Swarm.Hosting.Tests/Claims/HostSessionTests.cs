@@ -7,7 +7,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Rpc.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Hosting.Tests.Claims;
 
@@ -87,8 +87,8 @@ public sealed class HostSessionTests : IDisposable
     [Theory]
     [InlineData(ClaimAction.Pause, ClaimAction.Resume, "queue/mail")]
     [InlineData(ClaimAction.Cancel, ClaimAction.Retry, "queue/mail")]
-    [InlineData(ClaimAction.Delete, ClaimAction.Add, "queue/mail")]
-    [InlineData(ClaimAction.Add, ClaimAction.Cancel, "key/tenant")]
+    [InlineData(ClaimAction.Delete, ClaimAction.Enqueue, "queue/mail")]
+    [InlineData(ClaimAction.AddKey, ClaimAction.Cancel, "key/tenant")]
     [InlineData(ClaimAction.PauseSchedule, ClaimAction.ResumeSchedule, "queue/mail")]
     public void Resend_AfterAnotherHostUndidTheCommand_ChangesNothing(ClaimAction action, ClaimAction undo, string work)
     {
@@ -96,10 +96,8 @@ public sealed class HostSessionTests : IDisposable
         _world.OnMail = static run => run.WorkAsync(100);
         _world.Enqueue("a", new() { Id = "a", Delay = TimeSpan.FromDays(1) });
         _world.Call(0, static c => c.Schedules.SetAsync("a", "@yearly", new Mail("a")));
-        ClaimCommand command = CreateAdd("a").WithScheduleId("a");
-        command.Claim.Work = work;
-        Task<ClaimResult> call = BeginWithoutResponse(c => c.Runner.SendAsync(command.WithAction(action), default));
-        _world.Call(0, c => c.Runner.SendAsync(command.WithAction(undo), default));
+        Task<ClaimResult> call = BeginWithoutResponse(c => c.Runner.SendAsync(Create(action), default));
+        _world.Call(0, c => c.Runner.SendAsync(Create(undo), default));
         _world.RunFor(0.3);
         string before = Describe();
 
@@ -107,6 +105,12 @@ public sealed class HostSessionTests : IDisposable
         _world.Await(call);
 
         Assert.Equal(before, Describe());
+
+        ClaimCommand Create(ClaimAction selected)
+        {
+            ClaimCommand add = CreateAdd("a").WithScheduleId("a").WithWork(work);
+            return selected == ClaimAction.Enqueue ? add : ClaimWorld.WithAction(add, selected);
+        }
 
         string Describe() =>
             $"{ClaimRecords.FindWork(_world.State, work)!.IsPaused} {ClaimRecords.FindSchedule(_world.State, "a")!.IsPaused} "
@@ -120,7 +124,7 @@ public sealed class HostSessionTests : IDisposable
         StartWithSender();
         _world.Enqueue("a");
         _world.RunFor(1);
-        Task<Claim?> call = BeginWithoutResponse(static c => c.Runner.CallAsync(ClaimAction.Retry, "queue/mail", "a", default));
+        Task<Claim?> call = BeginWithoutResponse(static c => c.Runner.CallAsync(CreateAdd("a").WithRetry(new()), default));
 
         Reconnect();
         _world.Await(call);
@@ -175,7 +179,7 @@ public sealed class HostSessionTests : IDisposable
         ClaimCommand[] commands =
         [
             CreateAdd("a"),
-            .. Enumerable.Range(0, 900).Select(static i => CreateAdd($"{i}").WithAction(ClaimAction.Retry)),
+            .. Enumerable.Range(0, 900).Select(static i => CreateAdd($"{i}").WithRetry(new())),
         ];
 
         ClaimResults first = Write(GetSession(0).Id, commands);
@@ -211,7 +215,7 @@ public sealed class HostSessionTests : IDisposable
         _world.Start(hosts: 1).Enqueue("a");
         var call = new ClaimCommands
         {
-            Commands = { CreateAdd("").WithAction(ClaimAction.Pause), CreateAdd("a").WithAction(ClaimAction.Get) },
+            Commands = { CreateAdd("").WithPause(new()), CreateAdd("a").WithGet(new()) },
         };
         Metadata headers = [new Metadata.Entry(RetryProtocol.KeyHeader, "key")];
         Send();
@@ -227,13 +231,7 @@ public sealed class HostSessionTests : IDisposable
     private static ClaimCommand CreateAdd(string key) =>
         new()
         {
-            Action = ClaimAction.Add,
-            Claim = new Claim
-            {
-                Work = "queue/mail",
-                Key = key,
-                Data = ByteString.CopyFromUtf8("""{"To":"a"}"""),
-            },
+            Work = "queue/mail", Key = key, Enqueue = new() { Job = new() { Arguments = ByteString.CopyFromUtf8("""{"To":"a"}""") } },
         };
 
     private void StartWithSender()

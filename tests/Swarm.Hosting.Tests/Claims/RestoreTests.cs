@@ -290,7 +290,7 @@ public sealed class RestoreTests : IDisposable
         [
             .. world
                 .Claims("queue/mail")
-                .Select(static c => $"{c.Key} {c.State} {c.Position} {c.Group} {c.DelayMs} {c.Failures} {c.Error} {c.Data.Length}"),
+                .Select(static c => $"{c.Key} {c.State} {c.Position} {c.Job.Group} {c.DelayMs} {c.Failures} {c.Error} {c.Job.Arguments.Length} {c.Job.Result.Length}"),
             .. Enumerable.Range(0, Shards).Select(shard => $"shard {shard}: {Owner(world, $"{shard}").Context.Checkpoint}"),
             $"{world.State.All<ClusterTask>().Count(static task => task is { DesiredState: Api.TaskState.Running, Status.State: Api.TaskState.Running })} replicas",
         ];
@@ -300,7 +300,7 @@ public sealed class RestoreTests : IDisposable
     {
         Dictionary<string, string> groups = world
             .Claims("queue/mail")
-            .ToDictionary(static c => c.Key, static c => c.DelayMs > 0 ? "delayed" : c.Group);
+            .ToDictionary(static c => c.Key, static c => c.DelayMs > 0 ? "delayed" : c.Job.Group);
         world.Mails.Clear();
         world.Call(0, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
         world.RunFor(60);

@@ -156,7 +156,7 @@ public sealed class FullQueueTests : IDisposable
         Start(static _ => { }).Call(0, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         _world.Enqueue("a");
 
-        _world.Send(0, ClaimCommand.Types.Action.Delete, _world.Claims("queue/mail")[0].WithState(Claim.Types.State.Failed));
+        _world.Send(0, ClaimCommand.ActionOneofCase.DeleteIfFailed, _world.Claims("queue/mail")[0]);
 
         Assert.Single(_world.Claims("queue/mail"));
     }
@@ -168,7 +168,7 @@ public sealed class FullQueueTests : IDisposable
         Assert.Null(TryEnqueue(count: 2, bytes: 1));
 
         SwarmException error = Assert.Throws<SwarmException>(() =>
-            _world.Send(0, ClaimCommand.Types.Action.Add, new Claim { Work = "queue/mail", Key = "manual" })
+            _world.Send(0, new ClaimCommand { Work = "queue/mail", Key = "manual", Enqueue = new() { Job = new() } })
         );
 
         Assert.Contains("The limit is 2.", error.Message, StringComparison.Ordinal);
@@ -252,7 +252,7 @@ public sealed class FullQueueTests : IDisposable
 
         Assert.Equal(JobWaitReason.NoSpace, _world.Find($"{Count}").WaitReason);
         Assert.Equal(Count, other.Claims("queue/mail").Length);
-        Assert.Equal(_world.Mails.Count, other.Claims("queue/mail").Count(claim => claim.Data.ToStringUtf8() == result));
+        Assert.Equal(_world.Mails.Count, other.Claims("queue/mail").Count(claim => claim.Job.Result.ToStringUtf8() == result));
         RequireOtherWork();
     }
 

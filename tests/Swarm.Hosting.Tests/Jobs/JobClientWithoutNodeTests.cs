@@ -46,11 +46,11 @@ public sealed class JobClientWithoutNodeTests : IDisposable
             {
                 new ClaimCommand
                 {
-                    Claim = new Claim { Work = "queue/mail", Key = "7" },
+                    Work = "queue/mail", Key = "7", Get = new(),
                 },
             },
         };
-        Assert.Empty((await new Api.Ext.Claims.ClaimsClient(other.Invoker).WriteAsync(get)).Results[0].Claim.Data);
+        Assert.Empty((await new Api.Ext.Claims.ClaimsClient(other.Invoker).WriteAsync(get)).Results[0].Claim.Job.Result);
         await Assert.ThrowsAsync<InvalidOperationException>(() => mails.WaitAsync("7"));
         await AssertDeniedAsync(() => mails.DeleteAsync("7"));
         await AssertDeniedAsync(() => jobs.EnqueueAsync(new Mail("a"), new() { Id = "7", IfExists = ExistingJob.Replace }));

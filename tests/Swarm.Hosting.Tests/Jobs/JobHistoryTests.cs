@@ -48,7 +48,7 @@ public sealed class JobHistoryTests : IDisposable
         JobRun run = Assert.Single(job.Runs);
         Assert.Empty(_world.Claims("queue/mail"));
         Assert.True(job is { IsStored: false, HasData: true, Job: { State: State.Succeeded, Partition: "acme" } });
-        Assert.Equal(("""{"to":"ann"}""", "sent"), (job.Job.Data.ToStringUtf8().ToLowerInvariant(), job.Result.ToStringUtf8().Trim('"')));
+        Assert.Equal(("""{"to":"ann"}""", "sent"), (job.Job.Job.Arguments.ToStringUtf8().ToLowerInvariant(), job.Job.Job.Result.ToStringUtf8().Trim('"')));
         Assert.Equal((_world.Mails[0].Host.Name, 3_000), (run.Host, run.DurationMs));
         Assert.InRange(run.AddedMs - added, 0, 100);
         Assert.InRange(run.WaitedMs, 5_000, 5_200);
@@ -348,13 +348,13 @@ public sealed class JobHistoryTests : IDisposable
     {
         _world.Start(hosts: 1).Enqueue("first", new() { Id = "a" });
         _world.RunFor(PastRetention);
-        long first = Get("a").Job.AddedMs;
+        long first = Get("a").Job.Job.AddedMs;
         _world.Enqueue("second", new() { Id = "a" });
         _world.RunFor(1);
 
-        Assert.Contains("second", Get("a").Job.Data.ToStringUtf8(), StringComparison.Ordinal);
+        Assert.Contains("second", Get("a").Job.Job.Arguments.ToStringUtf8(), StringComparison.Ordinal);
         Assert.Single(Get("a").Runs);
-        Assert.Contains("first", Read(h => h.GetJobAsync("mail", "a", first)).Job.Data.ToStringUtf8(), StringComparison.Ordinal);
+        Assert.Contains("first", Read(h => h.GetJobAsync("mail", "a", first)).Job.Job.Arguments.ToStringUtf8(), StringComparison.Ordinal);
     }
 
     // Hangfire#1727

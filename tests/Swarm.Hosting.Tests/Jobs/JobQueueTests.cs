@@ -6,7 +6,7 @@ using Microsoft.Extensions.Options;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Manager;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Hosting.Tests.Claims;
 
@@ -209,7 +209,7 @@ public sealed class JobQueueTests : IDisposable
 
         Assert.InRange(_world.Until(() => _world.Mails.Count == 2), 0, 0.1);
         Assert.InRange((_world.Mails[1].Started - first.Started).TotalSeconds, 5, 6);
-        Assert.True(_world.Claims(Job) is [{ Failures: 0, Deaths: 0, LostLeaseIds: [] }]);
+        Assert.True(_world.Claims(Job) is [{ Failures: 0, Crashes: null }]);
     }
 
     [Fact]
@@ -330,13 +330,12 @@ public sealed class JobQueueTests : IDisposable
 
         _world.Send(
             0,
-            ClaimAction.Add,
-            new Claim
+            new ClaimCommand
             {
                 Work = Job,
                 Key = "a",
-                Data = ByteString.CopyFromUtf8("""{"Receiver":"ann"}"""),
-                KeepMs = 60_000,
+                Enqueue = new() { Job = new() { Arguments = ByteString.CopyFromUtf8("""{"Receiver":"ann"}"""),
+                KeepMs = 60_000 } },
             }
         );
 

@@ -97,7 +97,7 @@ public sealed class LostHostTests : IDisposable
         }
 
         _world.RunFor(5);
-        Assert.True(Stored is { State: Claim.Types.State.Running, Deaths: 0, Failures: 0, LostLeaseIds: [] }, $"{Stored}");
+        Assert.True(Stored is { State: Claim.Types.State.Running, Failures: 0, Crashes: null }, $"{Stored}");
     }
 
     [Fact]
@@ -137,7 +137,7 @@ public sealed class LostHostTests : IDisposable
         _world.Start(LastHost);
         _world.RunFor(20);
 
-        Assert.True(Stored is { State: Claim.Types.State.Waiting, Deaths: 1 }, $"{Stored}");
+        Assert.True(Stored is { State: Claim.Types.State.Waiting, Crashes.Deaths: 1 }, $"{Stored}");
         _world.Network.Heal();
         _world.Until(() => _world.Mails.Count == 5);
     }
@@ -235,7 +235,7 @@ public sealed class LostHostTests : IDisposable
 
         _world.RunFor(5);
         Assert.Equal(JobState.Failed, _world.Find("poison").State);
-        Assert.Equal(5, _world.Claims("queue/mail").Count(static claim => claim is { State: Claim.Types.State.Running, Deaths: 0 }));
+        Assert.Equal(5, _world.Claims("queue/mail").Count(static claim => claim is { State: Claim.Types.State.Running, Crashes: null or { Deaths: 0 } }));
     }
 
     [Fact]
@@ -439,13 +439,13 @@ public sealed class LostHostTests : IDisposable
         _world.With(static queue => queue.Concurrency = 0).Start(hosts: 3).Call(2, static c => c.Queues.GetQueue<Mail>().PauseAsync());
         _world.Enqueue("new", host: 2);
         Claim claim = Stored;
-        claim.UnreadableBy.AddRange(Enumerable.Range(0, 64).Select(static i => $"process-{i}"));
+        claim.Job.UnreadableBy.AddRange(Enumerable.Range(0, 64).Select(static i => $"process-{i}"));
         _world.Await(_world.Leader.Node.Manager!.Writer.SubmitAsync("test", tx => Manager.ClaimRecords.Write(tx, claim)));
 
         _world.Call(2, static c => c.Queues.GetQueue<Mail>().ResumeAsync());
         _world.Until(() => Stored.Failures == 1);
 
-        Assert.Equal(64, Stored.UnreadableBy.Count);
+        Assert.Equal(64, Stored.Job.UnreadableBy.Count);
     }
 
     private sealed record OldMail(int To);

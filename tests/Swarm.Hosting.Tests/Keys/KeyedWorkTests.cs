@@ -9,7 +9,7 @@ using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Runtime;
 using Swarm.Store;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Hosting.Tests.Claims;
 
@@ -277,8 +277,7 @@ public sealed class KeyedWorkTests : IDisposable
                 {
                     new ClaimCommand
                     {
-                        Action = ClaimCommand.Types.Action.Add,
-                        Claim = new() { Work = "key/tenant", Key = "acme" },
+                        Work = "key/tenant", Key = "acme", AddKey = new(),
                     },
                 },
             };

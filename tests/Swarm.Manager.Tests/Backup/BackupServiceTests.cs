@@ -433,9 +433,12 @@ public sealed class BackupServiceTests
         );
         List<BackupPart> parts = await from.SaveAsync();
         List<BackupPart> newer = [parts[0].Clone(), .. parts[1..]];
-        newer[0].Head.ContentVersion = 2;
+        newer[0].Head.ContentVersion = 3;
+        List<BackupPart> older = [parts[0].Clone(), .. parts[1..]];
+        older[0].Head.ContentVersion = 1;
 
-        await RejectedAsync(to, newer, SwarmErrorCode.InvalidArgument, "version 2");
+        await RejectedAsync(to, newer, SwarmErrorCode.InvalidArgument, "version 3");
+        await RejectedAsync(to, older, SwarmErrorCode.InvalidArgument, "version 1");
         await RejectedAsync(to, parts, SwarmErrorCode.ResourceExhausted, "1024 bytes");
         SwarmException none = await Assert.ThrowsAsync<SwarmException>(() =>
             to.SendAsync([.. parts.Select(static p => new RestoreRequest { Part = p })])

@@ -24,15 +24,14 @@ public sealed class ClaimRecordTests : IAsyncDisposable
         {
             Work = Queue,
             State = state,
-            Deaths = 1,
-            LostLeaseIds = { "lost" },
+            Job = new(), Crashes = new() { Deaths = 1, LostLeaseIds = { "lost" } },
         };
         _world.Do(tx => ClaimRecords.Write(tx, ClaimRecords.ClaimKind, "job", job));
 
         Claim saved = ClaimRecords.ReadClaim(new ClaimFeature().ToBackup(_world.View.Get<Resource>("job")!))!;
 
-        Assert.Empty(saved.LostLeaseIds);
-        Assert.Equal(job.Deaths, saved.Deaths);
+        Assert.Empty(saved.Crashes.LostLeaseIds);
+        Assert.Equal(job.Crashes.Deaths, saved.Crashes.Deaths);
     }
 
     [Fact]

@@ -82,7 +82,8 @@ public sealed class LeaseRenewalTests
     }
 
     [Theory]
-    [InlineData("", "queue/a", "the id of a lease")]
+    [InlineData("", "queue/a", "incompatible with the leader")]
+    [InlineData("a/b", "queue/a", "the id of a lease")]
     [InlineData("x", "a", "the name of the work")]
     public void InvalidRequest_SaysWhatIsWrong(string id, string work, string words)
     {

@@ -50,26 +50,27 @@ internal static class SampleWork
             Id = "report",
             IsDeclared = true,
             Rule = new() { Expression = "0 0 29 2 *", TimeZone = "UTC" },
-            Job = new() { Work = "queue/report", KeepMs = 3_600_000 },
+            Work = "queue/report", Job = new() { KeepMs = 3_600_000 },
             Status = new(),
             ChangedMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
         };
         ClaimRecords.Write(tx, report);
         long position = 0;
-        Add("key/tenant", "acme.com/eu", new Claim());
+        ByteString data = ByteString.CopyFromUtf8(Data);
+        Add("key/tenant", "acme.com/eu", new Claim { Keyed = new() { Checkpoint = data } });
         Add(
             "lock/",
             "l1/1",
             new Claim
             {
-                Group = "import",
+                Lock = new() { Name = "import" },
                 LeaseId = lease.Id,
                 NodeId = node,
             }
         );
         for (int i = 100; i < 220; i++)
         {
-            Add("queue/mail", $"order-{i}", new Claim());
+            Add("queue/mail", $"order-{i}", new Claim { Job = new() { Arguments = data } });
         }
 
         foreach (string key in (string[])["refund-1", "refund-2"])
@@ -80,7 +81,7 @@ internal static class SampleWork
                 new Claim
                 {
                     State = State.Failed,
-                    Failures = 4,
+                    Job = new() { Arguments = data }, Failures = 4,
                     FailedNodeId = node,
                     Error = "<b>no server</b>",
                 }
@@ -93,7 +94,6 @@ internal static class SampleWork
             claim.Work = work;
             claim.Key = key;
             claim.Position = position;
-            claim.Data = ByteString.CopyFromUtf8(Data);
             claim.SinceMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
             ClaimRecords.Write(tx, claim);
         }

@@ -42,7 +42,7 @@ public class JobBatches
             );
         }
 
-        return _client.EnqueueAsync(then, options, static command => command.Claim.WaitsForBatch = true, cancellationToken);
+        return _client.EnqueueAsync(then, options, static command => command.Enqueue.WaitsForBatch = true, cancellationToken);
     }
 
     /// <summary>Says that the caller has added all its jobs. The jobs of the batch can still add more. Does nothing if the batch has ended.</summary>
@@ -52,7 +52,7 @@ public class JobBatches
     public virtual Task CloseAsync(JobReference batch, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(batch);
-        var job = new Claim { Work = ClaimIds.OfWork(WorkKind.Queue, batch.Queue), Key = batch.Id };
-        return _client.Sink.SendAsync(new ClaimCommand { Action = ClaimCommand.Types.Action.CloseBatch, Claim = job }, cancellationToken);
+        var command = new ClaimCommand { Work = ClaimIds.OfWork(WorkKind.Queue, batch.Queue), Key = batch.Id, CloseBatch = new() };
+        return _client.Sink.SendAsync(command, cancellationToken);
     }
 }

@@ -4,7 +4,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 
 namespace Swarm.Hosting;
 
@@ -85,11 +84,11 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
             ClaimCommand command = CreateCommand(queue, queue.Serialize(job), final);
             change?.Invoke(command);
             ClaimResult result = await sink.SendAsync(command, cancellationToken);
-            var existing = (JobState?)result.Claim?.State;
+            JobState? existing = result.HasExistingState ? (JobState)result.ExistingState : null;
             EnqueueOutcome added = result.HasReplaced ? EnqueueOutcome.Replaced : EnqueueOutcome.Added;
             return new EnqueueResult
             {
-                Id = command.Claim.Key,
+                Id = command.Key,
                 Queue = queue.Name,
                 Outcome = existing is null ? added : EnqueueOutcome.AlreadyExists,
                 ExistingState = existing,
@@ -137,27 +136,21 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
     public ClaimCommand CreateCommand(QueueWork queue, ByteString data, EnqueueOptions options)
     {
         Validate(options);
-        return new ClaimCommand
+        string id = options.Id is null ? catalog.CreateId() : ClaimArguments.CheckKey(options.Id);
+        var job = new JobSpec
         {
-            Action = ClaimAction.Add,
-            Limit = (uint)queue.Options.MaxJobs,
-            IfExists = (ClaimCommand.Types.IfExists)options.IfExists,
-            CreatesQueue = true,
-            HasPredecessorExisted = options.After?.HasExisted == true,
-            Claim = new Claim
-            {
-                Work = queue.Offer.Work,
-                Key = options.Id is null ? catalog.CreateId() : ClaimArguments.CheckKey(options.Id),
-                AddId = options.Id is not null && sink.StoresLater ? catalog.CreateCommandId() : 0,
+ AddId = options.Id is not null && sink.StoresLater ? catalog.CreateCommandId() : 0,
                 Group = options.Group is null ? "" : ClaimArguments.CheckKey(options.Group),
                 Partition = options.Partition is null ? "" : ClaimArguments.CheckKey(options.Partition),
                 Priority = (int)options.Priority,
-                Data = data,
+                Arguments = data,
                 Headers = HeaderCodec.Write(options.Headers),
                 DelayMs = (long)Math.Ceiling(Math.Max(0, options.Delay.TotalMilliseconds)),
                 RunAtMs = Math.Max(0, options.RunAt?.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds() ?? 0),
                 KeepMs = (long)(options.Id is null ? TimeSpan.Zero : queue.Options.Retention).TotalMilliseconds,
-                After = options.After?.ClaimId ?? "",
+                };
+        return new ClaimCommand { Work = queue.Offer.Work, Key = id, Enqueue = new() { Job = job, Limit = (uint)queue.Options.MaxJobs,
+        IfExists = (ClaimCommand.Types.IfExists)options.IfExists, HasPredecessorExisted = options.After?.HasExisted == true, After = options.After?.ClaimId ?? "",
                 Batch = options.Batch?.ClaimId ?? "",
             },
         };

@@ -35,12 +35,12 @@ internal sealed class ClusterJobSink(ClaimRunner runner) : JobSink
 
     public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
     {
-        if (command.Action != ClaimCommand.Types.Action.Add)
+        if (command.Enqueue?.Job is null)
         {
             return await runner.SendAsync(command, cancellationToken);
         }
 
-        using JobTelemetry operation = JobTelemetry.StartSend(command.Claim, runner);
+        using JobTelemetry operation = JobTelemetry.StartSend(command, runner);
         try
         {
             return await runner.SendAsync(command, cancellationToken);

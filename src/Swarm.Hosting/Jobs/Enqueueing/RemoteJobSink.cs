@@ -20,7 +20,7 @@ internal sealed class RemoteJobSink(SwarmClient client) : JobSink, IAsyncDisposa
     public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        command.Claim?.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : "";
+        command.Enqueue?.Job?.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : "";
         var response = new TaskCompletionSource<ClaimResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         bool isFirst;
         lock (_waiting)

@@ -14,12 +14,12 @@ internal sealed class FailureQueueWork<TJob, THandler>(
 ) : QueueWork(offer, options, services)
     where THandler : class, IJobHandler<FailedJob<TJob>>
 {
-    public override object Read(Claim job)
+    public override object Read(JobRecord job)
     {
         Claim.Types.Failure failure = job.Failure ?? new();
         return new FailedJob<TJob>
         {
-            Job = TypedQueueWork<TJob>.Deserialize(job.Data, json),
+            Job = TypedQueueWork<TJob>.Deserialize(job.Arguments, json),
             Id = failure.Key,
             Error = JobError.Of(failure.Error, failure.ErrorType),
         };

@@ -36,8 +36,7 @@ internal sealed class AttemptProgress(ClaimRun run, ClaimRunner runner)
             Claim.Types.Progress latest = Volatile.Read(ref _latest)!;
             if (!latest.Equals(sent) || interval % IntervalsUntilRepeat == 0)
             {
-                ClaimCommand command = run.CreateReport(ClaimCommand.Types.Action.Progress);
-                command.Claim.Progress = latest;
+                ClaimCommand command = run.CreateReport().WithProgress(latest);
                 try
                 {
                     await runner.CallAsync(command, CancellationToken.None);

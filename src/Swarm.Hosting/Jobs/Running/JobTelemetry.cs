@@ -52,11 +52,11 @@ internal sealed class JobTelemetry : IDisposable
     private readonly Activity? _activity;
     private string? _errorType;
 
-    private JobTelemetry(string operation, Claim claim, ClaimRunner runner)
+    private JobTelemetry(string operation, string work, string jobId, string traceParent, ClaimRunner runner)
     {
         _logger = runner.Logger;
         _operation = operation;
-        _job = ClaimIds.GetName(claim.Work);
+        _job = ClaimIds.GetName(work);
         _time = runner.ApplicationTime;
         _started = _time.GetTimestamp();
         if (!NodeTelemetry.Activities.HasListeners())
@@ -64,7 +64,7 @@ internal sealed class JobTelemetry : IDisposable
             return;
         }
 
-        _ = ActivityContext.TryParse(claim.TraceParent, traceState: null, isRemote: true, out ActivityContext parent);
+        _ = ActivityContext.TryParse(traceParent, traceState: null, isRemote: true, out ActivityContext parent);
         try
         {
             _activity = NodeTelemetry.Activities.StartActivity(
@@ -79,23 +79,24 @@ internal sealed class JobTelemetry : IDisposable
             ClaimLog.CallbackFailed(_logger, Listener, e);
         }
         _activity?.DisplayName = $"{operation} {_job}";
-        _activity?.SetTag("messaging.operation.type", operation).SetTag("messaging.message.id", claim.Key);
+        _activity?.SetTag("messaging.operation.type", operation).SetTag("messaging.message.id", jobId);
     }
 
     /// <summary>Gets the id of the trace. Null if nobody listens.</summary>
     public string? TraceId => _activity?.TraceId.ToHexString();
 
     /// <summary>Starts an enqueue, and writes its trace context to the job.</summary>
-    public static JobTelemetry StartSend(Claim claim, ClaimRunner runner)
+    public static JobTelemetry StartSend(ClaimCommand command, ClaimRunner runner)
     {
-        var send = new JobTelemetry(Send, claim, runner);
+        JobSpec job = command.Enqueue.Job;
+        var send = new JobTelemetry(Send, command.Work, command.Key, job.TraceParent, runner);
 
         // A job from an outbox already has the context of its caller.
-        claim.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : claim.TraceParent;
+        job.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : job.TraceParent;
         return send;
     }
 
-    public static JobTelemetry StartProcess(Claim claim, ClaimRunner runner) => new(Process, claim, runner);
+    public static JobTelemetry StartProcess(Claim claim, ClaimRunner runner) => new(Process, claim.Work, claim.Key, claim.Job.TraceParent, runner);
 
     public void Fail(Exception error)
     {

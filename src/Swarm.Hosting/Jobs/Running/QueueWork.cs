@@ -5,7 +5,6 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 
 namespace Swarm.Hosting;
 
@@ -55,9 +54,7 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
         }
         catch (Exception e) when (Unwrap(e) is JobDeferredException deferred)
         {
-            ClaimCommand report = run.CreateReport(ClaimAction.Released);
-            report.Claim.DelayMs = (long)Math.Ceiling(deferred.Delay.TotalMilliseconds);
-            return report;
+            return run.CreateRelease((long)Math.Ceiling(deferred.Delay.TotalMilliseconds));
         }
         catch (Exception e) when (Unwrap(e) is PermanentJobException permanent)
         {
@@ -77,8 +74,7 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
             {
                 ClaimLog.JobUnreadable(runner.Logger, ClaimIds.Describe(run.Claim), e.InnerException!);
                 ClaimCommand report = CreateFailure(run, e.InnerException!, runner.Logger, canRetry: true);
-                report.Action = ClaimAction.Unreadable;
-                return report;
+                return report.WithUnreadable(report.Failed);
             });
         }
         catch (Exception e) when (e is not ClaimLostException)
@@ -86,7 +82,7 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
             // Some libraries report a cancellation with an exception of their own. A deployment must not use up the retries.
             if (run.Stop is not null || !run.IsHeld)
             {
-                return run.CreateReport(ClaimAction.Released);
+                return run.CreateRelease();
             }
 
             string? circumstance = FindCircumstance(run, runner, e, started);
@@ -99,12 +95,12 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
 
     /// <summary>Reads the arguments of a job.</summary>
     /// <exception cref="UnreadableJobException">This version cannot read them.</exception>
-    public abstract object Read(Claim job);
+    public abstract object Read(JobRecord job);
 
     /// <summary>Calls the middleware and the handler, in a new scope.</summary>
     public async Task InvokeAsync(Claim claim, JobAttempt attempt, CancellationToken stop)
     {
-        object job = Read(claim);
+        object job = Read(claim.Job);
         using IDisposable? logScope = _scopeLogger?.BeginScope(new JobLogScope(attempt));
         await using AsyncServiceScope scope = _scopes.CreateAsyncScope();
         scope.ServiceProvider.GetRequiredService<CurrentJob>().Attempt = attempt;
@@ -143,7 +139,7 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
     // The leader cannot know when a handler has begun. So the attempt counts for a rate until this report, or until its end.
     private static ITimer? ReportStartLater(ClaimRun run, ClaimRunner runner)
     {
-        if (run.Claim.Permit is not { } permit)
+        if (run.Claim.Job.Permit is not { } permit)
         {
             return null;
         }
@@ -153,30 +149,22 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
             : permit.PeriodMs + permit.PartitionPeriodMs;
         var delay = TimeSpan.FromMilliseconds(Math.Min(shortestPeriodMs / 4.0, MaxStartTime.TotalMilliseconds));
         return runner.ApplicationTime.CreateTimer(
-            _ => runner.Report(run.CreateReport(ClaimAction.Started)),
+            _ => runner.Report(run.CreateReport().WithStarted(new())),
             null,
             delay,
             Timeout.InfiniteTimeSpan
         );
     }
 
-    private static ClaimCommand CreateSuccess(ClaimRun run, JobResult result)
-    {
-        ClaimCommand report = run.CreateReport(ClaimAction.Succeeded);
-        report.Claim.Error = "";
-        report.Claim.ErrorType = "";
-        report.Claim.Data = ClaimArguments.ToData(result.Text);
-        return report;
-    }
+    private static ClaimCommand CreateSuccess(ClaimRun run, JobResult result) =>
+ run.CreateReport().WithSucceeded(new() { Result = ClaimArguments.ToData(result.Text), Run = run.Measured });
 
     private ClaimCommand Repeat(ClaimRun run, Exception error, ILogger logger, string circumstance, bool isStopping)
     {
         ClaimLog.AttemptInterrupted(logger, ClaimIds.Describe(run.Claim), circumstance, error);
-        ClaimCommand report = run.CreateReport(ClaimAction.Released);
 
         // An overloaded host must not get the job back at once.
-        report.Claim.DelayMs = isStopping ? 0 : (long)options.Retry.Delay.TotalMilliseconds;
-        return report;
+        return run.CreateRelease(isStopping ? 0 : (long)options.Retry.Delay.TotalMilliseconds);
     }
 
     // Finds the event of the host that can have caused an exception of a handler.
@@ -244,7 +232,7 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
         }
         finally
         {
-            string traceOfCaller = run.Claim.TraceParent.Split('-').ElementAtOrDefault(1) ?? "";
+            string traceOfCaller = run.Claim.Job.TraceParent.Split('-').ElementAtOrDefault(1) ?? "";
             run.Measured = new JobRun
             {
                 DurationMs = (long)runner.ApplicationTime.GetElapsedTime(started).TotalMilliseconds,
@@ -263,10 +251,10 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
             failures,
             isFinal ? TimeSpan.Zero : GetRetryDelay(run, error, (int)failures, logger)
         );
-        report.IsFinal = isFinal;
-        report.Run ??= new JobRun();
-        report.Run.Error = ExceptionText.GetMessages(error);
-        report.StackTrace = _exceptions.GetStackTraces(error);
+        report.Failed.IsFinal = isFinal;
+        report.Failed.Run ??= new JobRun();
+        report.Failed.Run.Error = ExceptionText.GetMessages(error);
+        report.Failed.StackTrace = _exceptions.GetStackTraces(error);
         return report;
     }
 
@@ -289,14 +277,14 @@ internal abstract class QueueWork(WorkOffer offer, JobQueueOptions options, ISer
     private ClaimCommand Fail(ClaimRun run, Exception error, ILogger logger, bool canRetry)
     {
         ClaimCommand report = CreateFailure(run, error, logger, canRetry);
-        if (report.IsFinal)
+        if (report.Failed.IsFinal)
         {
-            ClaimLog.JobFailed(logger, ClaimIds.Describe(run.Claim), report.Claim.Failures, error);
+            ClaimLog.JobFailed(logger, ClaimIds.Describe(run.Claim), report.Failed.Failures, error);
         }
         else
         {
-            string delay = GoDuration.Format(TimeSpan.FromMilliseconds(report.Claim.DelayMs));
-            ClaimLog.AttemptFailed(logger, report.Claim.Failures, ClaimIds.Describe(run.Claim), delay, error);
+            string delay = GoDuration.Format(TimeSpan.FromMilliseconds(report.Failed.DelayMs));
+            ClaimLog.AttemptFailed(logger, report.Failed.Failures, ClaimIds.Describe(run.Claim), delay, error);
         }
 
         return report;

@@ -42,10 +42,10 @@ internal sealed class TypedQueueWork<TJob>(
         return UnsafeByteOperations.UnsafeWrap(data);
     }
 
-    public override object Read(Claim job)
+    public override object Read(JobRecord job)
     {
         // An EmptyJob accepts any JSON, so the schedule would silently use up the jobs of a former queue with its name.
-        if (Offer.Schedule is not null && !job.Data.IsEmpty && !job.Data.Span.SequenceEqual("{}"u8))
+        if (Offer.Schedule is not null && !job.Arguments.IsEmpty && !job.Arguments.Span.SequenceEqual("{}"u8))
         {
             const string Message =
                 "This job has arguments, but this host has a schedule with the name of its queue. Give the schedule another name.";
@@ -53,14 +53,14 @@ internal sealed class TypedQueueWork<TJob>(
         }
 
         // A job whose members all have defaults accepts the empty job of such a schedule.
-        if (Offer.Schedule is null && job is { Planned: not null, Data.IsEmpty: true })
+        if (Offer.Schedule is null && job is { Planned: not null, Arguments.IsEmpty: true })
         {
             const string Message =
                 "This job is a run of a schedule, but this host has a queue with its name. Give the schedule another name.";
             throw new UnreadableJobException(new JsonException(Message));
         }
 
-        return Deserialize(job.Data, json)!;
+        return Deserialize(job.Arguments, json)!;
     }
 
     /// <exception cref="UnreadableJobException">This version cannot read the job.</exception>

@@ -48,7 +48,7 @@ public sealed class JobScheduleInfo
         return new JobScheduleInfo
         {
             Id = schedule.Id,
-            Queue = ClaimIds.GetName(schedule.Job.Work),
+            Queue = ClaimIds.GetName(schedule.Work),
             Cron = schedule.Rule.Expression,
             Options = schedule.Rule.MaxMissed == 0 ? options : options with { MaxMissed = (int)schedule.Rule.MaxMissed },
             IsDeclared = schedule.IsDeclared,

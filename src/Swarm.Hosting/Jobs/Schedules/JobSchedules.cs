@@ -2,7 +2,6 @@
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
 
 namespace Swarm.Hosting;
 
@@ -56,10 +55,8 @@ public class JobSchedules
 
         async Task<EnqueueResult> SendAsync(EnqueueOptions final)
         {
-            ClaimCommand command = _client.CreateCommand(queue, queue.Serialize(job), final);
-            command.Action = ClaimAction.SetSchedule;
-            command.ScheduleId = id;
-            command.Rule = rule;
+            JobSpec spec = _client.CreateCommand(queue, queue.Serialize(job), final).Enqueue.Job;
+            var command = new ClaimCommand { Work = queue.Offer.Work, ScheduleId = id, SetSchedule = new() { Rule = rule, Job = spec } };
             await _client.Sink.SendAsync(command, cancellationToken);
             return new EnqueueResult { Id = id, Queue = queue.Name };
         }
@@ -103,18 +100,13 @@ public class JobSchedules
     /// <exception cref="SwarmException">NotFound: the schedule does not exist.</exception>
     public virtual async Task<EnqueueResult> TriggerAsync(string id, CancellationToken cancellationToken = default)
     {
-        var job = new Claim { Key = _client.Catalog.CreateId(), KeepMs = (long)JobClient.ShortRetention.TotalMilliseconds };
-        var command = new ClaimCommand
-        {
-            Action = ClaimAction.TriggerSchedule,
-            ScheduleId = CheckId(id),
-            Claim = job,
+        var command = new ClaimCommand { Key = _client.Catalog.CreateId(), ScheduleId = CheckId(id), TriggerSchedule = new() { KeepMs = (long)JobClient.ShortRetention.TotalMilliseconds },
         };
         ClaimResult result = await _client.Sink.SendAsync(command, cancellationToken);
         return new EnqueueResult
         {
-            Id = job.Key,
-            Queue = ClaimIds.GetName(result.Claim?.Work ?? ""),
+            Id = command.Key,
+            Queue = ClaimIds.GetName(result.Work),
             IsDeletedAtSuccess = true,
         };
     }
@@ -125,7 +117,7 @@ public class JobSchedules
     /// <returns>Completes when a quorum has stored the change.</returns>
     /// <exception cref="SwarmException">NotFound: the schedule does not exist.</exception>
     public virtual Task PauseAsync(string id, CancellationToken cancellationToken = default) =>
-        _client.Sink.SendAsync(new ClaimCommand { Action = ClaimAction.PauseSchedule, ScheduleId = CheckId(id) }, cancellationToken);
+        _client.Sink.SendAsync(new ClaimCommand { ScheduleId = CheckId(id), PauseSchedule = new() }, cancellationToken);
 
     /// <summary>Ends the pause of a schedule.</summary>
     /// <param name="id">The id of the schedule.</param>
@@ -133,7 +125,7 @@ public class JobSchedules
     /// <returns>Completes when a quorum has stored the change.</returns>
     /// <exception cref="SwarmException">NotFound: the schedule does not exist.</exception>
     public virtual Task ResumeAsync(string id, CancellationToken cancellationToken = default) =>
-        _client.Sink.SendAsync(new ClaimCommand { Action = ClaimAction.ResumeSchedule, ScheduleId = CheckId(id) }, cancellationToken);
+        _client.Sink.SendAsync(new ClaimCommand { ScheduleId = CheckId(id), ResumeSchedule = new() }, cancellationToken);
 
     /// <summary>Removes a schedule, if it exists. Jobs that it has added continue.</summary>
     /// <param name="id">The id of the schedule.</param>
@@ -141,7 +133,7 @@ public class JobSchedules
     /// <returns>Completes when a quorum has stored the change.</returns>
     /// <exception cref="SwarmException">FailedPrecondition: the code has this schedule.</exception>
     public virtual Task RemoveAsync(string id, CancellationToken cancellationToken = default) =>
-        _client.Sink.SendAsync(new ClaimCommand { Action = ClaimAction.RemoveSchedule, ScheduleId = CheckId(id) }, cancellationToken);
+        _client.Sink.SendAsync(new ClaimCommand { ScheduleId = CheckId(id), RemoveSchedule = new() }, cancellationToken);
 
     private string CheckId(string id)
     {

@@ -106,7 +106,7 @@ internal sealed partial class ClaimController : IController
         {
             for (int shard = 0; shard < wanted && !claims.IsFull; shard++)
             {
-                var claim = new Claim { Work = work.Id, Key = shard.ToString(CultureInfo.InvariantCulture) };
+                var claim = new Claim { Work = work.Id, Key = shard.ToString(CultureInfo.InvariantCulture), Keyed = new() };
                 if (ClaimRecords.FindClaim(claims.Store, ClaimIds.Of(claim)) is null)
                 {
                     claims.Enqueue(claim);
@@ -355,7 +355,7 @@ internal sealed partial class ClaimController : IController
         if (work.Rules.IsHeldByCaller)
         {
             return context.TryChangeAll(work.Ready, (claims, claim) => claims.Grant(claim, _index.Hosts[claim.LeaseId].Lease))
-                && context.TryChangeAll(work.OnlyIfFree, static (claims, claim) => claims.Write(claim.WithState(State.Failed)));
+                && context.TryChangeAll(work.OnlyIfFree, static (claims, claim) => claims.Write(claim.WithState(State.Busy)));
         }
 
         while (
@@ -383,7 +383,8 @@ internal sealed partial class ClaimController : IController
 
     private bool TryWriteStatus(IControllerContext context, WorkIndex work, WorkStatus status)
     {
-        status.Waiting = work.Count(State.Waiting);
+        // A request for a busy lock counts toward the lock limit until its host has seen the answer.
+        status.Waiting = work.Count(State.Waiting) + work.Count(State.Busy);
         status.Running = work.Count(State.Running);
         status.Failed = work.Count(State.Failed);
         status.QuarantinedKeys.Clear();

@@ -50,24 +50,24 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public string LeaseId { get; } = claim.LeaseId;
 
-    public string Group { get; } = claim.Group;
+    public string Group { get; } = ClaimRecords.GetGroup(claim);
 
-    public string Partition { get; } = claim.Partition;
+    public string Partition { get; } = claim.Job?.Partition ?? "";
 
-    public int Priority { get; } = claim.Priority;
+    public int Priority { get; } = claim.Job?.Priority ?? 0;
 
     /// <summary>Gets the id of the claim for whose success this job waits. Empty if there is none.</summary>
     public string After => _rare?.After ?? "";
 
     /// <summary>Gets whether the job is not in its queue or its group yet, because it waits for other jobs.</summary>
     public bool IsHeldBack { get; } =
-        (claim.State == State.Waiting && (claim.After.Length > 0 || claim.WaitsForBatch)) || IsCancelledButWaits(claim);
+        claim is { State: State.Waiting, Job: { After.Length: > 0 } or { WaitsForBatch: true } } || IsCancelledButWaits(claim);
 
     /// <summary>Gets whether a backup has taken the job from its host after its cancellation. The controller must end it.</summary>
     public bool MustEnd { get; } = IsCancelledButWaits(claim);
 
     /// <summary>Gets whether the attempt counts for a rate, and has not reported its start.</summary>
-    public bool HasPermit { get; } = claim.Permit is not null;
+    public bool HasPermit { get; } = claim.Job?.Permit is not null;
 
     public string? ScheduleId => _rare?.ScheduleId;
 
@@ -90,7 +90,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
     /// <summary>Gets the deaths of which another job can still acquit this one.</summary>
     public string[] DeadLeaseIds => _rare?.DeadLeaseIds ?? [];
 
-    public int ResultBytes { get; } = claim.State == State.Succeeded ? claim.Data.Length : 0;
+    public int ResultBytes { get; } = claim.Job?.Result.Length ?? 0;
 
     public string[] UnreadableBy => _rare?.UnreadableBy ?? [];
 
@@ -102,15 +102,15 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
     /// <summary>Gets how many isolated suspects may share a host, including this one.</summary>
     public int TrialSize => Math.Max(1, _rare?.TrialSize ?? 0);
 
-    public bool IsOnProbation { get; } = claim.IsOnProbation;
+    public bool IsOnProbation { get; } = claim.Crashes is { IsOnProbation: true };
 
-    public bool MustConfirmStart { get; } = claim.MustConfirmStart;
+    public bool MustConfirmStart { get; } = claim.Crashes is { MustConfirmStart: true };
 
     public bool IsStopping { get; } = claim.Stop != Claim.Types.Stop.None;
 
-    public bool HasReturned { get; } = claim.HasReturned;
+    public bool HasReturned { get; } = claim.Keyed is { HasReturned: true };
 
-    public bool OnlyIfFree { get; } = claim.OnlyIfFree;
+    public bool OnlyIfFree { get; } = claim.Lock is { OnlyIfFree: true };
 
     /// <summary>Gets the end of a delay or a quarantine, the time at which an ended job is deleted, or the time of its failure.</summary>
     public DateTimeOffset? Due => _dueTicks == NotDue ? null : new DateTimeOffset(_dueTicks, TimeSpan.Zero);
@@ -119,16 +119,16 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     // Keys clear themselves in their own trials. If a second culprit were acquitted, it would crash the trial of innocent work.
     private static bool CanBeAcquitted(Claim claim) =>
-        claim is { DeadLeaseIds.Count: > 0, WasAcquitted: false } && ClaimRules.Of(claim.Work).IsJob;
+        claim is { Job: not null, Crashes: { DeadLeaseIds.Count: > 0, WasAcquitted: false } };
 
     private static bool IsCancelledButWaits(Claim claim) => claim is { State: State.Waiting, Stop: Claim.Types.Stop.Cancel };
 
     private static DateTimeOffset? GetDue(Claim claim, DateTimeOffset since) =>
         claim.State switch
         {
-            State.Waiting when claim.RunAtMs > 0 => DateTimeOffset.FromUnixTimeMilliseconds(claim.RunAtMs),
+            State.Waiting when claim.Job is { RunAtMs: > 0 } job => DateTimeOffset.FromUnixTimeMilliseconds(job.RunAtMs),
             State.Waiting when claim.DelayMs > 0 => since.After(TimeSpan.FromMilliseconds(claim.DelayMs)),
-            State.Succeeded or State.Cancelled => since.After(TimeSpan.FromMilliseconds(claim.KeepMs)),
+            State.Succeeded or State.Cancelled => since.After(TimeSpan.FromMilliseconds(claim.Job?.KeepMs ?? 0)),
             State.Failed => since.After(TimeSpan.FromMilliseconds(claim.DelayMs)),
             _ => null,
         };
@@ -152,18 +152,20 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
         public static RareFacts? Of(Claim claim)
         {
+            JobRecord? job = claim.Job;
+            CrashRecord? crashes = claim.Crashes;
             var facts = new RareFacts(
-                claim.State == State.Waiting ? claim.After : "",
-                claim.Planned?.ScheduleId,
+                job is not null && claim.State == State.Waiting ? job.After : "",
+                job?.Planned?.ScheduleId,
                 JobCauses.Of(claim),
-                claim.FailingSinceMs,
+                job?.FailingSinceMs ?? 0,
                 claim.FailedNodeId,
-                claim.CrashedHost,
+                crashes?.CrashedHost ?? "",
                 claim.CountLostHosts(),
-                (int)claim.TrialSize,
-                claim.LostLeaseIds.Count == 0 ? null : [.. claim.LostLeaseIds],
-                CanBeAcquitted(claim) ? [.. claim.DeadLeaseIds] : null,
-                claim.UnreadableBy.Count == 0 ? null : [.. claim.UnreadableBy]
+                (int)(crashes?.TrialSize ?? 0),
+                crashes is { LostLeaseIds.Count: > 0 } ? [.. crashes.LostLeaseIds] : null,
+                CanBeAcquitted(claim) ? [.. claim.Crashes.DeadLeaseIds] : null,
+                job is { UnreadableBy.Count: > 0 } ? [.. job.UnreadableBy] : null
             );
             return facts == None ? null : facts;
         }

@@ -226,9 +226,9 @@ internal sealed class ClaimIndex(KeySpreading spreading)
     private RecordEntry? ReadRecord(Resource resource, ControllerTime time)
     {
         int bytes = ClaimRecords.GetSize(resource);
-        if (ClaimRecords.ReadSchedule(resource) is { Job: not null, Rule: not null, Status: not null } schedule)
+        if (ClaimRecords.ReadSchedule(resource) is { Rule: not null, Status: not null } schedule)
         {
-            WorkIndex work = GetChangedWork(schedule.Job.Work);
+            WorkIndex work = GetChangedWork(schedule.Work);
             work.Schedules.Add(schedule);
             return new RecordEntry.Schedule(resource.Id, work, bytes, schedule.Id);
         }

@@ -15,7 +15,7 @@ internal static class JobLinks
     public static bool TryTellFollowers(IControllerContext context, ClaimIndex index, string id) =>
         index.Claims.GetValueOrDefault(id)?.State switch
         {
-            State.Succeeded => context.TryChangeAll(index.GetFollowers(id), static (claims, job) => claims.Enqueue(job.WithAfter(""))),
+            State.Succeeded => context.TryChangeAll(index.GetFollowers(id), static (claims, claim) => claims.Enqueue(claim.WithJob(claim.Job.WithAfter("")))),
             State.Cancelled => TryCancelFollowers(context, index, id),
             _ => true,
         };
@@ -29,27 +29,27 @@ internal static class JobLinks
     {
         JobBatch batch = ClaimRecords.ReadBatch(claims.Store.Get<Resource>(resourceId))!;
         claims.RemoveRecord(resourceId);
-        if (claims.Find(batch.Job) is not { WaitsForBatch: true } job)
+        if (claims.Find(batch.Job) is not { Job.WaitsForBatch: true } claim)
         {
             return;
         }
 
-        job.WaitsForBatch = false;
-        job.BatchCounts = batch.Ended;
-        if (job.State == State.Cancelled)
+        claim.Job.WaitsForBatch = false;
+        claim.Job.BatchCounts = batch.Ended;
+        if (claim.State == State.Cancelled)
         {
-            claims.Write(job);
+            claims.Write(claim);
             return;
         }
 
         if (batch.IsClosed)
         {
-            claims.Enqueue(job);
+            claims.Enqueue(claim);
             return;
         }
 
         claims.Fail(
-            job,
+            claim,
             $"its batch got no new job for {GoDuration.Format(ClaimLimits.MaxOpenBatchTime)}, and nobody has closed it, so it can be incomplete. "
                 + "Call CloseAsync after the last job. To run this job anyway, retry it"
         );

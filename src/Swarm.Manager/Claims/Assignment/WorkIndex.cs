@@ -12,7 +12,7 @@ internal sealed class WorkIndex(string id)
     private readonly Dictionary<string, SortedSet<ClaimEntry>> _groups = new(StringComparer.Ordinal);
     private readonly SortedSet<ClaimEntry> _delayed = new(ClaimEntry.ByDue);
     private readonly SortedSet<ClaimEntry> _failingHeads = new(ClaimEntry.ByFailingSince);
-    private readonly int[] _counts = new int[(int)State.Cancelled + 1];
+    private readonly int[] _counts = new int[(int)State.Busy + 1];
 
     public string Id { get; } = id;
 

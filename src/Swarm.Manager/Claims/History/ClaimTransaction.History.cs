@@ -42,53 +42,58 @@ internal sealed partial class ClaimTransaction
     }
 
     /// <summary>Ends the running attempt of a job, and adds it to the history. Without one, it adds only the end of the job.</summary>
-    /// <param name="job">The job, with the error of this attempt.</param>
+    /// <param name="claim">The job, with the error of this attempt.</param>
     /// <param name="outcome">The outcome.</param>
     /// <param name="details">What only the history keeps: the complete error, or the data. Null if there is nothing.</param>
-    public void EndRun(Claim job, Outcome outcome, JobRun? details = null)
+    public void EndRun(Claim claim, Outcome outcome, JobRun? details = null)
     {
+        if (claim.Job is not { } job)
+        {
+            return;
+        }
+
         JobRun? attempt = job.LastRun is { Outcome: Outcome.Running } running ? running : null;
         attempt?.Outcome = outcome;
         attempt?.EndedMs = NowMs;
-        if (outcome == Outcome.Released || !ClaimRules.Of(job.Work).IsJob)
+        if (outcome == Outcome.Released)
         {
             return;
         }
 
         JobRun run = details ?? new JobRun();
         run.MergeFrom(attempt);
-        run.Key = job.Key;
+        run.Key = claim.Key;
         run.Outcome = outcome;
-        run.AddedMs = ClaimExplanation.GetAddedMs(job);
+        run.AddedMs = ClaimExplanation.GetAddedMs(claim);
         run.EndedMs = NowMs;
-        run.Failures = job.Failures;
+        run.Failures = claim.Failures;
         run.Partition = job.Partition;
         run.Planned = job.Planned;
         run.Batch = job.Batch;
         if (outcome is Outcome.Failed or Outcome.Retried)
         {
-            run.Error = run.Error.Length > 0 ? run.Error : job.Error;
+            run.Error = run.Error.Length > 0 ? run.Error : claim.Error;
             run.ErrorType = job.ErrorType;
         }
 
         _runs ??= new(StringComparer.Ordinal);
-        if (!_runs.TryGetValue(job.Work, out List<JobRun>? runs))
+        if (!_runs.TryGetValue(claim.Work, out List<JobRun>? runs))
         {
             runs = [];
-            _runs.Add(job.Work, runs);
+            _runs.Add(claim.Work, runs);
         }
 
         runs.Add(run);
         _bytes += run.CalculateSize();
     }
 
-    private void StartRun(Claim job, HostLease lease)
+    private void StartRun(Claim claim, HostLease lease)
     {
-        long due = Math.Max(job.SinceMs + job.DelayMs, job.RunAtMs);
+        long due = Math.Max(claim.SinceMs + claim.DelayMs, claim.Job.RunAtMs);
         string host = Store.Get<Node>(lease.NodeId)?.Description?.Hostname is { Length: > 0 and <= ClaimLimits.MaxKeyLength } name
             ? name
             : lease.NodeId;
-        job.LastRun = new JobRun
+        claim.Job.LastRun = new JobRun
         {
             StartedMs = NowMs,
             WaitedMs = Math.Max(0, NowMs - due),

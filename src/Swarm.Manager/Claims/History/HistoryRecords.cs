@@ -58,5 +58,5 @@ internal static class HistoryRecords
 
     /// <summary>Gets the last runs of a schedule, the newest first.</summary>
     public static IEnumerable<JobRun> FindRuns(IStoreReader state, JobSchedule schedule) =>
-        Find(state, GetScheduleId(schedule.Job.Work, schedule.Id))?.Runs.Reverse() ?? [];
+        Find(state, GetScheduleId(schedule.Work, schedule.Id))?.Runs.Reverse() ?? [];
 }

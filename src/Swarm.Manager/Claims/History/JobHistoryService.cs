@@ -99,7 +99,6 @@ internal sealed class JobHistoryService(
             {
                 ClaimExplanation.RemoveData(details.Job);
                 details.HasData = false;
-                details.Result = ByteString.Empty;
             }
 
             return details;
@@ -234,27 +233,27 @@ internal sealed class JobHistoryService(
             };
         }
 
-        Claim job = stored ?? JobSearch.ToClaim(request.Work, runs[0]);
+        Claim claim = stored ?? JobSearch.ToClaim(request.Work, runs[0]);
         var details = new JobDetails
         {
-            Job = job,
+            Job = claim,
             IsStored = stored is not null,
             HasData = stored is { State: not State.Succeeded },
         };
-        if (job.State == State.Succeeded)
+        if (claim.State == State.Succeeded)
         {
             JobRun kept = runs.Find(static run => run.HasData) ?? new();
-            details.Result = stored is null ? kept.Result : stored.Data;
+            claim.Job.Result = stored?.Job.Result ?? kept.Result;
             details.HasData = kept.HasData;
-            job.Data = kept.Arguments;
-            job.Headers = kept.Headers;
+            claim.Job.Arguments = kept.Arguments;
+            claim.Job.Headers = kept.Headers;
         }
 
         // The job keeps its last attempt, also after the history has dropped it.
-        if (stored?.LastRun is { } last && !runs.Exists(run => (run.StartedMs, run.Outcome) == (last.StartedMs, last.Outcome)))
+        if (stored?.Job.LastRun is { } last && !runs.Exists(run => (run.StartedMs, run.Outcome) == (last.StartedMs, last.Outcome)))
         {
             bool hasError = last.Outcome is JobRun.Types.Outcome.Failed or JobRun.Types.Outcome.Retried;
-            details.Runs.Add(hasError ? last.WithError(job.Error).WithErrorType(job.ErrorType) : last);
+            details.Runs.Add(hasError ? last.WithError(claim.Error).WithErrorType(claim.Job.ErrorType) : last);
         }
 
         details.Runs.Add(runs.Select(ClaimExplanation.RemoveData));
@@ -266,7 +265,7 @@ internal sealed class JobHistoryService(
             }
         }
 
-        string batch = job.WaitsForBatch ? ClaimIds.Of(job) : job.Batch;
+        string batch = claim.Job.WaitsForBatch ? ClaimIds.Of(claim) : claim.Job.Batch;
         details.Batch = ClaimRecords.ReadBatch(state.Get<Resource>(ClaimRecords.GetBatchId(batch)));
         return details;
     }

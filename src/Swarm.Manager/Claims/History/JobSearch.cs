@@ -42,15 +42,14 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
                 Outcome.Failed => State.Failed,
                 _ => State.Cancelled,
             },
-            AddedMs = run.AddedMs,
             SinceMs = run.EndedMs,
             Failures = run.Failures,
             Error = ForeignText.Cut(ForeignText.Clean(run.Error), ClaimLimits.MaxErrorLength),
-            ErrorType = run.ErrorType,
+            Job = new() { AddedMs = run.AddedMs, ErrorType = run.ErrorType,
             Partition = run.Partition,
             Planned = run.Planned,
             Batch = run.Batch,
-            LastRun = ClaimExplanation.RemoveData(run.WithError("")),
+            LastRun = ClaimExplanation.RemoveData(run.WithError("")), },
         };
 
     /// <exception cref="SwarmException">The token of the page is not valid.</exception>
@@ -157,10 +156,10 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
         }
     }
 
-    private static bool IsSelected(ListJobsRequest request, Claim job) =>
-        IsSelected(request, job.Partition, job.SinceMs)
-        && (request.Cause == 0 || request.Cause == JobCauses.Of(job))
-        && job.Error.Contains(request.ErrorText, StringComparison.OrdinalIgnoreCase);
+    private static bool IsSelected(ListJobsRequest request, Claim claim) =>
+        IsSelected(request, claim.Job.Partition, claim.SinceMs)
+        && (request.Cause == 0 || request.Cause == JobCauses.Of(claim))
+        && claim.Error.Contains(request.ErrorText, StringComparison.OrdinalIgnoreCase);
 
     private static bool IsSelected(ListJobsRequest request, string partition, long sinceMs) =>
         (request.Partition.Length == 0 || request.Partition == partition)
@@ -179,7 +178,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
         try
         {
             ClaimFilterFields fields = FilterFields.ParseFrom(resource.Payload.Value.Span);
-            return fields.State == State.Waiting && IsSelected(request, fields.Partition, fields.SinceMs);
+            return fields.State == State.Waiting && IsSelected(request, fields.Job?.Partition ?? "", fields.SinceMs);
         }
         catch (InvalidProtocolBufferException)
         {

@@ -2,7 +2,7 @@
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Action = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Manager;
 
@@ -20,12 +20,12 @@ internal sealed partial class ClaimCommandBatch
         string id = command.ScheduleId;
         LabelValues.Require(ClaimIds.IsValidKey(id) && id.Length <= ClaimLimits.MaxScheduleIdLength, "the id of the schedule is not valid");
         JobSchedule? stored = claims.FindSchedule(id);
-        if (stored is { IsDeclared: true } && command.Action is Action.SetSchedule or Action.RemoveSchedule)
+        if (stored is { IsDeclared: true } && command.ActionCase is Action.SetSchedule or Action.RemoveSchedule)
         {
             throw Declared(stored);
         }
 
-        switch (command.Action)
+        switch (command.ActionCase)
         {
             case Action.SetSchedule:
                 return SetSchedule(command, stored);
@@ -37,9 +37,9 @@ internal sealed partial class ClaimCommandBatch
 
                 return Success;
             case Action.TriggerSchedule when stored is not null:
-                return Trigger(command.Claim, stored);
+                return Trigger(stored, command.Key, command.TriggerSchedule.KeepMs);
             case Action.PauseSchedule or Action.ResumeSchedule when stored is not null:
-                stored.IsPaused = command.Action == Action.PauseSchedule;
+                stored.IsPaused = command.ActionCase == Action.PauseSchedule;
                 claims.Write(stored);
                 return Success;
             default:
@@ -52,9 +52,9 @@ internal sealed partial class ClaimCommandBatch
 
     private ClaimResult SetSchedule(ClaimCommand command, JobSchedule? stored)
     {
-        ClaimRules rules = Validate(command);
+        ClaimRules rules = ValidateTarget(command);
         LabelValues.Require(rules.IsJob, "a schedule needs a queue");
-        ScheduleRule rule = ScheduledJobs.Validate(command.Rule);
+        ScheduleRule rule = ScheduledJobs.Validate(command.SetSchedule.Rule);
         if (!CronRule.TryCreateForJobs(rule.Expression, rule.TimeZone, default, out _, out string? error))
         {
             throw new SwarmException(
@@ -63,23 +63,22 @@ internal sealed partial class ClaimCommandBatch
             );
         }
 
-        Claim sent = ReadJob(command.Claim);
-        var job = new Claim
+        JobSpec sent = ValidateJob(command.SetSchedule.Job);
+        var job = new JobSpec
         {
-            Work = sent.Work,
-            Data = sent.Data,
+ Arguments = sent.Arguments,
             Headers = sent.Headers,
             Partition = sent.Partition,
             Priority = sent.Priority,
         };
-        WorkStatus work = GetQueue(command);
-        JobSchedule schedule = ScheduledJobs.Change(stored, command.ScheduleId, rule, job, claims.NowMs);
+        WorkStatus work = GetQueue(command.Work);
+        JobSchedule schedule = ScheduledJobs.Change(stored, command.ScheduleId, rule, work.Work, job, claims.NowMs);
         if (schedule.Equals(stored))
         {
             return Success;
         }
 
-        bool isNew = stored?.Job.Work != work.Work;
+        bool isNew = stored?.Work != work.Work;
         int growth = schedule.CalculateSize() - (isNew ? 0 : stored!.CalculateSize());
         if (growth > 0 && FindByteLimit(work, rules) is { } limit)
         {
@@ -92,24 +91,24 @@ internal sealed partial class ClaimCommandBatch
         return Success;
     }
 
-    private ClaimResult Trigger(Claim? sent, JobSchedule schedule)
+    private ClaimResult Trigger(JobSchedule schedule, string jobId, long keepMs)
     {
-        LabelValues.Require(sent is not null && ClaimIds.IsValidKey(sent.Key), "the id of the job is not valid");
-        LabelValues.Require(IsValidDelay(sent.KeepMs), "a time is negative, or longer than a year");
-        WorkStatus work = GetWork(schedule.Job.Work);
-        Claim job = ScheduledJobs.CreateJob(schedule, sent.Key, planned: null);
-        job.KeepMs = Math.Max(job.KeepMs, sent.KeepMs);
-        if (claims.Find(ClaimIds.Of(job)) is null)
+        LabelValues.Require(ClaimIds.IsValidKey(jobId), "the id of the job is not valid");
+        ValidateDelay(keepMs);
+        WorkStatus work = GetWork(schedule.Work);
+        Claim claim = ScheduledJobs.CreateJob(schedule, jobId, planned: null);
+        claim.Job.KeepMs = Math.Max(claim.Job.KeepMs, keepMs);
+        if (claims.Find(ClaimIds.Of(claim)) is null)
         {
             if (FindLimit(work, ClaimRules.Of(work.Work)) is { } limit)
             {
                 return ToResult(limit);
             }
 
-            AddBytes(work, claims.Enqueue(job));
+            AddBytes(work, claims.Enqueue(claim));
             work.Waiting++;
         }
 
-        return new ClaimResult { Claim = new Claim { Work = job.Work } };
+        return new ClaimResult { Work = claim.Work };
     }
 }

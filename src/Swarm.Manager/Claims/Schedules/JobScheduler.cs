@@ -52,8 +52,8 @@ internal static class JobScheduler
                 context.Log($"the schedule '{id}' of the code replaces the one that was set at run time");
             }
 
-            var job = new Claim { Work = work.Id, KeepMs = offer.KeepMs };
-            claims.Write(ScheduledJobs.Change(stored, id, offer.Schedule, job, claims.NowMs).WithIsDeclared(true));
+            var job = new JobSpec { KeepMs = offer.KeepMs };
+            claims.Write(ScheduledJobs.Change(stored, id, offer.Schedule, work.Id, job, claims.NowMs).WithIsDeclared(true));
         }
     }
 

@@ -62,7 +62,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     }
 
     /// <summary>Returns a schedule with a rule and a job. It keeps the pause, and as much of the history as still applies.</summary>
-    public static JobSchedule Change(JobSchedule? stored, string id, ScheduleRule rule, Claim job, long nowMs)
+    public static JobSchedule Change(JobSchedule? stored, string id, ScheduleRule rule, string work, JobSpec job, long nowMs)
     {
         JobSchedule changed = stored?.Clone() ?? new JobSchedule { Id = id, Status = new() };
         if (stored?.Rule.Expression != rule.Expression || stored.Rule.TimeZone != rule.TimeZone)
@@ -71,13 +71,14 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
             changed.Status.Rule = "";
         }
 
-        if (stored?.Job.Work != job.Work)
+        if (stored?.Work != work)
         {
             // The jobs of these entries are in another queue.
             changed.Status.History.Clear();
         }
 
         changed.Rule = rule;
+        changed.Work = work;
         changed.Job = job;
         return changed;
     }
@@ -85,15 +86,15 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     /// <summary>Creates a job of a schedule. Call it after the next time has been planned.</summary>
     public static Claim CreateJob(JobSchedule schedule, string key, DateTimeOffset? planned)
     {
-        Claim job = schedule.Job.WithKey(key);
-        job.Group = schedule.Rule.Overlap == Overlap.Allow ? "" : "schedule/" + schedule.Id;
-        job.Planned = new()
+        Claim claim = JobClaims.Create(schedule.Work, key, schedule.Job);
+        claim.Job.Group = schedule.Rule.Overlap == Overlap.Allow ? "" : "schedule/" + schedule.Id;
+        claim.Job.Planned = new()
         {
             ScheduleId = schedule.Id,
             TimeMs = planned?.ToUnixTimeMilliseconds() ?? 0,
             RetryUntilMs = schedule.Status.Next.ToTime()?.ToUnixTimeMilliseconds() ?? 0,
         };
-        return job;
+        return claim;
     }
 
     public bool TryReadRule(TimeZoneInfo? zone, [NotNullWhen(true)] out CronRule? rule, [NotNullWhen(false)] out string? error) =>
@@ -195,17 +196,17 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
             return;
         }
 
-        Claim job = CreateJob(changed, GetKey(run), run.Times.First.ToDateTimeOffset());
+        Claim claim = CreateJob(changed, GetKey(run), run.Times.First.ToDateTimeOffset());
 
         // The schedule must see how its job has ended.
-        job.KeepMs = Math.Max(job.KeepMs, 1);
-        if (job.Planned.RetryUntilMs <= claims.NowMs && TryReadRule(zone: null, out CronRule? rule, out _))
+        claim.Job.KeepMs = Math.Max(claim.Job.KeepMs, 1);
+        if (claim.Job.Planned.RetryUntilMs <= claims.NowMs && TryReadRule(zone: null, out CronRule? rule, out _))
         {
             // Further missed times wait. They must not take the retries of this one.
-            job.Planned.RetryUntilMs = rule.GetNext(DateTimeOffset.FromUnixTimeMilliseconds(claims.NowMs))?.ToUnixTimeMilliseconds() ?? 0;
+            claim.Job.Planned.RetryUntilMs = rule.GetNext(DateTimeOffset.FromUnixTimeMilliseconds(claims.NowMs))?.ToUnixTimeMilliseconds() ?? 0;
         }
 
-        claims.Enqueue(job);
+        claims.Enqueue(claim);
     }
 
     private string GetKey(PlannedRun run)

@@ -95,9 +95,9 @@ public sealed class ClusterMetricsTests : IDisposable
             static void AddJob(Swarm.Manager.ClaimTransaction claims)
             {
                 Swarm.Manager.ClaimRecords.Write(claims.Store, new Api.Ext.WorkStatus { Work = Job });
-                claims.Enqueue(new Api.Ext.Claim { Work = Job, Key = "a" });
-                claims.Enqueue(new Api.Ext.Claim { Work = Job, Key = "b" });
-                claims.End(new Api.Ext.Claim { Work = Job, Key = "c" }, Api.Ext.Claim.Types.State.Failed);
+                claims.Enqueue(Core.Internal.JobClaims.Create(Job, "a", new()));
+                claims.Enqueue(Core.Internal.JobClaims.Create(Job, "b", new()));
+                claims.End(Core.Internal.JobClaims.Create(Job, "c", new()), Api.Ext.Claim.Types.State.Failed);
             }
         });
 

@@ -130,9 +130,9 @@ internal sealed partial class SimulatedHosts
                     task.DesiredState <= Api.TaskState.Running && ReplicaCrashes.Of(task) is { Phase: not SuspectPhase.Cleared }
                 ) == true;
 
-        static bool IsOnProbation(Claim claim) => claim.IsOnProbation && ClaimRules.Of(claim.Work).IsEndless;
+        static bool IsOnProbation(Claim claim) => claim.Crashes is { IsOnProbation: true } && ClaimRules.Of(claim.Work).IsEndless;
 
-        static bool IsQuarantined(Claim claim) => claim is { State: Claim.Types.State.Failed, Quarantines: > 0 };
+        static bool IsQuarantined(Claim claim) => claim is { State: Claim.Types.State.Failed, Crashes.Quarantines: > 0 };
 
         IEnumerable<Claim> Claims() =>
             FindLeader()

@@ -66,7 +66,7 @@ internal sealed partial class SimulatedHosts
         Claim? job = ClaimRecords.FindClaim(FindLeader()!.Node.Manager!.Writer.Committed, $"queue/report/{id}");
 
         // Without volumes, the jobs of a lost manager wait for its replacement, whether it is dead or only sick.
-        bool isHeldBack = !HasVolumes && job is { State: Claim.Types.State.Waiting, LostLeaseIds.Count: > 0 };
+        bool isHeldBack = !HasVolumes && job is { State: Claim.Types.State.Waiting, Crashes.LostLeaseIds.Count: > 0 };
         Require(job is null or { State: Claim.Types.State.Succeeded } || isHeldBack, $"{id} is still {job?.State} after {limit}");
     }
 }

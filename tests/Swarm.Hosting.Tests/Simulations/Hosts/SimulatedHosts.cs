@@ -345,7 +345,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
             foreach (string key in work.QuarantinedKeys)
             {
                 if (
-                    ClaimRecords.FindClaim(state, $"{work.Work}/{key}")?.DeadLeaseIds.Count(Shop.HasDied)
+                    ClaimRecords.FindClaim(state, $"{work.Work}/{key}")?.Crashes?.DeadLeaseIds.Count(Shop.HasDied)
                     >= Core.Internal.ClaimLimits.MaxDeaths
                 )
                 {

@@ -7,7 +7,7 @@ using Swarm.Manager;
 using Swarm.Runtime;
 using Swarm.Store;
 using Swarm.Testing;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 using NodeRole = Swarm.Api.NodeRole;
 
 namespace Swarm.Hosting.Tests.Claims;
@@ -86,8 +86,20 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
     public SwarmException Fails(int host, Func<Caller, Task> call) => Assert.ThrowsAny<SwarmException>(() => Call(host, call));
 
     /// <summary>Sends any command with the identity of a host.</summary>
+    public void Send(int host, ClaimCommand command) => Call(host, c => c.Runner.CallAsync(command, default));
+
+    /// <summary>Sends an action with an empty body for a claim.</summary>
     public void Send(int host, ClaimAction action, Claim claim) =>
-        Call(host, c => c.Runner.CallAsync(new ClaimCommand { Action = action, Claim = claim }, default));
+        Send(host, WithAction(new ClaimCommand { Work = claim.Work, Key = claim.Key, FencingToken = claim.FencingToken }, action));
+
+    /// <summary>Copies a command, and gives it an action with an empty body.</summary>
+    public static ClaimCommand WithAction(ClaimCommand target, ClaimAction action)
+    {
+        ClaimCommand command = target.Clone();
+        Google.Protobuf.Reflection.FieldDescriptor field = ClaimCommand.Descriptor.Fields[(int)action];
+        field.Accessor.SetValue(command, field.MessageType.Parser.ParseFrom(Array.Empty<byte>()));
+        return command;
+    }
 
     public string Enqueue(string id, string? group = null, int host = 0) =>
         Call(host, c => c.Jobs.EnqueueAsync(new Mail(id), new() { Id = id, Group = group })).Id;

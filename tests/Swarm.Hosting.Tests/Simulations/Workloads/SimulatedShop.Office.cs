@@ -84,7 +84,7 @@ internal sealed partial class SimulatedShop
         if (
             ListClaims("queue/step/")
                 .Concat(ListClaims("queue/call.failed/"))
-                .Any(static job => job.State == Claim.Types.State.Failed && job.Deaths > 0)
+                .Any(static job => job.State == Claim.Types.State.Failed && job.Crashes?.Deaths > 0)
         )
         {
             return null;
@@ -135,7 +135,7 @@ internal sealed partial class SimulatedShop
         {
             _tokensOfBigTenant.Add(attempt.FencingToken);
         }
-        else if (IsCalmSince(call.Enqueued) && attempt is { Number: 1, Run.Claim.LostLeaseIds: [] })
+        else if (IsCalmSince(call.Enqueued) && attempt is { Number: 1, Run.Claim.Crashes: null or { LostLeaseIds: [] } })
         {
             int turns = _tokensOfBigTenant.Count(token => attempt.Run!.Claim.Position < token && token < attempt.FencingToken);
             Require(turns <= MaxTurnsOfOthers, $"{attempt.Partition} has waited for {turns} jobs of the big tenant");
@@ -202,7 +202,7 @@ internal sealed partial class SimulatedShop
         }
 
         _races.Remove(step.Other);
-        bool isFirstGrant = IsCalmSince(race.Enqueued) && attempt.Number == 1 && claim.LostLeaseIds.Count == 0;
+        bool isFirstGrant = IsCalmSince(race.Enqueued) && attempt.Number == 1 && claim.Crashes is null or { LostLeaseIds: [] };
         Require(
             WasClockSet || !isFirstGrant || !(race.LowToken < attempt.FencingToken),
             $"{attempt.JobId} has started after a lower priority"

@@ -147,7 +147,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         {
             if (ClaimRecords.ReadClaim(resource) is { } claim && claim.CountLostHosts() == ClaimLimits.MaxDeaths)
             {
-                _explainedDeaths.UnionWith([.. claim.DeadLeaseIds, .. claim.LostLeaseIds]);
+                _explainedDeaths.UnionWith([.. claim.Crashes.DeadLeaseIds, .. claim.Crashes.LostLeaseIds]);
             }
         }
 
@@ -156,7 +156,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         )
         {
             // A lease can get an order and end between two calls.
-            foreach (string leaseId in order.LostLeaseIds.Append(order.LeaseId))
+            foreach (string leaseId in (order.Crashes?.LostLeaseIds ?? []).Append(order.LeaseId))
             {
                 if (ClaimRecords.FindLease(state, leaseId) is { } lease && _processes.TryGetValue(lease.ProcessId, out SimulatedHost? host))
                 {
@@ -233,7 +233,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
 
         Claim[] succeeded = Array.FindAll(claims, static c => c is { Work: "queue/call", State: Claim.Types.State.Succeeded });
         if (
-            Array.Find(succeeded, static c => c.LastRun is not { Outcome: JobRun.Types.Outcome.Succeeded, Host.Length: > 0 }) is { } unknown
+            Array.Find(succeeded, static c => c.Job.LastRun is not { Outcome: JobRun.Types.Outcome.Succeeded, Host.Length: > 0 }) is { } unknown
         )
         {
             return $"this job does not know its last attempt: {unknown}";
@@ -263,14 +263,15 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         ClaimRun run = attempt.Run!;
         _hostsOfJob.TryAdd(attempt.JobId, []);
         _hostsOfJob[attempt.JobId].Add(host);
-        Require(!NodesStay || run.Claim.Deaths <= _stops.Keys.Count(HasDied), $"{run.Id} is blamed for more deaths than there were");
-        if (run.Claim.DeadLeaseIds.Count > 0)
+        CrashRecord crashes = run.Claim.Crashes ?? new();
+        Require(!NodesStay || crashes.Deaths <= _stops.Keys.Count(HasDied), $"{run.Id} is blamed for more deaths than there were");
+        if (crashes.DeadLeaseIds.Count > 0)
         {
             _suspects.RemoveAll(other =>
-                other.Host.Crashed || !other.Run.IsHeld || _explainedDeaths.Overlaps(other.Run.Claim.DeadLeaseIds)
+                other.Host.Crashed || !other.Run.IsHeld || _explainedDeaths.Overlaps(other.Run.Claim.Crashes.DeadLeaseIds)
             );
             bool isAlone = !_suspects.Exists(other =>
-                other.Host == host && Math.Max(other.Run.Claim.DeadLeaseIds.Count, run.Claim.DeadLeaseIds.Count) > 1
+                other.Host == host && Math.Max(other.Run.Claim.Crashes.DeadLeaseIds.Count, crashes.DeadLeaseIds.Count) > 1
             );
             Require(isAlone || !run.IsHeld, $"{run.Id} shares {host.Name} with another suspect after two deaths");
             _suspects.Add((host, run));
@@ -406,8 +407,8 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             await Task.Delay(job.Time, branch.Host.Time, cancellationToken);
             if (job.Crashes)
             {
-                Claim claim = attempt.Run!.Claim;
-                string[] lost = [.. claim.DeadLeaseIds, .. claim.LostLeaseIds];
+                CrashRecord crashes = attempt.Run!.Claim.Crashes ?? new();
+                string[] lost = [.. crashes.DeadLeaseIds, .. crashes.LostLeaseIds];
                 branch.Shop._explainedDeaths.UnionWith(lost.Length + 1 == ClaimLimits.MaxDeaths ? lost : []);
                 branch.Shop.Crash(branch.Host);
                 await Task.Delay(Timeout.InfiniteTimeSpan, branch.Host.Time, CancellationToken.None);
