@@ -2,7 +2,7 @@
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using ClaimAction = Swarm.Api.Ext.ClaimCommand.Types.Action;
+using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Hosting;
 
@@ -243,7 +243,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         _kept.Remove(run);
         run.KeptUntil = null;
         _stopping.Remove(run);
-        run.Stage = report.Action == ClaimAction.Returned ? RunStage.Returned : RunStage.Ended;
+        run.Stage = report.ActionCase == ClaimAction.Returned ? RunStage.Returned : RunStage.Ended;
         if (run.Stage == RunStage.Ended)
         {
             run.SetGone();
@@ -378,7 +378,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     {
         run.SetGone();
         run.Stage = RunStage.Ended;
-        Outputs.Enqueue(new RunOutput.Report(run, run.CreateReport(ClaimAction.Released)));
+        Outputs.Enqueue(new RunOutput.Report(run, run.CreateRelease()));
     }
 
     private sealed class StartQueue(ClaimWork work)

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
@@ -8,8 +7,7 @@ using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
-using Action = Swarm.Api.Ext.ClaimCommand.Types.Action;
-using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
+using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 using State = Swarm.Api.Ext.Claim.Types.State;
 using Stop = Swarm.Api.Ext.Claim.Types.Stop;
 
@@ -18,9 +16,6 @@ namespace Swarm.Manager;
 /// <summary>Executes the commands of one call. Each command checks everything before its first write, so it fails alone. Not thread-safe.</summary>
 internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICallerIdentity caller, ManagerStatusList managers)
 {
-    private const int MaxUnreadableBy = 64;
-    private const int TraceIdLength = 32;
-
     // The size of the claim of a lock.
     private const int LockBytes = 300;
 
@@ -76,108 +71,90 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             Reason = error.Reason ?? "",
         };
 
-    private static ClaimRules Validate(ClaimCommand command)
+    private static ClaimRules ValidateTarget(ClaimCommand command)
     {
-        Claim? sent = command.Claim;
-        LabelValues.Require(sent is not null && ClaimIds.IsValidWork(sent.Work), "the name of the work is not valid");
-        LabelValues.Require(sent.Key.Length == 0 || ClaimIds.IsValidKey(sent.Key), "the key is too long, or has a control character");
-        LabelValues.Require(sent.Group.Length == 0 || ClaimIds.IsValidKey(sent.Group), "the group is too long, or has a control character");
-        LabelValues.Require(IsValidDelay(sent.DelayMs) && IsValidDelay(sent.KeepMs), "a time is negative, or longer than a year");
-        int maxBytes = command.Action is Action.Add or Action.SetSchedule ? ClaimLimits.MaxArgumentBytes : ClaimLimits.MaxResultBytes;
-        LabelValues.Require(sent.Data.Length <= maxBytes && sent.Error.Length <= ClaimLimits.MaxErrorLength, "the data is too large");
-        LabelValues.Require(sent.Progress is not { Text.Length: > ClaimLimits.MaxKeyLength }, "the text of the progress is too long");
-        LabelValues.Require(sent.ErrorType.Length <= ClaimLimits.MaxKeyLength, "the type of the error is too long");
-        LabelValues.Require(
-            command
-                is { Run: not { Error.Length: > ClaimLimits.MaxMessagesLength }, StackTrace.Length: <= ClaimLimits.MaxStackTraceLength },
-            "the exception is too large"
-        );
-        return ClaimRules.Of(sent.Work);
+        LabelValues.Require(ClaimIds.IsValidWork(command.Work), "the name of the work is not valid");
+        LabelValues.Require(command.Key.Length == 0 || ClaimIds.IsValidKey(command.Key), "the key is too long, or has a control character");
+        return ClaimRules.Of(command.Work);
     }
+
+    private static void ValidateDelay(long milliseconds) => LabelValues.Require(IsValidDelay(milliseconds), "a time is negative, or longer than a year");
 
     private static bool IsValidDelay(long milliseconds) => milliseconds >= 0 && milliseconds <= ClaimLimits.MaxDelay.TotalMilliseconds;
 
     private static SwarmException WrongState(Claim claim, string problem) =>
         new(SwarmErrorCode.FailedPrecondition, $"{ClaimIds.Describe(claim)} {problem}");
 
-    private static Claim Require(Claim? stored, Claim sent) =>
+    private static string DescribeTarget(ClaimCommand command) => ClaimIds.Describe(new Claim { Work = command.Work, Key = command.Key });
+
+    private static Claim Require(Claim? stored, ClaimCommand command) =>
         stored
-        ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{ClaimIds.Describe(sent)} does not exist")
+        ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{DescribeTarget(command)} does not exist")
         {
             Reason = ClaimReasons.ClaimNotFound,
         };
 
     private ClaimResult Apply(ClaimCommand command)
     {
+        Action action = command.ActionCase;
+        LabelValues.Require(
+            action != Action.None,
+            "the command has no action, or was created by an incompatible version. Create it again with the version that the managers run"
+        );
         if (caller.Role == CallerRole.JobClient)
         {
             RequireEnqueueOrRead(command);
         }
 
-        if (command.Action is >= Action.SetSchedule and <= Action.TriggerSchedule)
+        if (action is >= Action.SetSchedule and <= Action.TriggerSchedule)
         {
             return ChangeSchedule(command);
         }
 
-        ClaimRules rules = Validate(command);
-        Claim sent = command.Claim;
-        Claim? stored = claims.Find(ClaimIds.Of(sent));
-        switch (command.Action)
+        ClaimRules rules = ValidateTarget(command);
+        if (!rules.Has(action))
         {
-            case Action.Get:
-            case Action.Watch when rules.Has(command.Action):
+            string advice = ClaimRules.Queue.Has(action) ? "Select a queue" : "Select another kind of work";
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(command.Work)} has no action {action}. {advice}");
+        }
+
+        Claim? stored = claims.Find(ClaimIds.Of(command));
+        switch (action)
+        {
+            case Action.Get or Action.Watch:
                 return new ClaimResult { Claim = stored is null ? null : Read(stored) };
-            case Action.Add:
-                return rules.IsJob ? AddJob(command, stored) : Add(command, stored, rules);
+            case Action.Enqueue:
+                return AddJob(command, stored);
+            case Action.AddKey or Action.AcquireLock:
+                return Add(command, stored, rules);
             case Action.Cancel:
-                Cancel(sent, stored, rules);
+                Cancel(command.Work, stored, rules);
                 break;
-            case Action.Delete when rules.Has(command.Action):
-                Delete(sent.State == State.Failed && stored?.State != State.Failed ? null : stored);
+            case Action.Delete:
+                Delete(stored);
                 break;
-            case Action.Retry when rules.Has(command.Action):
-                Retry(sent, Require(stored, sent));
+            case Action.DeleteIfFailed:
+                Delete(stored?.State == State.Failed ? stored : null);
+                break;
+            case Action.Retry:
+                ValidateDelay(command.Retry.KeepMs);
+                Retry(Require(stored, command), command.Retry.KeepMs);
                 break;
             case Action.Revoke:
-                Revoke(sent, Require(stored, sent), rules);
+                Revoke(Require(stored, command), command.FencingToken, rules);
                 break;
-            case Action.Pause or Action.Resume when rules.Has(command.Action):
-                GetWork(sent.Work).IsPaused = command.Action == Action.Pause;
+            case Action.Pause or Action.Resume:
+                GetWork(command.Work).IsPaused = action == Action.Pause;
                 break;
             case Action.RemoveWork:
-                RemoveWork(GetWork(sent.Work));
+                RemoveWork(GetWork(command.Work));
                 break;
-            case Action.Checkpoint when rules.Has(command.Action):
-                SaveCheckpoint(sent, stored);
-                break;
-            case Action.Extend when rules.Has(command.Action):
-                Extend(sent, stored);
-                break;
-            case Action.Started when rules.Has(command.Action):
-                OnStarted(sent, stored);
-                break;
-            case Action.Starting or Action.Survived when rules.Has(command.Action):
-                UpdateSuspect(command, stored);
-                break;
-            case Action.Progress when rules.Has(command.Action):
-                // ClaimService keeps it in memory.
-                break;
-            case Action.CloseBatch when rules.Has(command.Action):
-                claims.CloseBatch(ClaimIds.Of(sent));
-                break;
-            case Action.Returned or Action.Succeeded or Action.Failed or Action.Released or Action.Unreadable:
-                // A report can arrive twice, or after another host has got the claim.
-                if (IsLastHolder(stored, sent))
-                {
-                    Report(command, stored, rules);
-                }
-
+            case Action.CloseBatch:
+                claims.CloseBatch(ClaimIds.Of(command));
                 break;
             default:
-                throw new SwarmException(
-                    SwarmErrorCode.InvalidArgument,
-                    $"{ClaimIds.Describe(sent.Work)} has no action {command.Action}. Select a queue"
-                );
+                ApplyReport(command, stored);
+                break;
         }
 
         return Success;
@@ -186,12 +163,9 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
     private static void RequireEnqueueOrRead(ClaimCommand command)
     {
         if (
-            command.Action is not (Action.Add or Action.Get)
-            || command
-                is { IfExists: >= ClaimCommand.Types.IfExists.KeepWhileWaiting }
-                    or { Claim.WaitsForBatch: true }
-                    or { Claim.Batch.Length: > 0 }
-            || ClaimIds.GetKind(command.Claim?.Work ?? "") != WorkKind.Queue
+            command.ActionCase is not (Action.Enqueue or Action.Get)
+            || command.Enqueue is { IfExists: >= ClaimCommand.Types.IfExists.KeepWhileWaiting } or { WaitsForBatch: true } or { Batch.Length: > 0 }
+            || ClaimIds.GetKind(command.Work) != WorkKind.Queue
         )
         {
             throw new SwarmException(
@@ -244,14 +218,13 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
 
     private ClaimResult Add(ClaimCommand command, Claim? stored, ClaimRules rules)
     {
-        Claim sent = command.Claim;
-        LabelValues.Require(sent.Key.Length > 0, "the key is empty");
-        WorkStatus work = GetWorkWithFreeKeys(sent.Work, rules);
+        LabelValues.Require(command.Key.Length > 0, "the key is empty");
+        WorkStatus work = GetWorkWithFreeKeys(command.Work, rules);
         if (stored is { Stop: Stop.Cancel } && rules.IsKeySet)
         {
             // The owner of the removed key is still stopping. The new key starts after that, without its checkpoints.
             stored.Stop = Stop.Move;
-            stored.Data = ByteString.Empty;
+            stored.Keyed.Checkpoint = ByteString.Empty;
             stored.CheckpointNumber = ulong.MaxValue;
             claims.Write(stored);
         }
@@ -261,39 +234,38 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             return Success;
         }
 
-        work.Limit = command.Limit > 0 ? command.Limit : work.Limit;
         if (FindLimit(work, rules) is { } limit)
         {
             return ToResult(limit);
         }
 
-        AddBytes(work, claims.Enqueue(CreateClaim(sent, rules)));
+        Claim claim = rules.IsHeldByCaller ? CreateLock(command) : new Claim { Work = command.Work, Key = command.Key, Keyed = new() };
+        AddBytes(work, claims.Enqueue(claim));
         work.Waiting++;
         return Success;
     }
 
-    private Claim CreateClaim(Claim sent, ClaimRules rules)
+    private Claim CreateLock(ClaimCommand command)
     {
-        var claim = new Claim { Work = sent.Work, Key = sent.Key };
-        if (rules.IsHeldByCaller)
+        LockRecord sent = command.AcquireLock;
+        LabelValues.Require(ClaimIds.IsValidKey(sent.Name), "the lock name is empty, too long, or has a control character");
+        int slash = command.Key.LastIndexOf('/');
+        LabelValues.Require(slash > 0, "the key of a lock begins with its lease");
+        if (ClaimRecords.FindLease(claims.Store, command.Key[..slash]) is not { HasEnded: false } lease || lease.NodeId != caller.NodeId)
         {
-            LabelValues.Require(sent.Group.Length > 0, "the name of the lock is empty");
-            LabelValues.Require(
-                sent.Key.StartsWith(sent.LeaseId + "/", StringComparison.Ordinal),
-                "the key of a lock begins with its lease"
-            );
-            if (ClaimRecords.FindLease(claims.Store, sent.LeaseId) is not { HasEnded: false } lease || lease.NodeId != caller.NodeId)
-            {
-                throw new SwarmException(SwarmErrorCode.Unavailable, "this host has lost its lease. Try again in a moment");
-            }
-
-            claim.Group = sent.Group;
-            claim.LeaseId = lease.Id;
-            claim.NodeId = lease.NodeId;
-            claim.OnlyIfFree = sent.OnlyIfFree;
+            throw new SwarmException(SwarmErrorCode.Unavailable, "this host has lost its lease. Try again in a moment");
         }
 
-        return claim;
+        return new Claim
+        {
+            Work = command.Work,
+            Key = command.Key,
+            LeaseId = lease.Id,
+            NodeId = lease.NodeId,
+
+            // The copy has no unknown fields, so a host cannot store more than this.
+            Lock = new() { Name = sent.Name, OnlyIfFree = sent.OnlyIfFree },
+        };
     }
 
     private SwarmException? FindLimit(WorkStatus work, ClaimRules rules)
@@ -345,9 +317,9 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
         }
     }
 
-    private void Cancel(Claim sent, Claim? stored, ClaimRules rules)
+    private void Cancel(string work, Claim? stored, ClaimRules rules)
     {
-        GetWorkWithFreeKeys(sent.Work, rules);
+        GetWorkWithFreeKeys(work, rules);
         if (stored is not null && rules.IsHeldByCaller && stored.NodeId != caller.NodeId)
         {
             // Its caller would not be notified, and would wait for ever.
@@ -376,7 +348,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
         }
     }
 
-    private void Retry(Claim sent, Claim stored)
+    private void Retry(Claim stored, long keepMs)
     {
         if (stored.State == State.Succeeded)
         {
@@ -388,17 +360,21 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             throw WrongState(stored, "was cancelled, but still runs. Retry it after its end");
         }
 
-        stored.KeepMs = Math.Max(stored.KeepMs, sent.KeepMs);
-        stored.UnreadableBy.Clear();
+        if (stored.Job is { } job)
+        {
+            job.KeepMs = Math.Max(job.KeepMs, keepMs);
+            job.RunAtMs = 0;
+            job.UnreadableBy.Clear();
+        }
+
         if (stored.State == State.Waiting)
         {
             if (stored.CountLostHosts() >= ClaimLimits.MaxDeaths)
             {
                 // The hosts may never return. Without the oldest one, the job stays a suspect, and gets one further attempt.
-                stored.LostLeaseIds.RemoveAt(0);
+                stored.Crashes.LostLeaseIds.RemoveAt(0);
             }
 
-            stored.RunAtMs = 0;
             claims.Release(stored);
         }
         else if (stored.State == State.Failed && ClaimRules.Of(stored.Work).IsEndless)
@@ -409,16 +385,15 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
         {
             FollowAgain(stored);
             claims.ReturnToBatch(stored);
-            stored.RunAtMs = 0;
             stored.Failures = 0;
-            stored.Deaths = 0;
+            stored.Crashes?.Deaths = 0;
             stored.Error = "";
-            stored.ErrorType = "";
+            stored.Job?.ErrorType = "";
             claims.Enqueue(stored);
         }
     }
 
-    private void Revoke(Claim sent, Claim stored, ClaimRules rules)
+    private void Revoke(Claim stored, long fencingToken, ClaimRules rules)
     {
         RequireOperator();
         if (stored.State != State.Running)
@@ -426,7 +401,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
             throw WrongState(stored, "has no holder");
         }
 
-        if (stored.FencingToken != sent.FencingToken)
+        if (stored.FencingToken != fencingToken)
         {
             throw WrongState(stored, "has just got another holder. Check whether you still need to revoke it");
         }
@@ -466,210 +441,6 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
                 SwarmErrorCode.PermissionDenied,
                 "a worker cannot take work from other hosts. Use a manager or a client file"
             );
-        }
-    }
-
-    private bool IsLastHolder([NotNullWhen(true)] Claim? stored, Claim sent) =>
-        stored is { NodeId.Length: > 0 } && stored.NodeId == caller.NodeId && stored.FencingToken == sent.FencingToken;
-
-    private void SaveCheckpoint(Claim sent, Claim? stored)
-    {
-        if (!IsLastHolder(stored, sent) || stored.State != State.Running)
-        {
-            throw WrongState(sent, "no longer belongs to this host, so its checkpoint was not saved. Stop the work");
-        }
-
-        // A call that has timed out can arrive after a later one.
-        if (sent.CheckpointNumber <= stored.CheckpointNumber)
-        {
-            return;
-        }
-
-        ClaimRules rules = ClaimRules.Of(sent.Work);
-        int growth = sent.Data.Length - (rules.IsJob ? stored.Checkpoint : stored.Data).Length;
-        WorkStatus work = GetWork(sent.Work);
-
-        // The jobs of a full queue must be able to end.
-        bool mayGrow = rules.IsJob && !Space.IsOverfull(work.Bytes, claims.Counters.JobBytes);
-        if (growth > 0 && !mayGrow && FindByteLimit(work, rules) is { } limit)
-        {
-            throw limit;
-        }
-
-        AddBytes(work, growth);
-        if (rules.IsJob)
-        {
-            stored.Checkpoint = sent.Data;
-        }
-        else
-        {
-            stored.Data = sent.Data;
-        }
-
-        stored.CheckpointNumber = sent.CheckpointNumber;
-        claims.Write(stored);
-    }
-
-    private void Extend(Claim sent, Claim? stored)
-    {
-        if (IsLastHolder(stored, sent) && stored is { State: State.Running, IsLong: false })
-        {
-            stored.IsLong = true;
-            claims.Write(stored);
-        }
-    }
-
-    private void OnStarted(Claim sent, Claim? stored)
-    {
-        if (IsLastHolder(stored, sent) && stored.Permit is not null)
-        {
-            claims.UsePermit(stored);
-            claims.Write(stored);
-        }
-    }
-
-    private void UpdateSuspect(ClaimCommand report, Claim? stored)
-    {
-        if (!IsLastHolder(stored, report.Claim) || stored.State != State.Running)
-        {
-            throw WrongState(report.Claim, "no longer belongs to this host");
-        }
-
-        stored.MustConfirmStart = false;
-        stored.IsOnProbation &= report.Action != Action.Survived;
-        if (report is { Action: Action.Survived, IsFinal: true })
-        {
-            ClaimTransaction.ClearCrashes(stored);
-        }
-
-        claims.Write(stored);
-    }
-
-    // During a deployment, only the hosts with the new version can read a new job.
-    private bool TryPassOn(Claim stored)
-    {
-        if (stored.UnreadableBy.Count == MaxUnreadableBy || ClaimRecords.FindLease(claims.Store, stored.LeaseId) is not { } holder)
-        {
-            return false;
-        }
-
-        if (!stored.UnreadableBy.Contains(holder.ProcessId))
-        {
-            stored.UnreadableBy.Add(holder.ProcessId);
-            _leases ??= [.. ClaimRecords.GetAllLeases(claims.Store).Where(static lease => !lease.HasEnded)];
-            return _leases.Exists(lease => !stored.UnreadableBy.Contains(lease.ProcessId) && lease.Offers.Any(o => o.Work == stored.Work));
-        }
-
-        return false;
-    }
-
-    private void SetError(Claim stored, string error, string type)
-    {
-        int growth = error.Length + type.Length - stored.Error.Length - stored.ErrorType.Length;
-        if (growth > 0 && FindWork(stored.Work) is { } work)
-        {
-            if (ClaimRules.Of(work.Work).IsJob && Space.IsOverfull(work.Bytes, claims.Counters.JobBytes))
-            {
-                stored.Error = "";
-                stored.ErrorType = "";
-                stored.FailedNodeId = "";
-                return;
-            }
-
-            AddBytes(work, growth);
-        }
-
-        stored.Error = error;
-        stored.ErrorType = type;
-    }
-
-    // Adds what the host has measured to the attempt of a job. Returns what only the history keeps.
-    private JobRun ReadRun(ClaimCommand report, Claim job)
-    {
-        JobRun sent = report.Run ?? new();
-
-        // The result can arrive after the end of the lease.
-        JobRun attempt = job.LastRun ??= new();
-        attempt.Outcome = Outcome.Running;
-        attempt.DurationMs = IsValidDelay(sent.DurationMs) ? sent.DurationMs : 0;
-        attempt.TraceId = sent.TraceId is { Length: TraceIdLength } id && id.All(char.IsAsciiHexDigitLower) ? id : "";
-        attempt.StackTraceId = claims.AddStackTrace(job.Work, ForeignText.CleanLines(report.StackTrace));
-        if (report.Action != Action.Succeeded)
-        {
-            // A job that has no room for its error has none for its attempt. Then only the history has both.
-            bool hasRoom = job.Error.Length > 0;
-            job.LastRun = hasRoom ? attempt : null;
-            return (hasRoom ? new JobRun() : attempt).WithError(ForeignText.CleanLines(sent.Error));
-        }
-
-        ByteString result = report.Claim.Data;
-        return sent.HasData && job.Data.Length + job.Headers.Length + result.Length <= ClaimLimits.MaxHistoryDataBytes
-            ? new JobRun
-            {
-                HasData = true,
-                Arguments = job.Data,
-                Headers = job.Headers,
-                Result = result,
-            }
-            : new JobRun();
-    }
-
-    private void Report(ClaimCommand command, Claim stored, ClaimRules rules)
-    {
-        if (command.Action == Action.Returned)
-        {
-            stored.HasReturned = stored.State == State.Running;
-            claims.Write(stored);
-            return;
-        }
-
-        if (command.Action == Action.Unreadable && TryPassOn(stored))
-        {
-            stored.NodeId = "";
-            claims.Release(stored);
-            return;
-        }
-
-        Claim sent = command.Claim;
-        bool hasFailed = command.Action is Action.Failed or Action.Unreadable;
-        bool isOvertaken =
-            hasFailed && stored.Planned is { RetryUntilMs: > 0 } planned && planned.RetryUntilMs <= claims.NowMs + sent.DelayMs;
-        stored.FailedNodeId = hasFailed ? stored.NodeId : "";
-        stored.NodeId = "";
-        stored.Failures = sent.Failures;
-        SetError(stored, ForeignText.Clean(sent.Error), rules.IsJob ? ForeignText.Clean(sent.ErrorType) : "");
-        JobRun? details = rules.IsJob ? ReadRun(command, stored) : null;
-        if (rules.IsJob && command.Action == Action.Succeeded)
-        {
-            stored.Data = sent.Data;
-            stored.Headers = ByteString.Empty;
-            stored.Checkpoint = ByteString.Empty;
-            claims.End(stored, State.Succeeded, details);
-        }
-        else if (rules.IsJob && (command.IsFinal || isOvertaken) && stored.Stop != Stop.Cancel)
-        {
-            stored.IsFailedByLeader = command.Action == Action.Unreadable || !command.IsFinal;
-            claims.End(stored, State.Failed, details);
-        }
-        else
-        {
-            if (hasFailed && stored.Stop != Stop.Cancel)
-            {
-                claims.EndRun(stored, Outcome.Retried, details);
-            }
-
-            if (hasFailed && stored is { Group.Length: > 0, FailingSinceMs: 0 })
-            {
-                stored.FailingSinceMs = claims.NowMs;
-            }
-
-            // A key that keeps throwing exceptions never runs long enough to pass its probation.
-            if (hasFailed && rules.IsEndless && !CrashPolicy.IsRecent(stored.LastCrashMs, claims.NowMs))
-            {
-                ClaimTransaction.ClearCrashes(stored);
-            }
-
-            claims.Release(stored, sent.DelayMs);
         }
     }
 }
