@@ -12,6 +12,7 @@ namespace Swarm.Manager;
 /// <param name="NodeId">The id of the manager's node.</param>
 /// <param name="Writer">The writer of the store.</param>
 /// <param name="Admission">The only way to change the spec of a service.</param>
+/// <param name="Faults">Reports failing extensions to the log and the health check.</param>
 /// <param name="Statuses">The managers of the cluster and their status.</param>
 /// <param name="Parts">The parts that start and stop with the manager.</param>
 /// <param name="Mailboxes">Creates mailboxes. Also provides the clock.</param>
@@ -25,6 +26,7 @@ internal record ManagerContext(
     string NodeId,
     StoreWriter Writer,
     ServiceAdmission Admission,
+    ExtensionFaults Faults,
     ManagerStatusList Statuses,
     StartStopList Parts,
     IMailboxFactory Mailboxes,

@@ -11,6 +11,9 @@ internal static partial class ManagerLog
     [LoggerMessage(EventId = 201, Level = LogLevel.Warning, Message = "The write {Name} failed")]
     public static partial void WriteFailed(ILogger logger, string name, Exception error);
 
+    [LoggerMessage(EventId = 229, Level = LogLevel.Error, Message = "The {Extension} failed and will be retried in {Delay}: {Cause}")]
+    public static partial void ExtensionFailed(ILogger logger, string extension, string delay, string cause, Exception error);
+
     [LoggerMessage(EventId = 219, Level = LogLevel.Error, Message = "Unexpected error in a stream of {Request}. The stream ends")]
     public static partial void StreamFailed(ILogger logger, string request, Exception error);
 

@@ -33,6 +33,7 @@ public sealed class SwarmManager : IAsyncDisposable
     private readonly LeaseRenewals _leases;
     private readonly StateCheck _stateCheck;
     private readonly ClockCheck _clock;
+    private readonly ExtensionFaults _faults;
     private readonly CertificateIssuer _issuer;
     private readonly bool _hasPeers;
     private readonly Mailbox _mailbox;
@@ -80,6 +81,7 @@ public sealed class SwarmManager : IAsyncDisposable
         _hasPeers = options.HasPeers;
         Consensus = consensus;
         loggers ??= NullLoggerFactory.Instance;
+        _faults = new ExtensionFaults(loggers.CreateLogger<SwarmManager>());
         Mailbox store = options.StoreMailbox(mailboxes.CreateVital("store"));
         _clock = new ClockCheck(consensus, store.Time, mailboxes.CreateVital("clock-check"), loggers.CreateLogger<SwarmManager>());
         _parts.Add(_clock.Start, _clock.DisposeAsync);
@@ -162,6 +164,9 @@ public sealed class SwarmManager : IAsyncDisposable
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string ClockProblem => _clock.Problem;
+
+    /// <summary>Gets one line for each of the application's extensions that is failing on this manager. Empty if they all work.</summary>
+    public IReadOnlyList<string> ExtensionProblems => _faults.Problems;
 
     /// <summary>Gets whether a restore of a backup into this cluster has ended.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
@@ -421,6 +426,7 @@ public sealed class SwarmManager : IAsyncDisposable
             nodeId,
             writer,
             admission,
+            _faults,
             ManagerStatuses,
             _parts,
             mailboxes,

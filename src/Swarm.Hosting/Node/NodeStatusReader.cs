@@ -42,7 +42,7 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
             VotesAgainstItsOptions = manager is not null && !context.Configured.Cluster.CanVote,
             MissingManagers = [.. life.Managers.Missing.Union(FindMissingAsLeader(manager, credentials))],
             RecoveryAdvice = GetRecoveryAdvice(state, manager),
-            FeatureProblems = featureProblems,
+            FeatureProblems = [.. featureProblems, .. (manager?.ExtensionProblems ?? []).Select(static text => new FeatureProblem(text))],
             OtherCluster = state.OtherCluster,
             ClockProblem = manager?.ClockProblem ?? "",
             LoadProblem = life.Load.Current.Problem,

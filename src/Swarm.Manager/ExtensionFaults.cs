@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Immutable;
+using Microsoft.Extensions.Logging;
+using Swarm.Core.Internal;
+
+namespace Swarm.Manager;
+
+/// <summary>Tracks which of the application's extensions are failing on this manager, for the log and the health check. Thread-safe.</summary>
+internal sealed class ExtensionFaults(ILogger logger)
+{
+    private const int MaxMessageLength = 500;
+
+    private ImmutableSortedDictionary<string, string> _problems = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
+
+    /// <summary>Gets one line for each failing extension.</summary>
+    public IReadOnlyList<string> Problems => [.. Volatile.Read(ref _problems).Values];
+
+    /// <summary>Gets the backoff after a number of consecutive failures: 1 second after the first, doubling up to 1 minute.</summary>
+    public static TimeSpan GetRetryDelay(int failures) => TimeSpan.FromSeconds(Math.Min(60, 1 << Math.Clamp(failures - 1, 0, 6)));
+
+    /// <summary>Logs a failure, and degrades health until <see cref="Clear"/> is called.</summary>
+    /// <param name="extension">The kind and name, such as <c>controller 'night'</c>. Only its latest failure is kept.</param>
+    /// <param name="error">The exception.</param>
+    /// <param name="retryDelay">The time until the next attempt.</param>
+    /// <param name="subject">The object that was being processed, such as <c>service web</c>, or null.</param>
+    public void Report(string extension, Exception error, TimeSpan retryDelay, string? subject = null)
+    {
+        string cause = $"{(subject is null ? "" : subject + ": ")}{error.GetType().Name}: {error.Message}";
+        cause = ForeignText.Clean(ForeignText.Cut(cause, MaxMessageLength));
+        ImmutableInterlocked.Update(ref _problems, problems => problems.SetItem(extension, $"{extension} is failing: {cause}"));
+        ManagerLog.ExtensionFailed(logger, extension, GoDuration.Format(retryDelay), cause, error);
+    }
+
+    /// <summary>Removes an extension's failure, if any, because it recovered or this manager no longer runs it.</summary>
+    public void Clear(string extension) => ImmutableInterlocked.Update(ref _problems, static (all, key) => all.Remove(key), extension);
+}
