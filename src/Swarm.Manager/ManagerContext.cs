@@ -44,9 +44,9 @@ internal record ManagerContext(
 
     public ILogger CreateLogger<T>() => Loggers.CreateLogger<T>();
 
-    /// <summary>Runs a new reactor in each leadership term of this manager.</summary>
-    public void AddReactor<T>(Mailbox mailbox, Func<IReactor> create) =>
-        Parts.Add(new ReactorRunner(create, Writer, mailbox, CreateLogger<T>()));
+    /// <summary>Runs a new built-in reactor in each leadership term of this manager.</summary>
+    public void AddReactor(Mailbox mailbox, Func<IReactor> create) =>
+        Parts.Add(new ReactorRunner(mailbox.Name, create, Writer, mailbox, Faults));
 }
 
 /// <summary>

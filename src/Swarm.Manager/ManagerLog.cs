@@ -24,9 +24,6 @@ internal static partial class ManagerLog
     )]
     public static partial void BootstrapFailed(ILogger logger, Exception error);
 
-    [LoggerMessage(EventId = 215, Level = LogLevel.Error, Message = "A reactor of the host program failed. It starts again in {Wait}")]
-    public static partial void ReactorFailed(ILogger logger, string wait, Exception error);
-
     [LoggerMessage(
         EventId = 218,
         Level = LogLevel.Warning,

@@ -389,10 +389,11 @@ public sealed class SwarmManager : IAsyncDisposable
             );
         }
 
-        manager.AddReactor<RestartLog>(manager.CreateMailbox("restart-log"), () => new RestartLog(manager.CreateLogger<RestartLog>()));
-        foreach (Func<IReactor> create in options.Reactors)
+        manager.AddReactor(manager.CreateMailbox("restart-log"), () => new RestartLog(manager.CreateLogger<RestartLog>()));
+        foreach ((string name, Func<IReactor> create) in options.Reactors)
         {
-            manager.AddReactor<SwarmManager>(manager.CreateMailbox("reactor"), create);
+            var calls = new ApplicationCalls(manager.Mailboxes);
+            manager.Parts.Add(new ReactorRunner(name, create, manager.Writer, manager.CreateMailbox("reactor"), manager.Faults, calls));
         }
 
         if (bootstrap is not null)

@@ -92,11 +92,6 @@ public sealed class SwarmManagerOptions
     public IReadOnlyList<IPlacementPlugin> PlacementPlugins { get; set; } = [];
 
     /// <summary>
-    /// Functions that create the reactors of the application. The leader calls them at the start of each leadership term. Default: none.
-    /// </summary>
-    public IReadOnlyList<Func<IReactor>> Reactors { get; set; } = [];
-
-    /// <summary>
     /// gRPC services of the application. This manager serves them with its own services, and does not forward their calls. Callers on
     /// other machines can use only the methods in <see cref="Api.MethodRoles"/>. Default: none.
     /// </summary>
@@ -119,6 +114,19 @@ public sealed class SwarmManagerOptions
 
     /// <summary>Gets the function of <see cref="WrapStoreMailbox"/>.</summary>
     internal Func<Mailbox, Mailbox> StoreMailbox { get; private set; } = static mailbox => mailbox;
+
+    /// <summary>Gets the application's reactors, by name.</summary>
+    internal SortedDictionary<string, Func<IReactor>> Reactors { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Adds a reactor, replacing any earlier one with the same name.</summary>
+    /// <param name="name">Identifies the reactor in the log and the health check.</param>
+    /// <param name="create">Called at the start of each leadership term, and after each failure.</param>
+    public void AddReactor(string name, Func<IReactor> create)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentNullException.ThrowIfNull(create);
+        Reactors[name] = create;
+    }
 
     /// <summary>
     /// Wraps the mailbox of the store. So a test can give the controllers another clock than Raft, leases and certificates.

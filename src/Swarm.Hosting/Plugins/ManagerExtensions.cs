@@ -28,7 +28,7 @@ internal static class ManagerExtensions
 
         foreach (ReactorRegistration registration in services.GetServices<ReactorRegistration>())
         {
-            options.Reactors = [.. options.Reactors, () => registration.Create(services)];
+            options.AddReactor(registration.Name, () => registration.Create(services));
         }
 
         options.PlacementPlugins = [.. options.PlacementPlugins, .. CreatePlugins(services)];
@@ -112,7 +112,7 @@ internal static class ManagerExtensions
 internal sealed record ControllerRegistration(Func<IServiceProvider, IController> Create);
 
 /// <summary>A reactor that the application added.</summary>
-internal sealed record ReactorRegistration(Func<IServiceProvider, IReactor> Create);
+internal sealed record ReactorRegistration(string Name, Func<IServiceProvider, IReactor> Create);
 
 /// <summary>A placement plugin that the application added.</summary>
 internal sealed record PlacementPluginRegistration(Func<IServiceProvider, IPlacementPlugin> Create);

@@ -77,7 +77,7 @@ public static class SwarmBuilderExtensions
         where T : class, IReactor
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.Services.AddSingleton(new ReactorRegistration(static services => ActivatorUtilities.CreateInstance<T>(services)));
+        builder.Services.AddSingleton(new ReactorRegistration(typeof(T).ToString(), static services => ActivatorUtilities.CreateInstance<T>(services)));
         return builder;
     }
 

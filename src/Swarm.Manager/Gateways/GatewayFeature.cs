@@ -58,7 +58,7 @@ internal sealed class GatewayFeature : ManagerFeature
 
         Mailbox mailbox = manager.CreateMailbox("hosts");
         ILogger logger = manager.CreateLogger<HostKeeper>();
-        manager.AddReactor<HostKeeper>(mailbox, () =>
+        manager.AddReactor(mailbox, () =>
             new HostKeeper(manager.Writer, service, manager.Options.OrderCertificate, mailbox, logger)
         );
     }

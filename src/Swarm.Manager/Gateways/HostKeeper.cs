@@ -38,14 +38,14 @@ internal sealed class HostKeeper(
 
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Service, ObjectKind.Secret, ObjectKind.Cluster];
 
-    public Task OnStateAsync(ReactorContext context, CancellationToken cancellationToken)
+    public Task OnStateAsync(StoreView state, CancellationToken cancellationToken)
     {
         gateways.Changed = () => mailbox.Post(Request);
         Request();
         return Task.CompletedTask;
     }
 
-    public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, ReactorContext context, CancellationToken cancellationToken)
+    public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken)
     {
         static IEnumerable<KeyValuePair<string, string>> Labels(IStoreObject? o) =>
             LabelReader.GetLabels((o as Service)?.Spec?.Annotations);

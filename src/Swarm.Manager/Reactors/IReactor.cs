@@ -9,8 +9,9 @@ namespace Swarm.Manager;
 /// system. For decisions that only write to the store, use an <see cref="IController"/>.
 /// </summary>
 /// <remarks>
-/// The leader creates a new reactor for each leadership term, and disposes it at the end of the term. It calls one method at a time. After
-/// an error, it logs the error and creates the reactor again after a delay. So a change can be reported twice: effects must be idempotent.
+/// The leader creates a new reactor for each leadership term, and disposes it at the end of the term. It calls one method at a time. If a
+/// call throws or takes longer than a minute, the reactor is disposed and recreated with exponential backoff, and the log and health check name
+/// it. A change can therefore be reported twice, so effects must be idempotent. To change the cluster, use a <c>SwarmClient</c>.
 /// </remarks>
 public interface IReactor
 {
@@ -20,15 +21,15 @@ public interface IReactor
     /// <summary>
     /// Processes the complete state. Called first, and again if the reactor was so slow that changes were lost.
     /// </summary>
-    /// <param name="context">The state and the writer of the store.</param>
-    /// <param name="cancellationToken">Cancelled at the end of the leadership term. The method must then end soon.</param>
+    /// <param name="state">An immutable snapshot of the committed state.</param>
+    /// <param name="cancellationToken">Canceled if this call times out, or leadership is lost while it runs.</param>
     /// <returns>Completes when the reactor can process changes.</returns>
-    Task OnStateAsync(ReactorContext context, CancellationToken cancellationToken);
+    Task OnStateAsync(StoreView state, CancellationToken cancellationToken);
 
     /// <summary>Processes the committed changes of one log entry.</summary>
     /// <param name="changes">The changes, in order. Never empty. Never modify the objects.</param>
-    /// <param name="context">The state after the changes, and the writer of the store.</param>
-    /// <param name="cancellationToken">Cancelled at the end of the leadership term. The method must then end soon.</param>
+    /// <param name="state">An immutable snapshot of the state after the changes.</param>
+    /// <param name="cancellationToken">Canceled if this call times out, or leadership is lost while it runs.</param>
     /// <returns>Completes when the reactor can process the next changes.</returns>
-    Task OnChangesAsync(IReadOnlyList<StoreChange> changes, ReactorContext context, CancellationToken cancellationToken);
+    Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken);
 }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -7,16 +6,19 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Runs an <see cref="IReactor"/> of the application while this manager is the leader. Runs in its mailbox.</summary>
+/// <summary>Runs an <see cref="IReactor"/> while this manager is the leader. Runs in its mailbox.</summary>
+/// <param name="name">Identifies the reactor in the log and the health check.</param>
 /// <param name="create">Creates the reactor for a leadership term.</param>
 /// <param name="writer">The writer of the store.</param>
-/// <param name="mailbox">Runs the reactor.</param>
-/// <param name="logger">Receives errors.</param>
-internal sealed class ReactorRunner(Func<IReactor> create, StoreWriter writer, Mailbox mailbox, ILogger logger) : IStartable
+/// <param name="mailbox">Runs the change feed loop.</param>
+/// <param name="faults">Receives errors.</param>
+/// <param name="calls">Isolates an application's reactor. Null for built-in reactors, which run directly in the mailbox.</param>
+internal sealed class ReactorRunner(string name, Func<IReactor> create, StoreWriter writer, Mailbox mailbox, ExtensionFaults faults, ApplicationCalls? calls = null) : IStartable
 {
-    /// <summary>The delay before a reactor is created again after an error.</summary>
-    public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan DisposeTimeout = TimeSpan.FromSeconds(5);
 
+    private readonly string _extension = $"reactor '{name}'";
     private Task _running = Task.CompletedTask;
     private CancellationTokenSource? _term;
     private bool _stopped;
@@ -55,6 +57,7 @@ internal sealed class ReactorRunner(Func<IReactor> create, StoreWriter writer, M
     private async Task RunAsync(Task earlierTerm, CancellationTokenSource term)
     {
         await earlierTerm;
+        var backoff = new ExponentialBackoff(mailbox.Time, ExtensionFaults.GetRetryDelay(1), ExtensionFaults.GetRetryDelay(int.MaxValue));
         while (!term.IsCancellationRequested)
         {
             try
@@ -67,34 +70,42 @@ internal sealed class ReactorRunner(Func<IReactor> create, StoreWriter writer, M
             }
             catch (Exception e)
             {
-                ManagerLog.ReactorFailed(logger, GoDuration.Format(RetryDelay), e);
-                await DelayAsync(term.Token);
+                TimeSpan delay = backoff.Next();
+                faults.Report(_extension, e, delay);
+                await DelayAsync(delay, term.Token);
             }
         }
 
+        faults.Clear(_extension);
         term.Dispose();
     }
 
     private async Task RunOnceAsync(CancellationToken endOfTerm)
     {
-        IReactor reactor = create();
+        IReactor? reactor = null;
         try
         {
-            HashSet<ObjectKind> kinds = [.. reactor.Kinds];
+            HashSet<ObjectKind> kinds = [];
+            await CallAsync(_ =>
+            {
+                reactor = create();
+                kinds.UnionWith(reactor.Kinds);
+                return Task.CompletedTask;
+            }, endOfTerm);
             using FeedReader feed = writer.Feed.Subscribe(ChangeFeed.DefaultCapacity, kinds);
             while (await feed.WaitAsync(endOfTerm))
             {
                 while (feed.TryRead(out FeedItem? item))
                 {
-                    var context = new ReactorContext(item.View, writer);
                     StoreChange[] changes = [.. item.Changes.Where(c => kinds.Contains(c.Subject.Kind))];
                     if (item.IsReset)
                     {
-                        await reactor.OnStateAsync(context, endOfTerm);
+                        await CallAsync(token => reactor!.OnStateAsync(item.View, token), endOfTerm);
+                        faults.Clear(_extension);
                     }
                     else if (changes.Length > 0)
                     {
-                        await reactor.OnChangesAsync(changes, context, endOfTerm);
+                        await CallAsync(token => reactor!.OnChangesAsync(changes, item.View, token), endOfTerm);
                     }
 
                     endOfTerm.ThrowIfCancellationRequested();
@@ -106,15 +117,19 @@ internal sealed class ReactorRunner(Func<IReactor> create, StoreWriter writer, M
         }
         finally
         {
-            await DisposeReactorAsync(reactor);
+            // Disposal has its own key, so that a hung reactor is disposed too, which may unblock it.
+            await (calls?.RunAsync("dispose", _ => DisposeReactorAsync(reactor), DisposeTimeout, CancellationToken.None) ?? DisposeReactorAsync(reactor));
         }
     }
 
-    private async Task DelayAsync(CancellationToken endOfTerm)
+    private Task CallAsync(Func<CancellationToken, Task> code, CancellationToken endOfTerm) =>
+        calls?.RunAsync("call", code, CallTimeout, endOfTerm) ?? code(endOfTerm);
+
+    private async Task DelayAsync(TimeSpan delay, CancellationToken endOfTerm)
     {
         try
         {
-            await Task.Delay(RetryDelay, mailbox.Time, endOfTerm);
+            await Task.Delay(delay, mailbox.Time, endOfTerm);
         }
         catch (OperationCanceledException)
         {
@@ -122,7 +137,7 @@ internal sealed class ReactorRunner(Func<IReactor> create, StoreWriter writer, M
         }
     }
 
-    private static async ValueTask DisposeReactorAsync(IReactor reactor)
+    private static async Task DisposeReactorAsync(IReactor? reactor)
     {
         if (reactor is IAsyncDisposable asynchronous)
         {

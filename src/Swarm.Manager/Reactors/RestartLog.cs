@@ -13,9 +13,9 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
 {
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node, ObjectKind.Service, ObjectKind.Task];
 
-    public Task OnStateAsync(ReactorContext context, CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task OnStateAsync(StoreView state, CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, ReactorContext context, CancellationToken cancellationToken)
+    public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken)
     {
         foreach (StoreChange change in changes)
         {
@@ -28,7 +28,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
                     UpdateStarted(logger, service.Spec.Annotations.Name, StatusText.WithoutTags(service.UpdateStatus!.Message));
                     break;
                 case (ClusterTask old, ClusterTask task) when old.DesiredState <= TaskState.Complete && !old.ObservedState().IsTerminal():
-                    OnTask(task, context.State);
+                    OnTask(task, state);
                     break;
             }
         }

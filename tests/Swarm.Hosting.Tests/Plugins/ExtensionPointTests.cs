@@ -233,13 +233,13 @@ public sealed class ExtensionPointTests : IDisposable
     {
         public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Config];
 
-        public Task OnStateAsync(ReactorContext context, CancellationToken cancellationToken)
+        public Task OnStateAsync(StoreView state, CancellationToken cancellationToken)
         {
-            Report(context.State.All<Config>());
+            Report(state.All<Config>());
             return Task.CompletedTask;
         }
 
-        public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, ReactorContext context, CancellationToken cancellationToken)
+        public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken)
         {
             Report(changes.Select(static c => (Config)c.Subject));
             return Task.CompletedTask;

@@ -108,7 +108,7 @@ public sealed class HostKeeperTests
         Task following = gateways.Follow(new(), new NoClient(), call);
         var mailbox = new ThreadPoolMailboxFactory(harness.Time).Create("hosts");
         var keeper = new HostKeeper(harness.Writer, gateways, OrderAsync, mailbox, NullLogger.Instance);
-        await mailbox.RunAsync(() => keeper.OnStateAsync(new ReactorContext(harness.State, harness.Writer), default));
+        await mailbox.RunAsync(() => keeper.OnStateAsync(harness.State, default));
         await Eventually.TrueAsync(until, () => $"{Find(harness)}");
         await mailbox.RunAsync(() => keeper.DisposeAsync().AsTask());
         await stop.CancelAsync();

@@ -12,7 +12,7 @@ namespace Swarm.Manager.Tests.Reactors;
 public sealed class ReactorRunnerTests
 {
     [Fact]
-    public void Reactor_ReceivesTheState_ThenTheChangesOfItsKinds_AndCanWrite()
+    public void Reactor_ReceivesTheState_ThenTheChangesOfItsKinds()
     {
         var world = new ManagerWorld();
         var reactor = new Recorder();
@@ -23,7 +23,6 @@ public sealed class ReactorRunnerTests
         world.Until(() => reactor.Events.Count == 2);
 
         Assert.Equal(["state with 0 services", "Create web"], reactor.Events);
-        world.Until(() => world.State.All<Config>().Any(static c => c.Spec.Annotations.Name == "saw-web"));
     }
 
     [Fact]
@@ -51,7 +50,7 @@ public sealed class ReactorRunnerTests
 
         world.Until(() => reactors.Count == 2 && reactors[1].Events.Count == 1);
 
-        Assert.True(world.Loop.Now - failed >= ReactorRunner.RetryDelay);
+        Assert.True(world.Loop.Now - failed >= TimeSpan.FromSeconds(1));
     }
 
     private static Recorder Add(List<Recorder> reactors, bool fails = false)
@@ -61,7 +60,7 @@ public sealed class ReactorRunnerTests
     }
 
     private static void Start(ManagerWorld world, Func<IReactor> create) =>
-        new ReactorRunner(create, world.Manager.Writer, world.Mailbox, NullLogger.Instance).Start();
+        new ReactorRunner("test", create, world.Manager.Writer, world.Mailbox, new ExtensionFaults(NullLogger.Instance)).Start();
 
     private sealed class Recorder(bool fails = false) : IReactor, IDisposable
     {
@@ -71,25 +70,21 @@ public sealed class ReactorRunnerTests
 
         public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Service];
 
-        public Task OnStateAsync(ReactorContext context, CancellationToken cancellationToken)
+        public Task OnStateAsync(StoreView state, CancellationToken cancellationToken)
         {
-            Events.Add($"state with {context.State.Count<Service>()} services");
+            Events.Add($"state with {state.Count<Service>()} services");
             return fails ? throw new InvalidOperationException("a defect") : Task.CompletedTask;
         }
 
-        public async Task OnChangesAsync(IReadOnlyList<StoreChange> changes, ReactorContext context, CancellationToken cancellationToken)
+        public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken)
         {
             foreach (StoreChange change in changes)
             {
                 string name = ((Service)change.Subject).Spec.Annotations.Name;
                 Events.Add($"{change.Action} {name}");
-                var spec = new ConfigSpec { Annotations = new Annotations { Name = $"saw-{name}" } };
-                await context.Writer.SubmitAsync(
-                    "test.saw",
-                    tx => tx.Create(new Config { Id = tx.Ids.NewId(), Spec = spec }),
-                    cancellationToken
-                );
             }
+
+            return Task.CompletedTask;
         }
 
         public void Dispose() => IsDisposed = true;
