@@ -90,6 +90,7 @@ internal static class App
             NetworkCommands.Build(cli),
             HostCommands.Build(cli),
             VolumeCommands.Build(cli),
+            CustomResourceCommands.Build(cli),
             ImageCommands.Build(cli),
             BackupCommands.Backup(cli),
             BackupCommands.Restore(cli),

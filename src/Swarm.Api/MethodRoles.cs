@@ -111,6 +111,7 @@ public static class MethodRoles
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Clients/", "Create", "List", "Revoke");
         Add(table, Readers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.DashboardLinks/", "Create");
         Add(table, Writers, "/swarm.ext.v1.DataLocations/", "Forget");
+        Add(table, Writers, "/swarm.ext.v1.CustomResources/", "Put", "Remove");
         Add(table, Writers, "/swarm.ext.v1.Drains/", "Start");
         Add(table, Nodes, "/swarm.ext.v1.Departure/", "Announce", "AnnounceRestart");
         Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Exec/", "Start");

@@ -38,6 +38,8 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     internal Api.Ext.DataLocations.DataLocationsClient DataLocations { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
+    internal Api.Ext.CustomResources.CustomResourcesClient CustomResources { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+
     internal Api.Ext.Drains.DrainsClient Drains { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
     internal Api.Ext.Exec.ExecClient Exec { get; } = new(invoker);

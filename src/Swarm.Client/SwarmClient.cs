@@ -62,6 +62,7 @@ public partial class SwarmClient : IAsyncDisposable
         Clusters = new ClusterOperations(calls);
         Networks = new NetworkOperations(calls);
         Volumes = new VolumeOperations(calls);
+        Resources = new ResourceOperations(calls);
         Logs = new LogOperations(calls);
         Backups = new BackupOperations(calls);
         Clients = new ClientOperations(calls);
@@ -117,6 +118,9 @@ public partial class SwarmClient : IAsyncDisposable
 
     /// <summary>Gets the operations for cluster volumes.</summary>
     public virtual VolumeOperations Volumes { get; }
+
+    /// <summary>Gets the operations for custom resources.</summary>
+    public virtual ResourceOperations Resources { get; }
 
     /// <summary>Gets the operations for the output of tasks.</summary>
     public virtual LogOperations Logs { get; }

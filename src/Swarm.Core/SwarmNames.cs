@@ -25,6 +25,13 @@ public static class SwarmNames
     /// <returns>True if the name is valid.</returns>
     public static bool IsSecretName(ReadOnlySpan<char> name) => IsName(name, MaxSecretName, allowDot: true);
 
+    /// <summary>Explains why a custom resource's kind or name is invalid. Null if it is valid.</summary>
+    public static string? FindResourceNameProblem(string part, string value) =>
+        IsServiceName(value) && !value.Any(char.IsAsciiLetterUpper)
+            ? null
+            : $"'{ForeignText.Clean(ForeignText.Cut(value, 100))}' is not a valid resource {part}. Use up to {MaxServiceName} lowercase "
+                + "letters, digits, hyphens and underscores, starting and ending with a letter or digit";
+
     private static bool IsName(ReadOnlySpan<char> name, int max, bool allowDot)
     {
         if (name.IsEmpty || name.Length > max || !char.IsAsciiLetterOrDigit(name[0]) || !char.IsAsciiLetterOrDigit(name[^1]))

@@ -31,6 +31,9 @@ internal sealed class ExtensionFaults(ILogger logger)
         ManagerLog.ExtensionFailed(logger, extension, GoDuration.Format(retryDelay), cause, error);
     }
 
+    /// <summary>Sets an extension's line in the health check, without logging it.</summary>
+    public void Set(string extension, string problem) => ImmutableInterlocked.Update(ref _problems, all => all.SetItem(extension, problem));
+
     /// <summary>Removes an extension's failure, if any, because it recovered or this manager no longer runs it.</summary>
     public void Clear(string extension) => ImmutableInterlocked.Update(ref _problems, static (all, key) => all.Remove(key), extension);
 }

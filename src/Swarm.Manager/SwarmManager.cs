@@ -120,6 +120,7 @@ public sealed class SwarmManager : IAsyncDisposable
         new GatewayFeature(),
         new SharingFeature(),
         new BroadcastFeature(),
+        new CustomResourceFeature(),
     ];
 
     internal static string Version =>

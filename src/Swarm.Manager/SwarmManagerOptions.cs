@@ -118,6 +118,23 @@ public sealed class SwarmManagerOptions
     /// <summary>Gets the application's reactors, by name.</summary>
     internal SortedDictionary<string, Func<IReactor>> Reactors { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>Gets the functions that add the application's reconcilers to a manager, by resource kind.</summary>
+    internal SortedDictionary<string, Action<FeatureContext>> Reconcilers { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Adds the reconciler for a kind of custom resource, replacing any earlier one. The instance must be thread-safe.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">An option is out of range.</exception>
+    public void AddReconciler<TSpec, TStatus>(ResourceKind<TSpec, TStatus> kind, IReconciler<TSpec, TStatus> reconciler, Action<ReconcilerOptions>? configure = null)
+        where TSpec : class
+        where TStatus : class
+    {
+        ArgumentNullException.ThrowIfNull(kind);
+        ArgumentNullException.ThrowIfNull(reconciler);
+        var options = new ReconcilerOptions();
+        configure?.Invoke(options);
+        options.Validate();
+        Reconcilers[kind.Name] = manager => CustomResourceFeature.AddReconciler(manager, kind, reconciler, options);
+    }
+
     /// <summary>Adds a reactor, replacing any earlier one with the same name.</summary>
     /// <param name="name">Identifies the reactor in the log and the health check.</param>
     /// <param name="create">Called at the start of each leadership term, and after each failure.</param>

@@ -51,6 +51,7 @@ public sealed class MethodRolesTests
                 : Writers,
             ("Watch" or "Logs" or "Usage", _) or ("Rebalancing", "GetPlan" or "GetStatus") or ("Images", "List") => Readers,
             ("Rebalancing", "Start" or "Stop") or ("Revisions", "RollBack") or ("Images", _) => Writers,
+            ("CustomResources", "Put" or "Remove") => Writers,
             ("Revisions", "Promote") or ("DataLocations", "Forget") or ("Drains", "Start") => Writers,
             ("Exec", "Start") or ("Recovery", _) or ("Gateways", "Renew") => Writers | AllowedCallers.ExceptWorkers,
 

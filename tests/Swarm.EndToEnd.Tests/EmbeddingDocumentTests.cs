@@ -39,6 +39,19 @@ public sealed class EmbeddingDocumentTests : IDisposable
         Assert.Equal(expected, printed.Trim());
     }
 
+    [Fact]
+    public async Task Reconciler_AfterAnUpdate_ReportsTheNewStatus()
+    {
+        string printed = await DocumentedCode.RunAsync(
+            "docs/guides/custom-resources.md",
+            "class PagePublisher",
+            ("/mnt/www", _home),
+            ("/var/lib/app/node", Path.Combine(_home, "pages"))
+        );
+
+        Assert.Equal("Published 7 characters", printed.Trim());
+    }
+
     private async Task<string[]> RunAsync()
     {
         string printed = await DocumentedCode.RunAsync(

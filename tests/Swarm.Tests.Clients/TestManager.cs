@@ -62,6 +62,7 @@ internal sealed class TestManager : IAsyncDisposable
                 Api.Ext.Backup.BindService(new BackupService(Writer, Time, "test 1.0", options: backups)),
                 Api.Ext.Revisions.BindService(new RevisionService(Writer, Admission)),
                 Api.Ext.Rebalancing.BindService(new RebalanceService(Writer, Time)),
+                Api.Ext.CustomResources.BindService(new CustomResourceService(Writer)),
                 Api.Ext.Images.BindService(Images),
                 Api.Ext.Claims.BindService(_claims),
                 .. others ?? [],

@@ -31,6 +31,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
         "docker.swarmkit.v1.Control",
         "swarm.ext.v1.Claims",
         "swarm.ext.v1.Clients",
+        "swarm.ext.v1.CustomResources",
         "swarm.ext.v1.DashboardLinks",
         "swarm.ext.v1.DataLocations",
         "swarm.ext.v1.Drains",

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Api;
-
 namespace Swarm.Client;
 
 /// <summary>A change of a stored object. Immutable.</summary>
@@ -9,4 +7,4 @@ namespace Swarm.Client;
 /// <param name="Value">The object after the change. For a removed object, its last state. Do not change it.</param>
 /// <param name="Previous">The object before an update. Null for other kinds of changes. Do not change it.</param>
 public sealed record ObjectChange<T>(ObjectChangeKind Kind, T Value, T? Previous = null)
-    where T : class, IStoreObject;
+    where T : class;

@@ -153,6 +153,7 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
             Api.Objects.Object.ObjectOneofCase.Secret => o.Secret,
             Api.Objects.Object.ObjectOneofCase.Config => o.Config,
             Api.Objects.Object.ObjectOneofCase.Volume => o.Volume,
+            Api.Objects.Object.ObjectOneofCase.Resource => o.Resource,
             _ => null,
         };
 }

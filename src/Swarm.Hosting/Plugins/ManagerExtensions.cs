@@ -31,6 +31,11 @@ internal static class ManagerExtensions
             options.AddReactor(registration.Name, () => registration.Create(services));
         }
 
+        foreach (ReconcilerRegistration registration in services.GetServices<ReconcilerRegistration>())
+        {
+            registration.AddTo(options, services);
+        }
+
         options.PlacementPlugins = [.. options.PlacementPlugins, .. CreatePlugins(services)];
 
         // The same options can belong to a node that starts again, with new services.
@@ -113,6 +118,9 @@ internal sealed record ControllerRegistration(Func<IServiceProvider, IController
 
 /// <summary>A reactor that the application added.</summary>
 internal sealed record ReactorRegistration(string Name, Func<IServiceProvider, IReactor> Create);
+
+/// <summary>A reconciler that the application added.</summary>
+internal sealed record ReconcilerRegistration(string Kind, Action<SwarmManagerOptions, IServiceProvider> AddTo);
 
 /// <summary>A placement plugin that the application added.</summary>
 internal sealed record PlacementPluginRegistration(Func<IServiceProvider, IPlacementPlugin> Create);

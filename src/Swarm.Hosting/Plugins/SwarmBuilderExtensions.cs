@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Manager;
 using Swarm.Rpc;
@@ -78,6 +79,31 @@ public static class SwarmBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services.AddSingleton(new ReactorRegistration(typeof(T).ToString(), static services => ActivatorUtilities.CreateInstance<T>(services)));
+        return builder;
+    }
+
+    /// <summary>Adds the reconciler for a kind of custom resource. Add it on all nodes that can become managers.</summary>
+    /// <typeparam name="TReconciler">Resolved from a new scope for each call. Registered as scoped unless it is already registered.</typeparam>
+    /// <typeparam name="TSpec">The desired state, which clients write.</typeparam>
+    /// <typeparam name="TStatus">The observed state, which the reconciler reports.</typeparam>
+    /// <exception cref="InvalidOperationException">The kind already has a reconciler.</exception>
+    [Experimental("SWARM001")]
+    public static ISwarmBuilder AddReconciler<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TReconciler, TSpec, TStatus>(
+        this ISwarmBuilder builder, ResourceKind<TSpec, TStatus> kind, Action<ReconcilerOptions>? configure = null)
+        where TReconciler : class, IReconciler<TSpec, TStatus>
+        where TSpec : class
+        where TStatus : class
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(kind);
+        if (builder.Services.Any(s => s.ImplementationInstance is ReconcilerRegistration other && other.Kind == kind.Name))
+        {
+            throw new InvalidOperationException($"The kind '{kind.Name}' already has a reconciler. Call AddReconciler once per kind.");
+        }
+
+        builder.Services.TryAddScoped<TReconciler>();
+        builder.Services.AddSingleton(new ReconcilerRegistration(kind.Name, (manager, services) =>
+            manager.AddReconciler(kind, new ScopedReconciler<TReconciler, TSpec, TStatus>(services), configure)));
         return builder;
     }
 

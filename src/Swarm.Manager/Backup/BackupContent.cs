@@ -25,11 +25,14 @@ internal static class BackupContent
         [
             .. state
                 .All<Resource>()
+                .Where(static r => r.Kind != CustomResourceData.StoredKind)
                 .Select(static r => (r.Id, Order: GetRestoreOrder(r)))
                 .OrderBy(static r => r.Order)
                 .Select(static r => r.Id),
         ];
-        return GetObjects(state, ids.Select(id => state.Get<Resource>(id)!));
+
+        // Custom resources come last. Otherwise their reconcilers would recreate objects that are about to be restored.
+        return GetObjects(state, ids.Select(id => state.Get<Resource>(id)!)).Concat(state.ResourcesByKind(CustomResourceData.StoredKind));
     }
 
     /// <summary>Returns the objects in chunks.</summary>

@@ -9,7 +9,7 @@ namespace Swarm.Manager;
 
 /// <summary>
 /// Writes the objects of a backup to the store. If they fit into one log entry, the restore is one transaction. Otherwise, the first entry
-/// sets a label on the cluster that names the backup. The next entries create the objects, services last. The last entry writes the cluster
+/// sets a label on the cluster that names the backup. The next entries create the objects in order. The last entry writes the cluster
 /// settings and removes the label. After an interruption, the same restore can continue. It does not change objects that users have created.
 /// Objects that a new cluster creates itself, such as shards and declared services, receive their data if they have none of their own yet.
 /// </summary>
@@ -188,7 +188,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
 
     private SpecRequest ToChange(Service service) => new(SpecCause.Restore, service, service.Spec) { Backup = set.State };
 
-    // Splits the objects into chunks that fit into one log entry. The order does not change, so services are last.
+    // Splits the objects into chunks that fit into one log entry. The order does not change.
     private IEnumerable<IStoreObject[]> Chunks(IEnumerable<IStoreObject> objects)
     {
         var chunk = new List<IStoreObject>();

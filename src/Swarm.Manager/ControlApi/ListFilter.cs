@@ -64,9 +64,20 @@ internal static class ListFilter
             );
 
     public static IEnumerable<Resource> Resources(IStoreReader state, ListResourcesRequest.Types.Filters f) =>
-        (f.Kind.Length > 0 ? InOrder(state.ResourcesByKind(f.Kind)) : ByIdPrefixes<Resource>(state, f.IdPrefixes)).Where(r =>
+        ResourceCandidates(state, f).Where(r =>
             StartsWith(r.Id, f.IdPrefixes) && HasAnnotations(r.Annotations, f.Names, f.NamePrefixes, f.Labels)
         );
+
+    private static IEnumerable<Resource> ResourceCandidates(IStoreReader state, ListResourcesRequest.Types.Filters f)
+    {
+        if (f.Names.Count > 0)
+        {
+            return InOrder(f.Names.Select(state.GetByName<Resource>).OfType<Resource>())
+                .Where(r => f.Kind.Length == 0 || r.Kind.Equals(f.Kind, StringComparison.OrdinalIgnoreCase));
+        }
+
+        return f.Kind.Length > 0 ? InOrder(state.ResourcesByKind(f.Kind)) : ByIdPrefixes<Resource>(state, f.IdPrefixes);
+    }
 
     // Returns the smallest set of tasks that an index can provide. The caller applies the other filters.
     private static IEnumerable<ClusterTask> TaskCandidates(IStoreReader state, ListTasksRequest.Types.Filters filters)

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+
+namespace Swarm.Manager;
+
+/// <summary>The application's own resource kinds, and their reconcilers.</summary>
+internal sealed class CustomResourceFeature : ManagerFeature
+{
+    public override IReadOnlyList<string> ResourceKinds => [CustomResourceData.StoredKind];
+
+    public override IReadOnlyList<string> BackupKinds => ResourceKinds;
+
+    public static void AddReconciler<TSpec, TStatus>(FeatureContext manager, ResourceKind<TSpec, TStatus> kind, IReconciler<TSpec, TStatus> reconciler, ReconcilerOptions options)
+        where TSpec : class
+        where TStatus : class
+    {
+        Mailbox mailbox = manager.CreateMailbox($"reconciler-{kind.Name}");
+
+        // Shared by all leadership terms, because a hung call can outlive its term.
+        var calls = new ApplicationCalls(manager.Mailboxes);
+        manager.AddReactor(mailbox, () => new ReconcilerReactor<TSpec, TStatus>(kind, reconciler, options, manager, mailbox, calls));
+    }
+
+    public override void AddTo(FeatureContext manager)
+    {
+        manager.LeaderServices.Add(CustomResources.BindService(new CustomResourceService(manager.Writer)));
+        foreach (Action<FeatureContext> add in manager.Options.Reconcilers.Values)
+        {
+            add(manager);
+        }
+
+        Mailbox mailbox = manager.CreateMailbox("missing-reconcilers");
+        manager.AddReactor(mailbox, () => new MissingReconcilerCheck(manager, mailbox));
+    }
+}
