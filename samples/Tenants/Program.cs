@@ -5,11 +5,11 @@ using Swarm.Client;
 using Swarm.Core;
 using Tenants;
 
+// Provisions a tenant, and then deletes it. This one-node cluster has no Docker worker, so the tenant's containers stay pending.
 DirectoryInfo state = Directory.CreateTempSubdirectory("tenants-");
 HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
 builder.Services.AddSwarmNode(node => node.StateDirectory = state.FullName)
-    .AddReconciler<TenantReconciler, TenantSpec, TenantStatus>(TenantReconciler.Kind, o => o.OwnerLabel = TenantReconciler.OwnerLabel)
-    .UseInProcessExecutor(work => work.Register("web", (task, stop) => Task.Delay(Timeout.InfiniteTimeSpan, task.Time, stop)));
+    .AddReconciler<TenantReconciler, TenantSpec, TenantStatus>(TenantReconciler.Kind, o => o.OwnerLabel = TenantReconciler.OwnerLabel);
 
 using (IHost host = builder.Build())
 {
@@ -24,7 +24,7 @@ using (IHost host = builder.Build())
             break;
         }
 
-        if (change.Value is { Status.Running: 2, IsDeleting: false })
+        if (change.Value is { Status: not null, IsDeleting: false })
         {
             await resources.RemoveAsync(TenantReconciler.Kind, "acme");
         }

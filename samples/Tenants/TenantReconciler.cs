@@ -8,9 +8,9 @@ using Swarm.Manager;
 
 namespace Tenants;
 
-public sealed record TenantSpec(int Replicas);
+public sealed record TenantSpec(int Replicas, string Image = "nginx");
 
-public sealed record TenantStatus(int Running);
+public sealed record TenantStatus(string NetworkId, int Running);
 
 /// <summary>Maintains a private network and a web service for each tenant.</summary>
 public sealed class TenantReconciler(SwarmClient cluster) : IReconciler<TenantSpec, TenantStatus>
@@ -25,7 +25,7 @@ public sealed class TenantReconciler(SwarmClient cluster) : IReconciler<TenantSp
         (Network? network, Service? service) = await FindOwnedAsync(resource.Name, cancellationToken);
         network ??= await cluster.Networks.CreateAsync(NetworkBuilder.Overlay(name).Label(OwnerLabel, resource.Name), cancellationToken);
 
-        ServiceSpec desired = ServiceBuilder.Replicated(name, resource.Spec.Replicas).Work("web").Network(network.Id).Label(OwnerLabel, resource.Name);
+        ServiceSpec desired = ServiceBuilder.Replicated(name, resource.Spec.Replicas).Image(resource.Spec.Image).Network(network.Id).Label(OwnerLabel, resource.Name);
         if (service is null)
         {
             await cluster.Services.CreateAsync(desired, cancellationToken);
@@ -36,7 +36,7 @@ public sealed class TenantReconciler(SwarmClient cluster) : IReconciler<TenantSp
         }
 
         int running = (int)(await cluster.Services.GetProgressAsync(name, cancellationToken)).Running;
-        return new(new TenantStatus(running)) { RequeueAfter = running == resource.Spec.Replicas ? null : TimeSpan.FromSeconds(2) };
+        return new(new TenantStatus(network.Id, running)) { RequeueAfter = running == resource.Spec.Replicas ? null : TimeSpan.FromSeconds(10) };
     }
 
     public async Task FinalizeAsync(CustomResource<TenantSpec, TenantStatus> resource, CancellationToken cancellationToken)

@@ -104,7 +104,9 @@ public static class SwarmBuilderExtensions
         builder.Services.TryAddScoped<TReconciler>();
         builder.Services.AddSingleton(new ReconcilerRegistration(kind.Name, (manager, services) =>
             manager.AddReconciler(kind, new ScopedReconciler<TReconciler, TSpec, TStatus>(services), configure)));
-        return builder;
+
+        // A reconciler is reason enough to run a node, and every node needs an executor.
+        return builder.UseInProcessExecutor(static _ => { });
     }
 
     /// <summary>
