@@ -28,7 +28,12 @@ internal static class ManagerExtensions
 
         foreach (ReactorRegistration registration in services.GetServices<ReactorRegistration>())
         {
-            options.Reactors = [.. options.Reactors, () => registration.Create(services)];
+            options.AddReactor(registration.Name, () => registration.Create(services));
+        }
+
+        foreach (ReconcilerRegistration registration in services.GetServices<ReconcilerRegistration>())
+        {
+            registration.AddTo(options, services);
         }
 
         options.PlacementPlugins = [.. options.PlacementPlugins, .. CreatePlugins(services)];
@@ -114,7 +119,10 @@ internal static class ManagerExtensions
 internal sealed record ControllerRegistration(Func<IServiceProvider, IController> Create);
 
 /// <summary>A reactor that the application added.</summary>
-internal sealed record ReactorRegistration(Func<IServiceProvider, IReactor> Create);
+internal sealed record ReactorRegistration(string Name, Func<IServiceProvider, IReactor> Create);
+
+/// <summary>A reconciler that the application added.</summary>
+internal sealed record ReconcilerRegistration(string Kind, Action<SwarmManagerOptions, IServiceProvider> AddTo);
 
 /// <summary>A placement plugin that the application added.</summary>
 internal sealed record PlacementPluginRegistration(Func<IServiceProvider, IPlacementPlugin> Create);
