@@ -27,5 +27,5 @@ public sealed record BackupSummary(
 )
 {
     /// <summary>Gets the bytes that .NET must be able to use on the leader for a restore. In a container, it can use 75 % of the limit.</summary>
-    public long RequiredMemory => ClaimSpace.GetMemoryForRestore(Bytes);
+    public long RequiredMemory => MemoryBudget.GetMemoryForRestore(Bytes);
 }

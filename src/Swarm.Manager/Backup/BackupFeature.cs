@@ -13,7 +13,7 @@ internal sealed class BackupFeature : ManagerFeature
         var options = new BackupOptions
         {
             MaxEntryBytes = manager.Options.Store.MaxEntryBytes,
-            MaxRestoreBytes = ClaimSpace.Of(manager.Mailboxes).MaxRestoreBytes,
+            MaxRestoreBytes = MemoryBudget.Of(manager.Mailboxes).MaxRestoreBytes,
             Admission = manager.Admission,
         };
         string program = $"Swarm.Manager {SwarmManager.Version}";

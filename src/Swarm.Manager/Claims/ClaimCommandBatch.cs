@@ -25,10 +25,10 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, ICaller
 
     // A flood can have thousands of rejections in each second. To describe or throw each one would keep the writer busy.
     private readonly Dictionary<(string Work, bool IsByCount), SwarmException> _fullErrors = [];
-    private ClaimSpace? _space;
+    private MemoryBudget? _space;
     private List<HostLease>? _leases;
 
-    private ClaimSpace Space => _space ??= ClaimRecords.GetSpace(claims.Store, managers.Members);
+    private MemoryBudget Space => _space ??= ClaimRecords.GetSpace(claims.Store, managers.Members);
 
     /// <summary>Executes commands, until the transaction is full.</summary>
     public ClaimResults ExecuteAll(IEnumerable<ClaimCommand> commands)

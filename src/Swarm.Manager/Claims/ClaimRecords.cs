@@ -81,8 +81,8 @@ internal static class ClaimRecords
         state.ResourcesByKind(SessionKind).Select(ReadSession).OfType<HostSession>();
 
     // A node that has the role, but too little memory to join, must not lower the limits.
-    public static ClaimSpace GetSpace(IStoreReader state, IEnumerable<ManagerMember> managers) =>
-        ClaimSpace.Of(managers.Select(member => state.Get<Node>(member.NodeId)).OfType<Node>());
+    public static MemoryBudget GetSpace(IStoreReader state, IEnumerable<ManagerMember> managers) =>
+        MemoryBudget.Of(managers.Select(member => state.Get<Node>(member.NodeId)).OfType<Node>());
 
     /// <summary>Gets the size of all claims in the pool of a kind of work.</summary>
     public static long GetUsed(ClaimCounters counters, ClaimRules rules) => rules.IsJob ? counters.JobBytes : counters.OtherBytes;

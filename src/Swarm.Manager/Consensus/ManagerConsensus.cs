@@ -66,7 +66,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         _mailbox = mailboxes.Create("consensus");
 
         var random = new SeededRandom(seed);
-        RaftNodeOptions node = CreateNodeOptions(random.NextUInt64(), ClaimSpace.Of(mailboxes));
+        RaftNodeOptions node = CreateNodeOptions(random.NextUInt64(), MemoryBudget.Of(mailboxes));
         RaftWorkQueues workQueues = CreateWorkQueues(mailboxes, node.Core.Id);
         _storage = new RaftDiskStorage(disk.Log, workQueues.Snapshots, workQueues.Writing);
         Transport = CreateTransport(mailboxes, loggers);
@@ -301,7 +301,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         Members.Changed += OnMembersChanged;
     }
 
-    private RaftNodeOptions CreateNodeOptions(ulong seed, ClaimSpace space)
+    private RaftNodeOptions CreateNodeOptions(ulong seed, MemoryBudget space)
     {
         RaftNodeOptions node = Options.Node;
         node.Group = "managers";

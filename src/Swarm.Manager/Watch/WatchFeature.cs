@@ -9,7 +9,7 @@ internal sealed class WatchFeature : ManagerFeature
     public override void AddTo(FeatureContext manager)
     {
         var options = new WatchOptions();
-        options.MaxHistoryBytes = Math.Min(options.MaxHistoryBytes, ClaimSpace.Of(manager.Mailboxes).Bytes / 4);
+        options.MaxHistoryBytes = Math.Min(options.MaxHistoryBytes, MemoryBudget.Of(manager.Mailboxes).Bytes / 4);
 
         // The history notes each entry. To wake the thread pool for this would cost more than the entry itself.
         var watch = new WatchService(manager.Writer, manager.CreateVitalMailbox("watch"), options, manager.Group.ReadAsync);

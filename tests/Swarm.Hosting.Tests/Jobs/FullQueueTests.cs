@@ -13,7 +13,7 @@ public sealed class FullQueueTests : IDisposable
 {
     private const long Memory = 56L * 1024 * 1024;
 
-    private static readonly ClaimSpace Space = new(Memory);
+    private static readonly MemoryBudget Space = new(Memory);
 
     private readonly ClaimWorld _world = new() { MemoryLimit = Memory };
     private int _number;
@@ -195,11 +195,11 @@ public sealed class FullQueueTests : IDisposable
     public void Space_FollowsTheMemory_AndItsLargestBackupNeedsNoMore(long container, long queue, long keys)
     {
         const long Mebibyte = 1024 * 1024;
-        var space = new ClaimSpace(container * Mebibyte / 4 * 3);
+        var space = new MemoryBudget(container * Mebibyte / 4 * 3);
 
         Assert.Equal(queue, space.GetLimit(WorkKind.Queue, own: 0, used: 0) / Mebibyte);
         Assert.Equal(keys, space.GetPool(WorkKind.Keyed) / Mebibyte);
-        Assert.InRange(ClaimSpace.GetMemoryForRestore(space.MaxRestoreBytes) - space.Memory!.Value, 0, 16);
+        Assert.InRange(MemoryBudget.GetMemoryForRestore(space.MaxRestoreBytes) - space.Memory!.Value, 0, 16);
     }
 
     [Fact]

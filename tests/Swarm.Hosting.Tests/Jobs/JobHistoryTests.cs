@@ -396,7 +396,7 @@ public sealed class JobHistoryTests : IDisposable
         using var without = new ClaimWorld { MemoryLimit = SmallMemory };
         _world.MemoryLimit = SmallMemory;
         _world.With(static queue => queue.Retention = TimeSpan.FromSeconds(1)).Start(hosts: 1);
-        long tenth = new ClaimSpace(SmallMemory).Bytes / 10;
+        long tenth = new MemoryBudget(SmallMemory).Bytes / 10;
         for (int i = 0; i < 40; i++)
         {
             EnqueueMany(50);
@@ -429,7 +429,7 @@ public sealed class JobHistoryTests : IDisposable
 
         JobReport report = Read(static history => history.GetReportAsync());
 
-        Assert.InRange(HistoryBytes, 1, new ClaimSpace(Memory).Bytes / 10);
+        Assert.InRange(HistoryBytes, 1, new MemoryBudget(Memory).Bytes / 10);
         Assert.Equal(500, report.Queues.Count);
         Assert.InRange(report.Periods.Count, 1, 11);
         Assert.All(report.Periods, static period => Assert.Equal(500, period.Succeeded));

@@ -326,9 +326,9 @@ internal sealed class AgentRunner(
             options.EngineLabels[DataPath.AddressLabel] = NodeAddresses.FindDataPathAddress(context.Addresses.DataPath);
         }
 
-        if (ClaimSpace.Of(context.Dependencies.Mailboxes) is { IsLimitedByMemory: true, Memory: { } memory })
+        if (MemoryBudget.Of(context.Dependencies.Mailboxes) is { IsLimitedByMemory: true, Memory: { } memory })
         {
-            options.EngineLabels[ClaimSpace.Label] = memory.ToString(CultureInfo.InvariantCulture);
+            options.EngineLabels[MemoryBudget.Label] = memory.ToString(CultureInfo.InvariantCulture);
         }
 
         options.EngineLabels.TryAdd(CrashPolicy.BuildLabel, ApplicationBuild.Id);

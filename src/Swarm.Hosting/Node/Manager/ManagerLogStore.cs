@@ -122,7 +122,7 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         await using var joining = new JoiningManager(context.CreateConnector(), context.Dependencies.Mailboxes.Create("joining"))
         {
-            Space = ClaimSpace.Of(context.Dependencies.Mailboxes),
+            Space = MemoryBudget.Of(context.Dependencies.Mailboxes),
         };
         var serve = new RpcServerOptions
         {

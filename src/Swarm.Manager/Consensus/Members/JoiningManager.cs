@@ -45,7 +45,7 @@ public sealed class JoiningManager : IAsyncDisposable
     }
 
     /// <summary>Gets the space of this manager. It does not join a cluster whose claims would use up its memory.</summary>
-    public ClaimSpace Space { get; init; }
+    public MemoryBudget Space { get; init; }
 
     /// <summary>The gRPC services that other managers call during the join.</summary>
     public IReadOnlyList<ServerServiceDefinition> Services { get; }
@@ -159,8 +159,8 @@ public sealed class JoiningManager : IAsyncDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"this host has too little memory to become a manager. The cluster stores {ClaimSpace.Format(bytes)} of jobs and keys, "
-                    + $"but the {ClaimSpace.Format(memory)} that .NET can use here hold only {ClaimSpace.Format(Space.Bytes)}. "
+                $"this host has too little memory to become a manager. The cluster stores {MemoryBudget.Format(bytes)} of jobs and keys, "
+                    + $"but the {MemoryBudget.Format(memory)} that .NET can use here hold only {MemoryBudget.Format(Space.Bytes)}. "
                     + "Give this host as much memory as the other managers, or empty the queues"
             );
         }

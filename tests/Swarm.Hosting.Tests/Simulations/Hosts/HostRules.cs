@@ -99,7 +99,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             !m.IsOff
             && m.Node.Manager?.Writer.Committed is { } state
             && ClaimRecords.GetCounters(state) is var used
-            && !new ClaimSpace(m.MemoryLimit).CanHold(used.JobBytes + used.OtherBytes)
+            && !new MemoryBudget(m.MemoryLimit).CanHold(used.JobBytes + used.OtherBytes)
         )
             is { } small
             ? $"the claims do not fit into the memory of {small.Name}"

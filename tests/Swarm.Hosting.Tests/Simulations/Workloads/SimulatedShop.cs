@@ -226,7 +226,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     private string? FindHistoryProblem(StoreView state, Claim[] claims)
     {
         long bytes = state.ResourcesByKind(HistoryRecords.Kind).Sum(ClaimRecords.GetSize);
-        if (bytes > state.All<Api.Objects.Node>().Max(static node => ClaimSpace.Of([node]).Bytes) / 10)
+        if (bytes > state.All<Api.Objects.Node>().Max(static node => MemoryBudget.Of([node]).Bytes) / 10)
         {
             return $"the history uses {bytes} bytes";
         }
