@@ -74,7 +74,7 @@ public static class ClaimLimits
     public const int MaxLocks = 100_000;
 
     /// <summary>A job fails, and other work is quarantined, after this many processes have died while they held it.</summary>
-    public const int MaxDeaths = 3;
+    public const int MaxDeaths = CrashPolicy.MaxCrashes;
 
     /// <summary>The earlier processes whose normal stop a node remembers.</summary>
     public const int MaxStoppedProcesses = 8;
@@ -102,4 +102,7 @@ public static class ClaimLimits
 
     /// <summary>The time after its last new job at which a batch that was never closed fails.</summary>
     public static readonly TimeSpan MaxOpenBatchTime = TimeSpan.FromHours(1);
+
+    /// <summary>How long a job must run to clear its crash count. Jobs can run out of memory hours after they start.</summary>
+    public static readonly TimeSpan StableJobTime = TimeSpan.FromHours(6);
 }

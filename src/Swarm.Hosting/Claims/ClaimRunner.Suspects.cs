@@ -28,7 +28,7 @@ internal sealed partial class ClaimRunner
         // The host measures the probation, because the leader notices a crash only seconds later.
         bool isJob = run.Work.Rules.IsJob;
         using ITimer probation = ReportAfter(CrashPolicy.GetProbation(run.Claim.Crashes.ProbationDoublings), isFinal: !isJob);
-        using ITimer? stable = isJob ? ReportAfter(CrashPolicy.StableJobTime, isFinal: true) : null;
+        using ITimer? stable = isJob ? ReportAfter(ClaimLimits.StableJobTime, isFinal: true) : null;
         ClaimCommand report = await run.Work.RunAsync(run, this);
         if (report.ActionCase == ClaimAction.Returned)
         {

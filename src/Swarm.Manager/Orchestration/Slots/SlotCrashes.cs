@@ -47,7 +47,7 @@ internal static class SlotCrashes
                 LastCrashMs = nowMs,
                 LastHost = node?.Description?.Hostname ?? "",
             };
-            if (next.Count >= ClaimLimits.MaxDeaths)
+            if (next.Count >= CrashPolicy.MaxCrashes)
             {
                 return next with { Phase = SuspectPhase.Quarantined };
             }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using Swarm.Api;
-using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
@@ -13,17 +12,15 @@ public static class CrashPolicy
     /// <summary>The engine label that identifies the application build of a node.</summary>
     public const string BuildLabel = "swarm.ext.v1.build";
 
+    /// <summary>The number of crashes after which work is failed or quarantined.</summary>
+    public const int MaxCrashes = 3;
+
     /// <summary>The number of lost hosts after which a suspect is isolated, so that the next crash identifies the culprit.</summary>
-    public const int IsolateAfter = ClaimLimits.MaxDeaths - 1;
+    public const int IsolateAfter = MaxCrashes - 1;
 
-    /// <summary>How long a job must run to clear its crash count. Jobs can run out of memory hours after they start.</summary>
-    public static readonly TimeSpan StableJobTime = TimeSpan.FromHours(6);
-
+    private const int MaxBuildLength = 63;
     private const uint MaxDoublings = 4;
     private const long RecentMs = 10 * TimeSpan.MillisecondsPerMinute;
-
-    /// <summary>Gets the number of processes that have died while they held a claim, or may have.</summary>
-    public static int CountLostHosts(this Claim claim) => claim.Crashes is { } crashes ? crashes.DeadLeaseIds.Count + crashes.LostLeaseIds.Count : 0;
 
     /// <summary>Gets how long a suspect must run without a crash: from 15 seconds to 4 minutes.</summary>
     public static TimeSpan GetProbation(uint doublings) => TimeSpan.FromSeconds(15 << (int)Math.Min(doublings, MaxDoublings));
@@ -45,7 +42,7 @@ public static class CrashPolicy
 
     /// <summary>Gets the application build of a node. Empty if it is unknown.</summary>
     public static string GetBuild(Node? node) =>
-        node?.Description?.Engine?.Labels.GetValueOrDefault(BuildLabel) is { Length: <= ClaimLimits.MaxNameLength } build ? build : "";
+        node?.Description?.Engine?.Labels.GetValueOrDefault(BuildLabel) is { Length: <= MaxBuildLength } build ? build : "";
 
     /// <summary>Gets whether a deployment has replaced a build on all nodes that are running or can return.</summary>
     public static bool IsReplaced(string build, IEnumerable<Node> nodes) =>
