@@ -93,21 +93,5 @@ public static class ClaimIds
     }
 
     /// <summary>Gets whether a text can be a key, the id of a job, a group or the name of a lock.</summary>
-    public static bool IsValidKey(string text)
-    {
-        for (int i = 0; i < text.Length; i++)
-        {
-            if (char.IsSurrogatePair(text, i))
-            {
-                i++;
-            }
-            else if (char.IsControl(text[i]) || char.IsSurrogate(text[i]))
-            {
-                // UTF-8 cannot contain half of a pair, so different keys would become equal.
-                return false;
-            }
-        }
-
-        return text.Length is > 0 and <= ClaimLimits.MaxKeyLength;
-    }
+    public static bool IsValidKey(string text) => LabelValues.IsPrintable(text, ClaimLimits.MaxKeyLength);
 }

@@ -19,9 +19,6 @@ public static class ClaimReasons
     /// <summary>The host of the caller has stopped.</summary>
     public const string HostStopped = "host-stopped";
 
-    /// <summary>The cluster no longer knows whether it applied an interrupted call, so the call was not executed again.</summary>
-    public const string SessionExpired = "session-expired";
-
     /// <summary>Only the wait for a job has failed. The job is stored.</summary>
     public const string JobStored = "job-stored";
 }

@@ -11,26 +11,37 @@ namespace Swarm.Hosting;
 /// <inheritdoc/>
 internal sealed class ClusterBroadcast(BroadcastRunner runner) : IClusterBroadcast
 {
-    [RequiresUnreferencedCode(JobJson.NeedsReflection)]
-    [RequiresDynamicCode(JobJson.NeedsReflection)]
-    public IBroadcastTopic<TMessage> GetTopic<TMessage>(string name) => GetTopic(name, JobJson.Create<TMessage>());
+    private const int MaxTopicLength = 256;
+
+    [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
+    [RequiresDynamicCode(MessageJson.NeedsReflection)]
+    public IBroadcastTopic<TMessage> GetTopic<TMessage>(string name) => GetTopic(name, MessageJson.Create<TMessage>());
 
     public IBroadcastTopic<TMessage> GetTopic<TMessage>(string name, JsonTypeInfo<TMessage> json)
     {
-        ClaimArguments.CheckKey(name);
+        CheckName(name);
         ArgumentNullException.ThrowIfNull(json);
         return new Topic<TMessage>(
             runner,
             name,
-            message => JobJson.Serialize(message, json),
+            message => MessageJson.Serialize(message, json),
             data => JsonSerializer.Deserialize(data.Span, json) ?? throw new JsonException("The message is null.")
         );
     }
 
     public IBroadcastTopic<ReadOnlyMemory<byte>> GetBinaryTopic(string name)
     {
-        ClaimArguments.CheckKey(name);
+        CheckName(name);
         return new Topic<ReadOnlyMemory<byte>>(runner, name, static data => data, static data => data);
+    }
+
+    private static void CheckName(string name)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        if (!LabelValues.IsPrintable(name, MaxTopicLength))
+        {
+            throw new ArgumentException($"Use a name of 1 to {MaxTopicLength} characters, without control characters.", nameof(name));
+        }
     }
 
     private sealed class Topic<T>(

@@ -16,8 +16,8 @@ public interface IClusterBroadcast
     /// <param name="name">The name of the topic.</param>
     /// <returns>The topic.</returns>
     /// <exception cref="ArgumentException">The name is not valid.</exception>
-    [RequiresUnreferencedCode(JobJson.NeedsReflection)]
-    [RequiresDynamicCode(JobJson.NeedsReflection)]
+    [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
+    [RequiresDynamicCode(MessageJson.NeedsReflection)]
     IBroadcastTopic<TMessage> GetTopic<TMessage>(string name);
 
     /// <summary>Gets a topic with your own settings for JSON. This also works with trimming and NativeAOT.</summary>

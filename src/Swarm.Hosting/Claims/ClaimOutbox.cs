@@ -4,6 +4,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Hosting;
@@ -95,7 +96,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         {
             const string Message = $"this host's session expired before the leader confirmed the call. {UnknownOutcome}";
             sent.Response?.TrySetException(
-                new SwarmException(SwarmErrorCode.Unavailable, Message) { Reason = ClaimReasons.SessionExpired }
+                new SwarmException(SwarmErrorCode.Unavailable, Message) { Reason = RetryProtocol.SessionExpiredReason }
             );
         }
     }

@@ -82,16 +82,16 @@ public sealed class JobAttempt
     /// <typeparam name="T">The type of the result.</typeparam>
     /// <param name="value">The result. Its JSON has at most 4,096 bytes.</param>
     /// <exception cref="PermanentJobException">The result is too large.</exception>
-    [RequiresUnreferencedCode(JobJson.NeedsReflection)]
-    [RequiresDynamicCode(JobJson.NeedsReflection)]
-    public void SetResult<T>(T value) => SetResult(value, JobJson.Create<T>());
+    [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
+    [RequiresDynamicCode(MessageJson.NeedsReflection)]
+    public void SetResult<T>(T value) => SetResult(value, MessageJson.Create<T>());
 
     /// <summary>Sets the result with your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
     /// <param name="value">The result. Its JSON has at most 4,096 bytes.</param>
     /// <param name="json">Converts the result.</param>
     /// <exception cref="PermanentJobException">The result is too large.</exception>
-    public void SetResult<T>(T value, JsonTypeInfo<T> json) => SetResultText(Encoding.UTF8.GetString(JobJson.Serialize(value, json).Span));
+    public void SetResult<T>(T value, JsonTypeInfo<T> json) => SetResultText(Encoding.UTF8.GetString(MessageJson.Serialize(value, json).Span));
 
     /// <summary>Stores a checkpoint for the next attempts. This also works after the stop request, while this attempt holds its job. Thread-safe.</summary>
     /// <param name="checkpoint">A text of at most 4,096 bytes, such as the number of the last row.</param>

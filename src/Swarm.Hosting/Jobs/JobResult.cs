@@ -18,9 +18,9 @@ public sealed class JobResult
     /// <returns>The result.</returns>
     /// <exception cref="InvalidOperationException">The handler has set no result.</exception>
     /// <exception cref="JsonException">The result is not JSON of this type.</exception>
-    [RequiresUnreferencedCode(JobJson.NeedsReflection)]
-    [RequiresDynamicCode(JobJson.NeedsReflection)]
-    public T? Read<T>() => Read(JobJson.Create<T>());
+    [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
+    [RequiresDynamicCode(MessageJson.NeedsReflection)]
+    public T? Read<T>() => Read(MessageJson.Create<T>());
 
     /// <summary>Reads the result with your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>

@@ -21,8 +21,8 @@ public static class SwarmBuilderJobExtensions
     /// <param name="configure">Sets the options. Default: no changes.</param>
     /// <returns>The builder.</returns>
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
-    [RequiresUnreferencedCode(JobJson.NeedsReflection)]
-    [RequiresDynamicCode(JobJson.NeedsReflection)]
+    [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
+    [RequiresDynamicCode(MessageJson.NeedsReflection)]
     public static ISwarmBuilder AddJobQueue<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
         Action<JobQueueOptions>? configure = null
@@ -37,14 +37,14 @@ public static class SwarmBuilderJobExtensions
     /// <param name="configure">Sets the options. Default: no changes.</param>
     /// <returns>The builder.</returns>
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
-    [RequiresUnreferencedCode(JobJson.NeedsReflection)]
-    [RequiresDynamicCode(JobJson.NeedsReflection)]
+    [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
+    [RequiresDynamicCode(MessageJson.NeedsReflection)]
     public static ISwarmBuilder AddJobQueue<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
         string name,
         Action<JobQueueOptions>? configure = null
     )
-        where THandler : class, IJobHandler<TJob> => builder.AddJobQueue<TJob, THandler>(name, JobJson.Create<TJob>(), configure);
+        where THandler : class, IJobHandler<TJob> => builder.AddJobQueue<TJob, THandler>(name, MessageJson.Create<TJob>(), configure);
 
     /// <summary>Adds a queue with the name of its type, and your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
@@ -91,13 +91,13 @@ public static class SwarmBuilderJobExtensions
     /// <param name="configure">Sets <see cref="JobQueueOptions.Retention"/> and <see cref="JobQueueOptions.MaxJobs"/>. The other options belong to the hosts that run the jobs.</param>
     /// <returns>The builder.</returns>
     /// <exception cref="ArgumentException">The name is not valid, or another queue has this name or type.</exception>
-    [RequiresUnreferencedCode(JobJson.NeedsReflection)]
-    [RequiresDynamicCode(JobJson.NeedsReflection)]
+    [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
+    [RequiresDynamicCode(MessageJson.NeedsReflection)]
     public static ISwarmBuilder AddJobSender<TJob>(
         this ISwarmBuilder builder,
         string? name = null,
         Action<JobQueueOptions>? configure = null
-    ) => builder.AddJobSender(JobJson.Create<TJob>(), name, configure);
+    ) => builder.AddJobSender(MessageJson.Create<TJob>(), name, configure);
 
     /// <summary>Adds a queue without its handler, and with your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
     /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>

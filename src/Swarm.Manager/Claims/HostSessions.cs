@@ -3,6 +3,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -61,7 +62,7 @@ internal static class HostSessions
         {
             throw new SwarmException(SwarmErrorCode.Unavailable, "this host's session has expired")
             {
-                Reason = ClaimReasons.SessionExpired,
+                Reason = RetryProtocol.SessionExpiredReason,
             };
         }
 

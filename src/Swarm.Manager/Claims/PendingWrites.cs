@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
@@ -58,5 +59,5 @@ internal sealed class PendingWrites(TimeProvider time)
         error
             is OperationCanceledException
                 or SwarmException { Code: SwarmErrorCode.InvalidArgument or SwarmErrorCode.Aborted }
-                or SwarmException { Reason: ClaimReasons.SessionExpired };
+                or SwarmException { Reason: RetryProtocol.SessionExpiredReason };
 }

@@ -142,7 +142,7 @@ internal static class Receipts
             const string Message =
                 "the call was interrupted, and too many other clients have written since to tell whether it was applied. "
                 + "Check before you try again";
-            throw new SwarmException(SwarmErrorCode.OutcomeUnknown, Message) { Reason = ClaimReasons.SessionExpired };
+            throw new SwarmException(SwarmErrorCode.OutcomeUnknown, Message) { Reason = RetryProtocol.SessionExpiredReason };
         }
     }
 

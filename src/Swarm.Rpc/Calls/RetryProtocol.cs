@@ -24,6 +24,9 @@ public static class RetryProtocol
     /// <summary>The reason of a rejected restore while another one runs. That can be an interrupted attempt of the same caller.</summary>
     public const string RestoreRunsReason = "restore-runs";
 
+    /// <summary>The cluster no longer knows whether it applied an interrupted call, so the call was not executed again.</summary>
+    public const string SessionExpiredReason = "session-expired";
+
     /// <summary>Creates the idempotency key for a write in a session. A session has one write in flight, and its numbers ascend.</summary>
     public static string FormatKey(string session, ulong number) => $"swarm-session/{session}/{number}";
 

@@ -5,6 +5,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Client.Tests.Connections;
 
@@ -87,7 +88,7 @@ public sealed class RetryTests
             client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation)
         );
 
-        Assert.Equal((SwarmErrorCode.OutcomeUnknown, ClaimReasons.SessionExpired), (error.Code, error.Reason));
+        Assert.Equal((SwarmErrorCode.OutcomeUnknown, RetryProtocol.SessionExpiredReason), (error.Code, error.Reason));
         Assert.Null(manager.Writer.Committed.GetByName<Service>("web"));
         Assert.Equal(Receipts.MaxReceipts, manager.Writer.Committed.ResourcesByKind(Receipts.Kind).Count());
     }

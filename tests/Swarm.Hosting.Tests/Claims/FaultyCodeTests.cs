@@ -85,13 +85,13 @@ public sealed class FaultyCodeTests : IDisposable
             new(),
             new(),
             new ServiceCollection().BuildServiceProvider(),
-            JobJson.Create<Basket>(),
+            MessageJson.Create<Basket>(),
             getHandler: null
         );
         var sent = new Basket();
         sent.Add(7);
 
-        Basket received = JsonSerializer.Deserialize(job.Serialize(sent).Span, JobJson.Create<Basket>())!;
+        Basket received = JsonSerializer.Deserialize(job.Serialize(sent).Span, MessageJson.Create<Basket>())!;
 
         Assert.Equal((7, 7), (received.Sum, Assert.Single(received.Items)));
         Assert.Throws<ArgumentException>(() => job.Serialize(new GiftBasket()));

@@ -148,7 +148,7 @@ public sealed class HostSessionTests : IDisposable
 
         Reconnect();
 
-        Assert.Equal(ClaimReasons.SessionExpired, Assert.Throws<SwarmException>(() => _world.Await(call)).Reason);
+        Assert.Equal(RetryProtocol.SessionExpiredReason, Assert.Throws<SwarmException>(() => _world.Await(call)).Reason);
         _world.Await(unsent);
         _world.RunFor(1);
         Assert.Equal(["a", "b"], _world.Mails.Select(static run => run.To));

@@ -29,7 +29,7 @@ internal sealed class TypedQueueWork<TJob>(
     public ByteString Serialize(TJob job)
     {
         ArgumentNullException.ThrowIfNull(job);
-        ReadOnlyMemory<byte> data = JobJson.Serialize(job, json);
+        ReadOnlyMemory<byte> data = MessageJson.Serialize(job, json);
         if (data.Length > ClaimLimits.MaxArgumentBytes)
         {
             throw new ArgumentException(

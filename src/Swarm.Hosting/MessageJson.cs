@@ -8,8 +8,8 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Swarm.Hosting;
 
-/// <summary>The default JSON of jobs. With the defaults of .NET, a handler would silently get null or 0 for some members.</summary>
-internal static class JobJson
+/// <summary>JSON for jobs and broadcasts. With the .NET defaults, a handler would silently get null or 0 for some members.</summary>
+internal static class MessageJson
 {
     public const string NeedsReflection = "JSON needs reflection here. Use the overload with a JsonTypeInfo.";
 
