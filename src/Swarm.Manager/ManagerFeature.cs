@@ -14,7 +14,7 @@ internal readonly record struct RestoreMerge(Action<IStoreTransaction>? Write = 
 
 /// <summary>
 /// Everything that one feature adds to a manager: kinds of resources, rules, controllers, background parts and gRPC services.
-/// <see cref="SwarmManager.AllFeatures"/> lists the features. A feature has no state, so all managers of a process share it. Thread-safe.
+/// <see cref="SwarmManager.DefaultFeatures"/> lists the features. A feature has no state, so all managers of a process share it. Thread-safe.
 /// </summary>
 /// <remarks>The rules run in the writer of the store. So they must be pure functions of their arguments.</remarks>
 internal abstract class ManagerFeature
@@ -72,5 +72,5 @@ internal abstract class ManagerFeature
     public virtual IEnumerable<ulong> FindBusySlots(IStoreReader state, Service service) => [];
 
     /// <summary>Adds background parts and gRPC services to a new manager. <see cref="MethodRoles"/> must list each method.</summary>
-    public virtual void AddTo(FeatureContext manager) { }
+    public virtual void AddTo(BuiltInContext manager) { }
 }

@@ -7,12 +7,12 @@ namespace Swarm.Manager;
 /// <summary>The <see cref="ManagerFeature.ResourceKinds"/> of all features. Only the managers write these resources.</summary>
 internal static class ReservedKinds
 {
-    private static readonly string[] Kinds = [.. SwarmManager.AllFeatures.SelectMany(static feature => feature.ResourceKinds)];
+    private static readonly string[] Kinds = [.. SwarmManager.DefaultFeatures.SelectMany(static feature => feature.ResourceKinds)];
 
-    private static readonly string[] Private = [.. SwarmManager.AllFeatures.SelectMany(static feature => feature.PrivateKinds)];
+    private static readonly string[] Private = [.. SwarmManager.DefaultFeatures.SelectMany(static feature => feature.PrivateKinds)];
 
     private static readonly Dictionary<string, ManagerFeature> InBackups = SwarmManager
-        .AllFeatures.SelectMany(static feature => feature.BackupKinds, static (feature, kind) => (kind, feature))
+        .DefaultFeatures.SelectMany(static feature => feature.BackupKinds, static (feature, kind) => (kind, feature))
         .ToDictionary(StringComparer.Ordinal);
 
     /// <summary>Gets the form in which a backup contains an extension or a resource. Null if the backup omits it.</summary>

@@ -94,7 +94,7 @@ public sealed class SwarmManager : IAsyncDisposable
         _dispatcher = CreateDispatcher(context);
         _group = new ManagerGroup(consensus, context);
 
-        FeatureContext features = CreateFeatureContext(context);
+        BuiltInContext features = CreateFeatureContext(context);
         AddDispatcher(features);
         _networks = AddNetworks(features);
         AddFeatures(features);
@@ -106,7 +106,7 @@ public sealed class SwarmManager : IAsyncDisposable
     }
 
     /// <summary>Gets all features of a manager. Their rules, controllers and parts run in this order.</summary>
-    internal static IReadOnlyList<ManagerFeature> AllFeatures { get; } =
+    internal static IReadOnlyList<ManagerFeature> DefaultFeatures { get; } =
     [
         new ControlApiFeature(),
         new CertificateFeature(),
@@ -365,7 +365,7 @@ public sealed class SwarmManager : IAsyncDisposable
             manager.CreateLogger<DispatcherService>()
         );
 
-    private static void AddFeatures(FeatureContext manager)
+    private static void AddFeatures(BuiltInContext manager)
     {
         foreach (ManagerFeature feature in manager.Options.EnabledFeatures)
         {
@@ -373,7 +373,7 @@ public sealed class SwarmManager : IAsyncDisposable
         }
     }
 
-    private static void AddLeaderParts(FeatureContext manager, ClusterBootstrap? bootstrap)
+    private static void AddLeaderParts(BuiltInContext manager, ClusterBootstrap? bootstrap)
     {
         SwarmManagerOptions options = manager.Options;
         ILogger logger = manager.CreateLogger<SwarmManager>();
@@ -454,11 +454,11 @@ public sealed class SwarmManager : IAsyncDisposable
         );
     }
 
-    private FeatureContext CreateFeatureContext(ManagerContext manager)
+    private BuiltInContext CreateFeatureContext(ManagerContext manager)
     {
         Mailbox mailbox = manager.CreateMailbox("node-requests");
         ILogger logger = manager.CreateLogger<NodeRequestsService>();
-        return new FeatureContext(manager)
+        return new BuiltInContext(manager)
         {
             Group = _group,
             Placement = new PlacementOptions { OnPluginError = _pluginRetries.OnError }.WithPlugins(manager.Options.PlacementPlugins),
@@ -466,7 +466,7 @@ public sealed class SwarmManager : IAsyncDisposable
         };
     }
 
-    private void AddDispatcher(FeatureContext manager)
+    private void AddDispatcher(BuiltInContext manager)
     {
         manager.Parts.Add(() => StartDispatcher(manager.NodeId), _dispatcher.DisposeAsync);
         manager.LeaderServices.Add(Dispatcher.BindService(_dispatcher));
@@ -474,7 +474,7 @@ public sealed class SwarmManager : IAsyncDisposable
         manager.OwnServices.Add(_dispatcher.UseGroup(_group));
     }
 
-    private StateCheck AddStateCheck(FeatureContext manager)
+    private StateCheck AddStateCheck(BuiltInContext manager)
     {
         var check = new StateCheck(
             Consensus,
@@ -488,7 +488,7 @@ public sealed class SwarmManager : IAsyncDisposable
         return check;
     }
 
-    private NetworksService AddNetworks(FeatureContext manager)
+    private NetworksService AddNetworks(BuiltInContext manager)
     {
         ILogger keyLogger = manager.CreateLogger<NetworkKeyManager>();
         manager.Parts.Add(new NetworkKeyManager(Writer, _issuer, manager.CreateMailbox("network-keys"), keyLogger));
@@ -505,7 +505,7 @@ public sealed class SwarmManager : IAsyncDisposable
         return networks;
     }
 
-    private ServerServiceDefinition[] BindServices(FeatureContext manager)
+    private ServerServiceDefinition[] BindServices(BuiltInContext manager)
     {
         string[] capabilities =
         [

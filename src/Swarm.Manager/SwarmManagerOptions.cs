@@ -103,7 +103,7 @@ public sealed class SwarmManagerOptions
     public IReadOnlyList<string> Features { get; set; } = [];
 
     /// <summary>Gets or sets the features of this manager. Default: all. A test removes some.</summary>
-    internal IReadOnlyList<ManagerFeature> EnabledFeatures { get; set; } = SwarmManager.AllFeatures;
+    internal IReadOnlyList<ManagerFeature> EnabledFeatures { get; set; } = SwarmManager.DefaultFeatures;
 
     /// <summary>Gets or sets the time before a manager that is not reachable is replaced. A simulation varies it.</summary>
     internal TimeSpan ReplacementDelay { get; set; } = ManagerCountMachine.ChangeDelay;
@@ -119,7 +119,7 @@ public sealed class SwarmManagerOptions
     internal SortedDictionary<string, Func<IReactor>> Reactors { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Gets the functions that add the application's reconcilers to a manager, by resource kind.</summary>
-    internal SortedDictionary<string, Action<FeatureContext>> Reconcilers { get; } = new(StringComparer.Ordinal);
+    internal SortedDictionary<string, Action<BuiltInContext>> Reconcilers { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Adds the reconciler for a kind of custom resource, replacing any earlier one. The instance must be thread-safe.</summary>
     /// <exception cref="ArgumentOutOfRangeException">An option is out of range.</exception>

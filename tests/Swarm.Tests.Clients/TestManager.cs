@@ -91,7 +91,7 @@ internal sealed class TestManager : IAsyncDisposable
 
     public StoreWriter Writer { get; }
 
-    public ServiceAdmission Admission { get; } = new(SwarmManager.AllFeatures, new ManagerStatusList());
+    public ServiceAdmission Admission { get; } = new(SwarmManager.DefaultFeatures, new ManagerStatusList());
 
     /// <summary>Gets the images of the nodes.</summary>
     public NodeImages Images { get; } = new();

@@ -8,7 +8,7 @@ internal sealed class BackupFeature : ManagerFeature
 {
     public override IReadOnlyList<string> Capabilities => [BackupService.Feature];
 
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         var options = new BackupOptions
         {

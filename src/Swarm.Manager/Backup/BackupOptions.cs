@@ -25,7 +25,7 @@ internal sealed class BackupOptions
     public int MaxEntryBytes { get; set; } = 1024 * 1024;
 
     /// <summary>The rules for restored services. Default: those of all features.</summary>
-    public ServiceAdmission Admission { get; set; } = new(SwarmManager.AllFeatures, new ManagerStatusList());
+    public ServiceAdmission Admission { get; set; } = new(SwarmManager.DefaultFeatures, new ManagerStatusList());
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>

@@ -95,7 +95,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
 
     private void Complete(IStoreTransaction tx)
     {
-        foreach (ManagerFeature feature in SwarmManager.AllFeatures)
+        foreach (ManagerFeature feature in SwarmManager.DefaultFeatures)
         {
             feature.OnRestored(tx, set.State!);
         }

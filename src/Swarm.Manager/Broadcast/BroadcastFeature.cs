@@ -6,7 +6,7 @@ namespace Swarm.Manager;
 /// <summary>Messages between the hosts of applications. Each manager is a relay. It stores nothing, and opens no connection.</summary>
 internal sealed class BroadcastFeature : ManagerFeature
 {
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         var relay = new RelayService(manager.CreateMailbox("relay"), manager.Ids);
         manager.Parts.Add(static () => { }, relay.DisposeAsync);

@@ -12,7 +12,7 @@ internal sealed class CertificateFeature : ManagerFeature
 
     public override IReadOnlyList<string> ResourceKinds => [ClientRecords.Kind, FormerRoots.Kind];
 
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         CaOptions options = manager.Options.Ca;
         IExternalAuthority? external = manager.Options.ExternalAuthority;

@@ -73,7 +73,7 @@ internal sealed class ClaimFeature : ManagerFeature
 
     public override void OnRestored(IStoreTransaction tx, IStoreReader backup) => ClaimRestore.RaiseNumbers(tx, backup);
 
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         ILogger logger = manager.CreateLogger<ClaimService>();
 

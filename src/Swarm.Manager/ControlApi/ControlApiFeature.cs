@@ -10,7 +10,7 @@ internal sealed class ControlApiFeature : ManagerFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [ServiceRevisions.Kind, ChangeRecords.Kind, Receipts.Kind];
 
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         var options = new ControlServiceOptions { Features = manager.Options.EnabledFeatures };
         var control = new ControlService(

@@ -14,7 +14,7 @@ internal sealed class ControlServiceOptions
     public int MaxResponseBytes { get; set; } = SwarmDefaults.MaxMessageSize;
 
     /// <summary>The features whose rules apply to the requests. Default: all.</summary>
-    public IReadOnlyList<ManagerFeature> Features { get; set; } = SwarmManager.AllFeatures;
+    public IReadOnlyList<ManagerFeature> Features { get; set; } = SwarmManager.DefaultFeatures;
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>

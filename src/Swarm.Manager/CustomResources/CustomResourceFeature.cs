@@ -11,7 +11,7 @@ internal sealed class CustomResourceFeature : ManagerFeature
 
     public override IReadOnlyList<string> BackupKinds => ResourceKinds;
 
-    public static void AddReconciler<TSpec, TStatus>(FeatureContext manager, ResourceKind<TSpec, TStatus> kind, IReconciler<TSpec, TStatus> reconciler, ReconcilerOptions options)
+    public static void AddReconciler<TSpec, TStatus>(BuiltInContext manager, ResourceKind<TSpec, TStatus> kind, IReconciler<TSpec, TStatus> reconciler, ReconcilerOptions options)
         where TSpec : class
         where TStatus : class
     {
@@ -22,10 +22,10 @@ internal sealed class CustomResourceFeature : ManagerFeature
         manager.AddReactor(mailbox, () => new ReconcilerReactor<TSpec, TStatus>(kind, reconciler, options, manager, mailbox, calls));
     }
 
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         manager.LeaderServices.Add(CustomResources.BindService(new CustomResourceService(manager.Writer)));
-        foreach (Action<FeatureContext> add in manager.Options.Reconcilers.Values)
+        foreach (Action<BuiltInContext> add in manager.Options.Reconcilers.Values)
         {
             add(manager);
         }

@@ -17,7 +17,7 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
     ResourceKind<TSpec, TStatus> kind,
     IReconciler<TSpec, TStatus> reconciler,
     ReconcilerOptions options,
-    FeatureContext manager,
+    BuiltInContext manager,
     Mailbox mailbox,
     ApplicationCalls calls
 ) : IReactor, IAsyncDisposable

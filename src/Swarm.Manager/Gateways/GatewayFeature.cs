@@ -51,7 +51,7 @@ internal sealed class GatewayFeature : ManagerFeature
         }
     }
 
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         var service = new GatewayService(manager.Writer);
         manager.LeaderServices.Add(Api.Ext.Gateways.BindService(service));

@@ -10,6 +10,6 @@ internal sealed class LocalDataFeature : ManagerFeature
 
     public override IReadOnlyList<string> BackupKinds => ResourceKinds;
 
-    public override void AddTo(FeatureContext manager) =>
+    public override void AddTo(BuiltInContext manager) =>
         manager.LeaderServices.Add(Api.Ext.DataLocations.BindService(new DataLocationService(manager.Writer)));
 }

@@ -6,7 +6,7 @@ namespace Swarm.Manager;
 /// <summary>Passes the logs of tasks from the nodes to the clients.</summary>
 internal sealed class LogFeature : ManagerFeature
 {
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         var broker = new LogBrokerService(
             manager.Writer,

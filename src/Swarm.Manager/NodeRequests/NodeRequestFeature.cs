@@ -5,7 +5,7 @@ namespace Swarm.Manager;
 /// <summary>Requests of clients that nodes execute: programs in tasks, measurements and images.</summary>
 internal sealed class NodeRequestFeature : ManagerFeature
 {
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         manager.Parts.Add(manager.NodeRequests);
         manager.LeaderServices.Add(Api.Ext.NodeRequests.BindService(manager.NodeRequests));

@@ -68,7 +68,7 @@ internal sealed class ScalingFeature : ManagerFeature
         return isCurrent ? status.BusySlots : [];
     }
 
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         Mailbox mailbox = manager.CreateMailbox("scaling");
         ILogger logger = manager.CreateLogger<ScalingService>();

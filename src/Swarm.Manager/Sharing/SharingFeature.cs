@@ -6,7 +6,7 @@ namespace Swarm.Manager;
 /// <summary>Data of which each host of an application has a copy: the keys of Data Protection, and shared configs.</summary>
 internal sealed class SharingFeature : ManagerFeature
 {
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         manager.OwnServices.Add(SharedData.BindService(new SharedDataService(manager.Writer, manager.Group.ReadAsync, manager.Time)));
         manager.LeaderServices.Add(SharedKeys.BindService(new SharedKeysService(manager.Writer)));

@@ -6,7 +6,7 @@ namespace Swarm.Manager;
 /// <summary>Creates, attaches and deletes cluster volumes with their storage plugins.</summary>
 internal sealed class VolumeFeature : ManagerFeature
 {
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         SwarmManagerOptions options = manager.Options;
         ILogger logger = manager.CreateLogger<VolumeManager>();

@@ -6,7 +6,7 @@ namespace Swarm.Manager;
 /// <summary>Streams of changes for clients.</summary>
 internal sealed class WatchFeature : ManagerFeature
 {
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         var options = new WatchOptions();
         options.MaxHistoryBytes = Math.Min(options.MaxHistoryBytes, MemoryBudget.Of(manager.Mailboxes).Bytes / 4);

@@ -218,7 +218,7 @@ public sealed class KeyedWorkTests : IDisposable
             }
         });
         backup.Complete();
-        var admission = new ServiceAdmission(SwarmManager.AllFeatures, new ManagerStatusList());
+        var admission = new ServiceAdmission(SwarmManager.DefaultFeatures, new ManagerStatusList());
         other.Call(0, c => new RestoreRun(c.Node.Manager!.Writer, admission, backup, merge: false, 1024 * 1024).ExecuteAsync(other.State));
         other.RunFor(1);
 

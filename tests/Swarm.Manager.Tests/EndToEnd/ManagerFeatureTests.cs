@@ -11,7 +11,7 @@ public sealed class ManagerFeatureTests
     public void Manager_WithoutScalingAndGateways_RunsAndUpdatesAService()
     {
         var world = new ManagerWorld(
-            features: [.. SwarmManager.AllFeatures.Where(static f => f is not (ScalingFeature or GatewayFeature))]
+            features: [.. SwarmManager.DefaultFeatures.Where(static f => f is not (ScalingFeature or GatewayFeature))]
         );
         world.JoinedNode();
         string id = world.CreateService("web", 3).Id;

@@ -43,7 +43,7 @@ internal sealed class ManagerWorld
             new SwarmManagerOptions
             {
                 AdvertiseAddress = Address,
-                EnabledFeatures = features ?? SwarmManager.AllFeatures,
+                EnabledFeatures = features ?? SwarmManager.DefaultFeatures,
 
                 Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },
             },

@@ -166,7 +166,7 @@ public sealed class LoadTableTests : IAsyncDisposable
             BusySlots = _table.FindBusySlots(Settings, _world.Running(id)),
         };
 
-        _world.Do(tx => Assert.True(write.Apply(tx, new ServiceAdmission(SwarmManager.AllFeatures, new ManagerStatusList()))));
+        _world.Do(tx => Assert.True(write.Apply(tx, new ServiceAdmission(SwarmManager.DefaultFeatures, new ManagerStatusList()))));
         _world.Advance(20);
 
         Assert.Equal(busy.Id, Assert.Single(_world.Running(id)).Id);

@@ -6,7 +6,7 @@ internal sealed class RebalanceFeature : ManagerFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [RebalanceRequests.Kind];
 
-    public override void AddTo(FeatureContext manager)
+    public override void AddTo(BuiltInContext manager)
     {
         var service = new RebalanceService(manager.Writer, manager.Time, manager.Placement, manager.Group.ReadAsync);
         manager.LeaderServices.Add(Api.Ext.Rebalancing.BindService(service));

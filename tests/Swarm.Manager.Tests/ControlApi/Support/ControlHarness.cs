@@ -38,7 +38,7 @@ internal sealed class ControlHarness : IDisposable
 
     public ManagerStatusList Roster { get; } = new();
 
-    public ServiceAdmission Admission => new(SwarmManager.AllFeatures, Roster);
+    public ServiceAdmission Admission => new(SwarmManager.DefaultFeatures, Roster);
 
     public TestCallContext Context { get; }
 

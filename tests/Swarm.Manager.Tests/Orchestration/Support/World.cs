@@ -19,7 +19,7 @@ internal sealed class World : IAsyncDisposable
 {
     public const string Cluster = "cluster";
 
-    public static readonly ServiceAdmission Admission = new(SwarmManager.AllFeatures, new ManagerStatusList());
+    public static readonly ServiceAdmission Admission = new(SwarmManager.DefaultFeatures, new ManagerStatusList());
 
     private readonly HashSet<string> _deaf = new(StringComparer.Ordinal);
     private readonly LocalProposer _local;

@@ -7,9 +7,9 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>What a <see cref="ManagerFeature"/> can use of a new manager. Use it only while the manager is created.</summary>
-internal sealed record FeatureContext : ManagerContext
+internal sealed record BuiltInContext : ManagerContext
 {
-    public FeatureContext(ManagerContext context)
+    public BuiltInContext(ManagerContext context)
         : base(context) { }
 
     /// <summary>Gets the managers of the cluster.</summary>
